@@ -1,3 +1,4 @@
+import { isColdFinding } from '../../src/core/cold.ts';
 import { MAX_OPEN_MINUTES } from '../../src/core/drills/limits.ts';
 import type { Opened } from '../../src/core/drills/opened.ts';
 import { formatBytes } from '../../src/core/format-bytes.ts';
@@ -100,6 +101,7 @@ async function verifyArtifactDecryptingIfAllowed(
   const violations = getFindingTexts('violation');
   const unread = getFindingTexts('unknown');
   if (violations.length > 0) return { outcome: 'failed', text: violations.join('; ') };
+  if (findings.some(isColdFinding)) return { outcome: 'unknown', text: unread.join('; ') };
   const why = [skipReason, ...unread].filter((text) => text !== undefined).join('; ');
   if (why !== '') return { outcome: 'unopened', text: `${why}. The stored file is unchanged since the backup` };
   return { outcome: 'passed', text: `${formatBytes(componentArtifact.artifact.plain.size)}, as in the backup` };

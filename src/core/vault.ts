@@ -1,4 +1,4 @@
-import { explainThaw, type Thaw } from './cold.ts';
+import { type ColdKey, describeColdKeys, explainThaw, type Thaw } from './cold.ts';
 import { defineError } from './errors.ts';
 import type { Sha256 } from './names.ts';
 import type { Clock } from './ports.ts';
@@ -173,12 +173,14 @@ export type VaultUnavailable = InstanceType<typeof VaultUnavailable>;
 /** An object exists, but cannot be read until it is thawed. This is neither damage nor an outage. */
 export class ColdObject extends defineError('ColdObject', 'external', undefined, VaultUnavailable) {
   readonly key: string;
-  readonly thaw: Thaw;
+  readonly objects: readonly ColdKey[];
 
-  constructor(url: string, key: string, thaw: Thaw, options?: ErrorOptions) {
-    super(`${key} in ${url} is in cold storage`, explainThaw([thaw]), options);
+  /** `others`: more cold objects that the same task needs. */
+  constructor(url: string, key: string, thaw: Thaw, options?: ErrorOptions & { readonly others?: readonly ColdKey[] }) {
+    const all = [{ key, thaw }, ...(options?.others ?? [])];
+    super(describeColdKeys(url, all), explainThaw(all), options);
     this.key = key;
-    this.thaw = thaw;
+    this.objects = all;
   }
 }
 

@@ -1,9 +1,10 @@
 import * as z from 'zod';
+import { toCanonicalBytes } from '../core/canonical.ts';
 import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
-import { ignoreViolation } from '../core/errors.ts';
+import { ignoreError, ignoreViolation } from '../core/errors.ts';
 import { NetworkName } from '../core/names.ts';
 import { createUnknownFinding, type Finding } from '../core/proof.ts';
-import type { Vault } from '../core/vault.ts';
+import { ColdObject, type Vault } from '../core/vault.ts';
 import { getManifestLog } from './chain/history.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';
 import { FORMAT_KEY } from './layout.ts';
@@ -14,16 +15,36 @@ import { readHeadManifest } from './manifest-log.ts';
 const VaultFormat = z.strictObject({ format: z.literal('ledgerhold/vault/1'), network: NetworkName });
 
 /** Undefined if the vault is empty. Rejects with `UnknownFormat` if its layout has another version. */
-export const readVaultFormat = async (vault: Vault): Promise<z.infer<typeof VaultFormat> | undefined> =>
-  (await readDocument(vault, FORMAT_KEY, VaultFormat))?.value;
+export async function readVaultFormat(vault: Vault): Promise<z.infer<typeof VaultFormat> | undefined> {
+  try {
+    return (await readDocument(vault, FORMAT_KEY, VaultFormat))?.value;
+  } catch (error) {
+    return inferColdFormat(vault, error);
+  }
+}
+
+/** For comparing two vaults. */
+export const readFormatBytes = (vault: Vault): Promise<Uint8Array | undefined> =>
+  vault.get(FORMAT_KEY).catch(async (error: unknown) => toCanonicalBytes(await inferColdFormat(vault, error)));
+
+/** The format is a vault's oldest object, so a lifecycle rule archives it first. Throws any other error. */
+async function inferColdFormat(vault: Vault, error: unknown): Promise<z.infer<typeof VaultFormat>> {
+  const network = error instanceof ColdObject ? await findNetworkInManifests(vault) : undefined;
+  if (network === undefined) throw error;
+
+  return { format: 'ledgerhold/vault/1', network };
+}
 
 /** The vault's network. If a rule by age has deleted the format, the newest manifest of a node says it. Unverified. */
-export async function findVaultNetwork(vault: Vault): Promise<NetworkName | undefined> {
-  const format = await readVaultFormat(vault);
-  if (format !== undefined) return format.network;
+export const findVaultNetwork = async (vault: Vault): Promise<NetworkName | undefined> =>
+  (await readVaultFormat(vault))?.network ?? findNetworkInManifests(vault);
+
+async function findNetworkInManifests(vault: Vault): Promise<NetworkName | undefined> {
   for (const kind of ['sets', 'chain'] as const) {
     for (const node of await listFolderNames(vault, kind)) {
-      const newest = await readHeadManifest(vault, getManifestLog({ kind }), node).catch(ignoreViolation);
+      const newest = await readHeadManifest(vault, getManifestLog({ kind }), node)
+        .catch(ignoreViolation)
+        .catch(ignoreError(ColdObject));
       if (newest !== undefined) return newest.value.network;
     }
   }

@@ -4,6 +4,7 @@ import { formatBytes } from '../../core/format-bytes.ts';
 import { type Deliverable, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
 import { mapAbortable } from '../../io/async/map-concurrent.ts';
 import { type CopySource, getCopySourceParams, type S3Bucket, getObjectParams as sourceKey } from '../s3/bucket.ts';
+import { createColdError, isColdRefusal } from '../s3/cold.ts';
 import { callS3IgnoringError, getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { type PartRange, splitIntoParts } from '../s3/part-sizes.ts';
 import { getNewMemberObjectParams, type MemberBucket, type PutRequest, toBase64Digest } from './bucket.ts';
@@ -29,6 +30,7 @@ export async function copySealedObject(
     return await copyViaMultipartUpload(target, source, request);
   } catch (error) {
     if (hasErrorName(error, 'NoSuchKey')) throw createMissingObjectError(item, { cause: error });
+    if (isColdRefusal(error)) throw await createColdError(vaultBucket, { key: item.key }, error);
     if (getHttpStatus(error) !== 412) throw error;
     // A 412 here means that the source changed. `completeUploadIfKeyAbsent` handles the condition on the member's key.
     throw createChangedObjectError(item);

@@ -76,14 +76,21 @@ function describeThaw(
   storageClass: string | undefined,
   isUnderWay: boolean,
 ): Thaw {
-  // Intelligent-Tiering moves the object itself back, and rejects a number of days.
-  const request = storageClass === TIERED_CLASS ? '{}' : `Days=${THAWED_DAYS}`;
-  const words = ['aws', 's3api', 'restore-object', '--bucket', bucket, '--restore-request', request];
-
-  if (region !== undefined) words.push('--region', region);
+  const place = ['--bucket', bucket];
+  if (region !== undefined) place.push('--region', region);
   // An endpoint may include a password.
-  if (endpoint !== undefined) words.push('--endpoint-url', endpoint.replace(/\/\/[^/]*@/, '//'));
-  if (id !== undefined) words.push(`--version-id=${id}`);
+  if (endpoint !== undefined) place.push('--endpoint-url', endpoint.replace(/\/\/[^/]*@/, '//'));
+  const format = (action: string, ...options: string[]): string =>
+    ['aws', 's3api', action, ...place, ...options].map(quoteShellArg).join(' ');
 
-  return { command: [...words, '--key'].map(quoteShellArg).join(' '), name: prefix + key, isUnderWay };
+  // Intelligent-Tiering moves the object itself back, and rejects a number of days.
+  const isTiered = storageClass === TIERED_CLASS;
+  const request = ['--restore-request', isTiered ? '{}' : `Days=${THAWED_DAYS}`];
+  const object = { name: prefix + key, isUnderWay };
+  if (id !== undefined)
+    return { ...object, command: format('restore-object', ...request, `--version-id=${id}`, '--key') };
+
+  const filter = (isTiered ? [TIERED_CLASS] : ARCHIVE_CLASSES).map((each) => `StorageClass=='${each}'`).join('||');
+  const listCommand = `${format('list-objects-v2')} --query "Contents[?${filter}].[Key]" --output text --prefix`;
+  return { ...object, command: format('restore-object', ...request, '--key'), listCommand };
 }

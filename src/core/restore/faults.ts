@@ -1,3 +1,4 @@
+import { COLD, isColdFinding } from '../cold.ts';
 import { findRestoreTest, getRepositoryReadAt, listDamage, listFailuresOnBase } from '../evidence/queries.ts';
 import type { Evidence, VaultRole } from '../evidence/record.ts';
 import { type BackupData, findBase } from '../kinds/kinds.ts';
@@ -114,7 +115,7 @@ export function listFaults(facts: BackupFacts, age?: AgeLimit): Fault[] {
     ...toFaults('replaced', 'unproven', getIfChecked(facts.replaced)),
     ...toFaults('discarded', 'unproven', getIfChecked(facts.discarded)),
     ...listRecordedFaults(facts.evidence, facts),
-    ...list(facts.archived).map(toArchivedFault),
+    ...listColdKeys(list(facts.archived), findings).map(toArchivedFault),
     ...toFaults('other-source', 'unproven', otherSources.length === 0 ? undefined : otherSources.join('; ')),
     ...toFaults('too-old', 'old', age && explainTooOld(facts.takenAt, age.now, age.policy)),
   ];
@@ -137,7 +138,7 @@ export const listChainFaults = (
   ...listViolations(findings),
   ...listDoubts(findings),
   ...listRecordedFaults(evidence, { files: evidence.damage.map(({ file }) => file) }),
-  ...archived.map(toArchivedFault),
+  ...listColdKeys(archived, findings).map(toArchivedFault),
 ];
 
 /** What earlier reads and restore tests hold against a backup, or against a part such as a base backup. */
@@ -163,12 +164,19 @@ const listViolations = (findings: readonly Finding[]): Fault[] =>
   );
 
 const listDoubts = (findings: readonly Finding[]): Fault[] =>
-  findings.flatMap(({ level, text }) => (level === 'unknown' ? toFaults('unverified', 'unproven', text) : []));
+  findings
+    .filter(({ level, code }) => level === 'unknown' && code !== COLD)
+    .flatMap(({ text }) => toFaults('unverified', 'unproven', text));
+
+/** The objects that a listing or a read has found cold. */
+export const listColdKeys = (archived: readonly string[], findings: readonly Finding[]): string[] => [
+  ...new Set([...archived, ...findings.filter(isColdFinding).map(({ about }) => about)]),
+];
 
 const toArchivedFault = (key: string): Fault => ({
   cause: 'archived',
   hazard: 'unproven',
-  text: `${key} is in an archive class, and cannot be read now`,
+  text: `${key} is in an archive class, and cannot be read until it is thawed`,
 });
 
 /** A backup that was read whole needs nothing that is damaged: one read covers the whole repository. */

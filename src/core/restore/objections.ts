@@ -139,23 +139,32 @@ export class NoSafeSet extends LedgerholdError {
   get lines(): readonly string[] {
     return this.message.split(/\n(?= {2})/);
   }
-  constructor(reason: string, passedOver: readonly PassedOver[], nearest?: Acceptance) {
+  constructor(
+    reason: string,
+    passedOver: readonly PassedOver[],
+    nearest?: Acceptance,
+    remedy = adviseOnChoice(nearest),
+  ) {
     const details = passedOver.map(({ id, why }) => `${id}: ${why.join('; ')}`);
-    super(
-      [reason, ...details].join('\n  '),
-      nearest === undefined
-        ? 'Name another backup; `ledgerhold list` lists them.'
-        : `Name another backup, or accept the problems of this one: \`ledgerhold restore plan --set ${nearest.id} --accept ${nearest.accept.join(' ')}\`.`,
-    );
+    super([reason, ...details].join('\n  '), remedy);
   }
 }
 
+function adviseOnChoice(nearest: Acceptance | undefined): string {
+  if (nearest === undefined) return 'Name another backup; `ledgerhold list` lists them.';
+  return `Name another backup, or accept the problems of this one: \`ledgerhold restore plan --set ${nearest.id} --accept ${nearest.accept.join(' ')}\`.`;
+}
+
 /** The error for a node of which no set can be chosen. `verdicts`: newest first. */
-export function explainNoSafeSet(verdicts: readonly Verdict<Candidate>[], named: string | undefined): NoSafeSet {
+export function explainNoSafeSet(
+  verdicts: readonly Verdict<Candidate>[],
+  named: string | undefined,
+  remedy?: string,
+): NoSafeSet {
   const wanted = verdicts.filter(({ id }) => id === (named ?? id));
   const nearest = wanted.find(({ accept }) => accept.length > 0);
   const [first] = wanted;
   if (first === undefined) return new NoSafeSet(`there is no backup${named === undefined ? '' : ` ${named}`}`, []);
-  if (named === undefined) return new NoSafeSet('every backup has a problem', verdicts, nearest);
-  return new NoSafeSet(first.why.join('; '), verdicts.slice(0, verdicts.indexOf(first)), nearest);
+  if (named === undefined) return new NoSafeSet('every backup has a problem', verdicts, nearest, remedy);
+  return new NoSafeSet(first.why.join('; '), verdicts.slice(0, verdicts.indexOf(first)), nearest, remedy);
 }

@@ -1,5 +1,6 @@
 import type * as Identity from '@azure/identity';
 import type * as Sdk from '@azure/storage-blob';
+import type { Thaw } from '../../core/cold.ts';
 import { quoteShellArg } from '../../core/shell-quote.ts';
 import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
@@ -41,18 +42,23 @@ async function* nameBrokenConnection(body: AsyncIterable<Uint8Array>): AsyncGene
   }
 }
 
-function formatThawCommand({ account, container, endpoint, credentials }: AzureSettings): string {
+function formatThawCommands(settings: AzureSettings): Pick<Thaw, 'command' | 'listCommand'> {
+  const { account, container, endpoint, credentials } = settings;
   const hasKey = credentials !== undefined || Boolean(process.env['AZURE_STORAGE_KEY']);
-  const words = ['az', 'storage', 'blob', 'set-tier', '--tier', 'Hot', '--auth-mode', hasKey ? 'key' : 'login'];
-
-  words.push('--account-name', account, '--container-name', container);
+  const words = ['--auth-mode', hasKey ? 'key' : 'login', '--account-name', account, '--container-name', container];
   if (endpoint !== undefined) words.push('--blob-endpoint', endpoint);
-  return [...words, '--name'].map(quoteShellArg).join(' ');
+
+  const place = words.map(quoteShellArg).join(' ');
+  const query = `"[?properties.blobTier=='Archive'].name"`;
+  return {
+    command: `az storage blob set-tier ${place} --tier Hot --name`,
+    listCommand: `az storage blob list ${place} --num-results '*' --query ${query} --output tsv --prefix`,
+  };
 }
 
 async function connect(settings: AzureSettings, sources: StoreSources): Promise<ObjectClient> {
   let container = await openContainer(settings, sources);
-  const thawCommand = formatThawCommand(settings);
+  const thawCommands = formatThawCommands(settings);
   return {
     async create(key, body, writeId, upload) {
       const send = (
@@ -99,7 +105,7 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
       for await (const { segment } of container.listBlobsFlat({ prefix }).byPage({ maxPageSize }))
         for (const { name: key, properties } of segment.blobItems) {
           const { contentLength: size = 0, lastModified: modifiedAt, accessTier, archiveStatus } = properties;
-          const thaw = { command: thawCommand, name: key, isUnderWay: archiveStatus !== undefined };
+          const thaw = { ...thawCommands, name: key, isUnderWay: archiveStatus !== undefined };
           // Azure's tier named Cold is read like any other.
           yield { key, size, modifiedAt, ...(accessTier === 'Archive' && { isArchived: true, thaw }) };
         }

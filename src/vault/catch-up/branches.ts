@@ -39,13 +39,14 @@ export const LeftOutBackup = z.object({
   slot: z.string().optional(),
   /**
    * - `damaged`: one of its files has no version with the right digest
+   * - `cold`: one of its files must be thawed first
    * - `expired`: it has a tombstone, but its files still have versions
    * - `later`: it was stored after `asOf`
    * - `set-aside`: an earlier `catch-up` has moved it to `forks/`
    * - `other-history`: it is not linked to the manifests that were taken
    * - `unknown-key`, `unsigned`: no version of its manifest has a signature of a trusted key
    */
-  reason: z.enum(['damaged', 'expired', 'later', 'set-aside', 'other-history', 'unknown-key', 'unsigned']),
+  reason: z.enum(['damaged', 'cold', 'expired', 'later', 'set-aside', 'other-history', 'unknown-key', 'unsigned']),
   /** When the store received the tombstone of an expired backup, or the manifest of any other. */
   at: z.string().optional(),
 });

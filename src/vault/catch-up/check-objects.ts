@@ -1,4 +1,5 @@
-import type { Vault } from '../../core/vault.ts';
+import { type ColdKey, isDocument } from '../../core/cold.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { tapStream } from '../artifact.ts';
 import { hashObject } from '../copies/cited-objects.ts';
@@ -30,10 +31,14 @@ export interface CheckedObjects {
   /** The keys that are missing or changed in the copy, and their backups. */
   readonly damaged: string[];
   readonly incomplete: string[];
+  readonly cold: ColdFile[];
 }
 
-/** `damaged` describes the copy's object; the other states describe the vault's. */
-type ObjectState = 'present' | 'missing' | 'different' | 'damaged';
+/** A file that the vault lacks, and that is cold in the copy. */
+export type ColdFile = ColdKey & Pick<Repair, 'backup'>;
+
+/** `damaged` and `cold` describe the copy's object; the other states describe the vault's. */
+type ObjectState = 'present' | 'missing' | 'different' | 'damaged' | 'cold';
 
 export const dropRepeatedKeys = (objects: readonly ObjectToTake[]): ObjectToTake[] =>
   [...Map.groupBy(objects, ({ key }) => key).values()].flatMap((same) => same.slice(0, 1));
@@ -59,13 +64,22 @@ export async function checkObjects(
   const wanted = dropRepeatedKeys(objects);
   context.progress?.expect(sumSizes(wanted.filter(({ isUnread }) => isUnread !== true)));
   const limit = createTransferLimit();
-  const states = await mapConcurrent(wanted, (each) => limit(each, () => checkObject(context, each, replaced)));
+  const cold: ColdFile[] = [];
+  const check = (object: ObjectToTake): Promise<ObjectState> =>
+    checkObject(context, object, replaced).catch((error: unknown) => {
+      // A log cannot continue without its documents.
+      if (!(error instanceof ColdObject) || isDocument(object.key)) throw error;
+      cold.push(...error.objects.map((each) => ({ ...object, ...each })));
+      return 'cold';
+    });
+  const states = await mapConcurrent(wanted, (each) => limit(each, () => check(each)));
 
   const having = (...some: ObjectState[]) => wanted.filter((_, index) => some.includes(states[index] ?? 'present'));
   const damaged = new Set(having('damaged').map(({ key }) => key));
   return {
     take: await mapConcurrent(having('missing', 'different'), (each) => addSize(context.copy, each)),
     remove: having('different').map(({ key }) => key),
+    cold,
     damaged: [...damaged],
     incomplete: [...new Set(objects.flatMap(({ key, backup }) => (damaged.has(key) && backup) || []))],
   };
@@ -84,18 +98,25 @@ async function checkObject(
 ): Promise<ObjectState> {
   signal.throwIfAborted();
   const mayExist = !replaced.has(key) && histories?.has(key) !== false;
-  const exists = mayExist && (await vault.stat(key)) !== undefined;
+  const own = mayExist ? await vault.stat(key) : undefined;
+  const exists = own !== undefined;
   if (sha256 === undefined) return exists ? 'present' : 'missing';
 
   if (isUnread && !exists) {
-    const hasSize = copy.isMember || (await copy.vault.stat(key))?.size === size;
-    return hasSize ? 'missing' : 'damaged';
+    if (copy.isMember) return 'missing';
+    const stored = await copy.vault.stat(key);
+    if (stored === undefined || stored.size !== size) return 'damaged';
+
+    // Rejects if the file is cold, before anything is copied.
+    if (stored.isArchived ?? stored.mayBeArchived) await Array.fromAsync(copy.vault.read(key, { start: 0, end: 0 }));
+    return 'missing';
   }
 
   const isIntactIn = async (place: Vault): Promise<boolean> => {
     const read: Vault['read'] = (...args) => tapStream(place.read(...args), ({ length }) => progress?.advance(length));
     return (await hashObject({ read }, key, signal)) === sha256;
   };
+  if (own?.isArchived === true && own.size === (size ?? own.size)) return 'present';
   if (exists && (await isIntactIn(vault))) return 'present';
   if (!(await isIntactIn(copy.vault))) return 'damaged';
   return exists ? 'different' : 'missing';

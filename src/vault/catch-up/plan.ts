@@ -28,6 +28,7 @@ import {
 } from './branches.ts';
 import {
   type CheckContext,
+  type ColdFile,
   checkObjects,
   deferLargeFiles,
   dropRepeatedKeys,
@@ -62,6 +63,8 @@ export interface CatchUpPlan {
   readonly hasInvalidRecords?: boolean;
   /** The backups of which neither the vault nor the copy has all files. */
   readonly incomplete: readonly string[];
+  /** These are not in `take` either. After their thaw, another catch-up takes them. */
+  readonly cold: readonly ColdFile[];
 }
 
 /**
@@ -97,9 +100,9 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
   const { telling = [], other = [] } = Object.groupBy(records.take, (key) => (mayBeAbsent(key) ? 'other' : 'telling'));
   const lacksRecords = telling.length > 0 && records.remove.every((key) => repairedKeys.has(key));
   if (branches.length === 0 && !records.isBehind && !lacksRecords) {
-    const { take, remove, incomplete } = repairs;
-    if (take.length + remove.length + incomplete.length === 0) return undefined;
-    return { branches, take, remove, incomplete, duplicate: [], damage: [] };
+    const { take, remove, incomplete, cold } = repairs;
+    if (take.length + remove.length + incomplete.length + cold.length === 0) return undefined;
+    return { branches, take, remove, incomplete, cold, duplicate: [], damage: [] };
   }
 
   const manifests = branches.flatMap((each) => each.theirs);
@@ -120,6 +123,7 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
     damage: [...checked.damaged.map((key) => `${key} is missing or has changed`), ...damage],
     hasInvalidRecords: damage.length > 0,
     incomplete: [...repairs.incomplete, ...checked.incomplete],
+    cold: [...repairs.cold, ...checked.cold],
   };
 }
 

@@ -129,6 +129,10 @@ async function chooseFiles(choice: VersionChoice, manifest: AnyManifest, { isExp
       choice.choose(version);
       return true;
     }
+
+    // The right version may be cold. Whoever copies it then asks for its thaw, and reports no damage.
+    const cold = readsAll ? undefined : listFitting(choice, cited).find(({ isArchived }) => isArchived);
+    if (cold !== undefined) choice.choose(cold);
     return false;
   };
   // The first round chooses the chunk lists and the records of chain files, from which the second one reads more keys.

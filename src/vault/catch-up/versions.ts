@@ -1,5 +1,13 @@
+import { isDocument } from '../../core/cold.ts';
 import { isObject, tryParseJson } from '../../core/json.ts';
-import { NoSuchKey, ObjectTooLarge, type ObjectVersion, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import {
+  ColdObject,
+  NoSuchKey,
+  ObjectTooLarge,
+  type ObjectVersion,
+  type Vault,
+  VaultUnavailable,
+} from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { sha256 } from '../../io/digest.ts';
 import { isServerOutage } from '../../io/outages.ts';
@@ -128,6 +136,10 @@ export class VersionChoice {
   async #tryRead<T>(version: ObjectVersion, use: (read: Vault['read']) => Promise<T>): Promise<T | undefined> {
     this.#source.signal.throwIfAborted();
     return use(() => this.#source.read(version)).catch((error: unknown) => {
+      // Skipping an original document would hide its backups. A later version may be an attacker's.
+      const isOriginal = this.listStored(version.key)[0] === version && !this.isLate(version);
+      if (error instanceof ColdObject && isDocument(version.key) && isOriginal) throw error;
+
       if (error instanceof VaultUnavailable && !isServerOutage(error)) this.#source.onUnreadable(error);
       else if (!(error instanceof ObjectTooLarge)) throw error;
       return undefined;

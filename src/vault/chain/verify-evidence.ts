@@ -6,6 +6,7 @@ import {
   type EndEvidence,
   hasBftBlocks,
 } from '../../core/chain/chain.ts';
+import { isColdFinding } from '../../core/cold.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createNote, createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -23,6 +24,7 @@ export async function verifyAgreement(vault: Vault, manifest: ChainManifest): Pr
   const findings: Finding[] = [];
   const { key, sha256 } = manifest.agreement;
   const found = await readOrAddFinding(findings, key, () => readDocument(vault, key, ChainAgreement));
+  if (findings.some(isColdFinding)) return { agreement: undefined, findings };
   if (found === undefined || found.sha256 !== sha256) {
     const text = `${key} is missing, or has changed since it was stored`;
     return { agreement: undefined, findings: [...findings, createViolation('EVIDENCE_CHANGED', key, text)] };

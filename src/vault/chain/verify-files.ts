@@ -1,9 +1,13 @@
 import type { ChainRecord } from '../../core/chain/chain.ts';
+import { createColdFinding } from '../../core/cold.ts';
 import type { VerifiedBlocks, VerifiedChain } from '../../core/members/copy-checkpoint.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
+import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { resolveTier } from '../cold.ts';
 import type { Document } from '../documents.ts';
 import { getChainFileKey, getChainPrefix } from '../layout.ts';
+import { isKeyOfKind } from '../parse-key.ts';
 import { type BytesOptions, verifySize, verifyStoredSha256 } from '../verify-files.ts';
 
 export interface BlocksRequest {
@@ -48,6 +52,13 @@ export interface ChainFilesResult extends Pick<BlocksResult, 'findings' | 'block
   readonly bytes: number;
 }
 
+interface ChainListing {
+  readonly objects: readonly StoredObject[];
+  readonly sizes: ReadonlyMap<string, number>;
+  /** The last manifest that is cold, or has a cold record. */
+  readonly coldUpTo: number | undefined;
+}
+
 /** Most files are small, so request latency costs as much as the transfer. */
 const FILE_CONCURRENCY = 8;
 
@@ -55,7 +66,7 @@ const FILE_CONCURRENCY = 8;
 export async function verifyChainFiles(
   chain: Omit<BlocksRequest, 'records' | 'earlier'>,
   knownRecords: readonly RecordWithManifestSeq[],
-  sizes: ReadonlyMap<string, number>,
+  { objects, sizes, coldUpTo = 0 }: ChainListing,
   options: ChainFileOptions,
 ): Promise<ChainFilesResult> {
   if (options.chainFiles === false) return { findings: [], filesSkipped: 0, bytes: 0 };
@@ -66,21 +77,49 @@ export async function verifyChainFiles(
   const checkSize = ({ record }: RecordWithManifestSeq) => verifySize(toStoredFile(node, record.value), sizes);
   const missing = unverified.flatMap(checkSize);
   if (verified === undefined) missing.push(...noteIfAllChainFilesMissing(node, knownRecords, sizes));
-  if (options.depth === 'structure') return { findings: missing, filesSkipped: 0, bytes: 0 };
 
   const present = unverified.filter((entry) => checkSize(entry).length === 0);
   const newestSeq = knownRecords.reduce((highest, { seq }) => Math.max(highest, seq), 0);
   const wanted = options.newest === true ? present.filter(({ seq }) => seq === newestSeq) : present;
-  const records = wanted.map(({ record }) => record.value);
+  const getKey = ({ record }: RecordWithManifestSeq): string => getChainFileKey(node, record.value.file.name);
+
+  const cold = await findColdFiles(options.vault, objects, options.depth === 'structure' ? [] : wanted.map(getKey));
+  const unread = [...missing, ...[...cold].map(createColdFinding)];
+  if (options.depth === 'structure') return { findings: unread, filesSkipped: 0, bytes: 0 };
+
+  const records = wanted.filter((entry) => !cold.has(getKey(entry))).map(({ record }) => record.value);
+  // The validators of a block follow from the blocks before it, so blocks are checked only after the last cold file.
+  const lastGap = wanted.findLastIndex((entry) => entry.seq <= coldUpTo || cold.has(getKey(entry)));
+  const unbroken = wanted.slice(lastGap + 1).map(({ record }) => record.value);
   // A missing file breaks the sequence of blocks, which must not be taken for another branch.
-  const earlier = missing.length === 0 ? (verified?.blocks ?? undefined) : undefined;
-  const { findings, blocks } = await readFiles({ ...chain, records, earlier }, options);
+  const isContinued = missing.length === 0 && lastGap === -1 && coldUpTo === 0;
+  const earlier = isContinued ? (verified?.blocks ?? undefined) : undefined;
+  const { findings, blocks } = await readFiles(records, { ...chain, records: unbroken, earlier }, options);
 
   const bytes = records.reduce((sum, { file }) => sum + file.size, 0);
-  return { findings: [...missing, ...findings], blocks, filesSkipped: present.length - wanted.length, bytes };
+  return { findings: [...unread, ...findings], blocks, filesSkipped: present.length - wanted.length, bytes };
 }
 
-async function readFiles(request: BlocksRequest, options: ChainFileOptions): Promise<BlocksResult> {
+/** Looks up the tier only of the files that are about to be read. */
+async function findColdFiles(
+  vault: Vault,
+  objects: readonly StoredObject[],
+  toRead: readonly string[],
+): Promise<Set<string>> {
+  const wanted = new Set(toRead);
+  const suspects = objects.filter(
+    ({ key, isArchived, mayBeArchived }) => isArchived ?? (mayBeArchived && wanted.has(key)),
+  );
+  const resolved = await mapConcurrent(suspects, (object) => resolveTier(vault, object));
+
+  return new Set(resolved.flatMap(({ key, isArchived }) => (isArchived && isKeyOfKind(key, 'chain file') ? key : [])));
+}
+
+async function readFiles(
+  records: readonly ChainRecord[],
+  request: BlocksRequest,
+  options: ChainFileOptions,
+): Promise<BlocksResult> {
   const { findings, intact, blocks } = (await options.deepChain?.(request)) ?? { findings: [] };
 
   // The check of blocks stops at damage. The digest then tells a changed file from one that was stored like that.
@@ -92,7 +131,7 @@ async function readFiles(request: BlocksRequest, options: ChainFileOptions): Pro
     options.vault.onFileCheck?.({ file: file.key, outcome: 'whole' });
     return [];
   };
-  const changed = await mapConcurrent(request.records, verifyDigest, FILE_CONCURRENCY);
+  const changed = await mapConcurrent(records, verifyDigest, FILE_CONCURRENCY);
 
   return { findings: [...changed.flat(), ...findings], blocks };
 }

@@ -1,5 +1,6 @@
 import { type BlockRef, type ChainAgreement, type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import type { KnownLog } from '../../core/checkpoint.ts';
+import { isColdFinding } from '../../core/cold.ts';
 import type { Json } from '../../core/json.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
@@ -10,7 +11,6 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainPrefix, getRecordKey } from '../layout.ts';
 import { listDocumentNumbers } from '../numbered.ts';
-import { listObjects } from '../sets/open-log.ts';
 import type { EvidenceReader } from '../trust.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
 import {
@@ -62,8 +62,6 @@ interface VerifiedHistory {
   readonly signers: readonly string[];
   /** The manifest `branchSeq`, and the records that were part of the chain then. Lacks what a checkpoint covers. */
   readonly branch: { readonly head: Document<ChainManifest> | undefined; readonly records: readonly ChainRecord[] };
-  /** The keys of its objects in an archive class. */
-  readonly archived: ReadonlySet<string>;
   readonly blocks: ChainFilesResult['blocks'];
 }
 
@@ -97,6 +95,9 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const entries = await mapConcurrent(seqs, async (seq) => ({ seq, ...(await readManifestWithRecords(context, seq)) }));
   const { branchSeq = Number.POSITIVE_INFINITY } = options;
   const branchHead = entries.findLast(({ seq, manifest }) => seq <= branchSeq && manifest !== undefined)?.manifest;
+  // Up to the last cold manifest or record, the sequence of blocks is unknown. It resumes with the next record.
+  const coldUpTo = entries.findLast(hasColdDocument)?.seq;
+  const resumesAt = entries.find(({ seq, records }) => seq > (coldUpTo ?? 0) && records.length > 0)?.seq ?? Infinity;
   for (const { seq, manifest, findings: own, records, agreement } of entries) {
     findings.push(...own, ...verifyManifestLink(slots, manifest, seq, before));
     before = manifest;
@@ -105,7 +106,9 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     signers.add(value.signer);
     const applied = applyManifestRecords(context, value, records, knownRecords, canonical);
     if (manifest === branchHead) branch = { head: manifest, records: canonical.map(({ record }) => record.value) };
-    findings.push(...applied.findings, ...agreement.findings);
+    const isSequenceKnown = coldUpTo === undefined || (seq > resumesAt && value.orphaned.length === 0);
+    findings.push(...applied.findings.filter(({ code }) => isSequenceKnown || code !== 'RECORD_UNKNOWN'));
+    findings.push(...agreement.findings);
     for (const { record } of records) {
       if (record) findings.push(...verifyRecordEvidence(record.key, record.value, agreement.agreement));
     }
@@ -115,7 +118,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     }
     const added = value.records.flatMap((record) => knownRecords.get(record.sha256)?.record.value ?? []);
     units.push(buildManifestObjectList(manifest, added));
-    findings.push(...verifyBlockContinuity(manifest, canonical, applied.changedFrom, known.head));
+    if (isSequenceKnown) findings.push(...verifyBlockContinuity(manifest, canonical, applied.changedFrom, known.head));
     manifests.push({
       seq: Seq.parse(seq),
       sha256,
@@ -124,16 +127,17 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
       ...countFiles(),
     });
   }
-  const { sizes, archived } = await listObjects(vault, [getChainPrefix(node)]);
+  const objects = await Array.fromAsync(vault.list(getChainPrefix(node)));
+  const sizes = new Map(objects.map(({ key, size }) => [key, size]));
   const genesis = await verifyGenesisVersions(context, sizes.keys());
   findings.push(...genesis.findings);
   const chain = { node, network, storedGenesis: genesis.text };
-  const verifyFiles = () => verifyChainFiles(chain, [...knownRecords.values()], sizes, options);
+  const verifyFiles = () => verifyChainFiles(chain, [...knownRecords.values()], { objects, sizes, coldUpTo }, options);
   const read = await (options.queueFiles ? options.queueFiles(verifyFiles) : verifyFiles());
   for (const finding of read.findings) findings.push(finding);
   const isNew = options.known?.isNew ?? (() => true);
-  const cited = new Set(units.flatMap(({ objects }) => objects.map(({ key }) => key)));
-  findings.push(...noteStrayChainObjects(node, [...sizes.keys()].filter(isNew), cited));
+  const cited = new Set(units.flatMap((unit) => unit.objects.map(({ key }) => key)));
+  if (coldUpTo === undefined) findings.push(...noteStrayChainObjects(node, [...sizes.keys()].filter(isNew), cited));
   const head = canonical.at(-1)?.record.value.end ?? known.head;
   const report = {
     node,
@@ -150,7 +154,6 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     units: fillObjectSizes(units, sizes),
     signers: [...signers],
     branch,
-    archived,
     blocks: read.blocks,
   };
 }
@@ -164,6 +167,9 @@ interface ReadRecord {
   readonly record: Document<ChainRecord> | undefined;
   readonly findings: readonly Finding[];
 }
+
+const hasColdDocument = (entry: Pick<ReadRecord, 'findings'> & { readonly records: readonly ReadRecord[] }): boolean =>
+  [entry, ...entry.records].some(({ findings }) => findings.some(isColdFinding));
 
 /** Reads a manifest, its records and its agreement. */
 async function readManifestWithRecords(context: VerifyContext, seq: number) {
@@ -206,7 +212,7 @@ function applyManifestRecords(
     const { record, findings: ofRecord = [] } = records[index] ?? {};
     findings.push(...ofRecord);
     if (record === undefined) {
-      findings.push(createViolation('RECORD_MISSING', key, `${key} is missing`));
+      if (!ofRecord.some(isColdFinding)) findings.push(createViolation('RECORD_MISSING', key, `${key} is missing`));
       continue;
     }
     const { value: own } = record;

@@ -1,4 +1,5 @@
 import { type ChainManifest, ChainRecord, HistoryDamaged, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
+import { isColdFinding } from '../../core/cold.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createViolation, type Finding } from '../../core/proof.ts';
 import { listChainFaults } from '../../core/restore/faults.ts';
@@ -97,7 +98,7 @@ async function findChainDamage(
     if (record?.sha256 === sha256) {
       const { name, size } = record.value.file;
       findings.push(...verifySize({ key: getChainFileKey(node, name), size }, sizes));
-    } else
+    } else if (!findings.some((finding) => isColdFinding(finding) && finding.about === key))
       findings.push(createViolation('RECORD_CHANGED', key, `${key} is missing or has changed since it was stored`));
   }
   if (findings.length > 0) return findings;

@@ -1,6 +1,7 @@
 import type * as z from 'zod';
 import { coversSeq, type Gap } from '../../core/sets/gap.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { HISTORY } from '../chain/history.ts';
 import { createSeqRange } from '../concurrency.ts';
@@ -15,13 +16,14 @@ import { readRetentionSummary } from '../sets/summary.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { hashObject } from './cited-objects.ts';
 import { prepareBackups } from './copy-ahead.ts';
-import { type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
+import { type CopyContext, copyObjectOrMarkDamaged, copyWithSignature, skipIfCold } from './copy-object.ts';
 import {
   type BackupCopyContext,
   copyCitedObjects,
   copyClosingDocuments,
   copySignedDocument,
   createPass,
+  type Pass,
   removeLeftover,
 } from './copy-pass.ts';
 
@@ -43,9 +45,14 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
     return manifest && { manifest, tombstone, isExpired: tombstone !== undefined || isExpiredThere(seq) };
   };
   // A backup expires in the copy only once a newer one is whole there, so that a failed copy never leaves it empty.
-  const countDamage = () => context.damaged.size + context.damagedCopies.size;
+  const countDamage = () => context.damaged.size + context.damagedCopies.size + (context.cold?.length ?? 0);
   let postponed: Document<Tombstone> | undefined;
-  for await (const backup of prepareBackups(pass, SETS, createSeqRange(heads.ours).filter(isDue), readBackup)) {
+  for await (const backup of prepareBackups(
+    pass,
+    SETS,
+    createSeqRange(heads.ours).filter(isDue),
+    skipColdBackups(pass, readBackup),
+  )) {
     const { manifest, isExpired } = backup;
     const { seq } = manifest.value;
     const damagedBefore = countDamage();
@@ -67,7 +74,16 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
     await copySignedDocument(pass, postponed, false);
     postponed = undefined;
   }
-  if (countDamage() > 0) await omitAcceptedLosses(context, node);
+  if (context.damaged.size + context.damagedCopies.size > 0) await omitAcceptedLosses(context, node);
+}
+
+/** A cold manifest or tombstone needs a thaw only if the copy lacks it. */
+function skipColdBackups<T>(pass: Pass, read: (seq: number) => Promise<T>): (seq: number) => Promise<T | undefined> {
+  return (seq) =>
+    read(seq).catch(async (error: unknown) => {
+      const isCopied = error instanceof ColdObject && (await pass.findCopy(error.key)) !== undefined;
+      return isCopied ? undefined : skipIfCold(pass, error);
+    });
 }
 
 /** A file that was given up may stay missing or changed in both vaults, because its backup is still needed. */
@@ -110,7 +126,12 @@ export async function copyChainBackups(context: BackupCopyContext, node: string,
     return manifest && { manifest, isExpired: false };
   };
 
-  for await (const run of prepareBackups(pass, HISTORY, createSeqRange(heads.ours).slice(first), readRun)) {
+  for await (const run of prepareBackups(
+    pass,
+    HISTORY,
+    createSeqRange(heads.ours).slice(first),
+    skipColdBackups(pass, readRun),
+  )) {
     for (const key of await copyCitedObjects(pass, run)) context.damaged.add(key);
     await copyClosingDocuments(pass, run);
   }

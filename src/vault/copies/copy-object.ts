@@ -1,9 +1,11 @@
+import type { ColdKey } from '../../core/cold.ts';
 import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { Hold } from '../../core/sets/hold.ts';
-import { KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '../../core/vault.ts';
+import { ColdObject, KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '../../core/vault.ts';
 import { sha256 as computeSha256 } from '../../io/digest.ts';
 import { tapSha256 } from '../../io/hash-stream.ts';
 import { tapStream } from '../artifact.ts';
+import { isListedAlike } from '../cold.ts';
 import { type Document, readIfIntact } from '../documents.ts';
 import { FORMAT_KEY, getSignatureKey } from '../layout.ts';
 import { hashObject } from './cited-objects.ts';
@@ -75,6 +77,8 @@ export interface CopyContext {
   readonly signal: AbortSignal;
   /** Keys in `from` that are missing or damaged. */
   readonly damaged: Set<string>;
+  /** Collects the cold objects of `from`, which are skipped. Without it, a cold object ends the copy. */
+  readonly cold?: ColdKey[];
   readonly onObject: (key: string, size: number) => void;
   readonly large: LargeCopy | undefined;
   readonly progress?: CopyProgress | undefined;
@@ -96,7 +100,7 @@ export async function readAhead<T extends ObjectToCopy>(
   const isWanted = withFiles || /\.(json|sig|entry)$/.test(key);
   if (!isWanted || size > MAX_AHEAD_BYTES || bytes !== undefined) return object;
 
-  return { ...object, bytes: await from.get(key).catch(ignoreError(ObjectTooLarge)) };
+  return { ...object, bytes: await from.get(key).catch(ignoreError(ObjectTooLarge, ColdObject)) };
 }
 
 /** Like `copyObjectOrMarkDamaged`, for many objects side by side. Resolves to the keys that `from` no longer has. */
@@ -130,10 +134,16 @@ export async function copyObjectOrMarkDamaged(
     else onObject(key, copied);
   } catch (error) {
     if (error instanceof NoSuchKey) return false;
-    if (!(error instanceof KeyTaken)) throw error;
-    if (await doCopiesDiffer(context, key, sha256)) throw new CopiesDiffer(key, from, to);
+    if (!(error instanceof KeyTaken)) skipIfCold(context, error);
+    else if (await doCopiesDiffer(context, key, sha256)) throw new CopiesDiffer(key, from, to);
   }
   return true;
+}
+
+/** Notes a cold object, so that newer backups are copied all the same. Throws any other error. */
+export function skipIfCold({ cold }: CopyContext, error: unknown): undefined {
+  if (cold === undefined || !(error instanceof ColdObject)) throw error;
+  cold.push(...error.objects);
 }
 
 /** Like `LargeCopy.copy`, for an object of any size. */
@@ -158,11 +168,12 @@ async function copyByStreaming({ from, to, signal, progress }: CopyContext, key:
 }
 
 /** Compares both copies of an object. If the one in `from` is damaged, only adds the key to `damaged`. */
-export async function doCopiesDiffer(
-  { from, to, damaged }: CopyContext,
-  key: string,
-  sha256?: string,
-): Promise<boolean> {
+export async function doCopiesDiffer(context: CopyContext, key: string, sha256?: string): Promise<boolean> {
+  const differ = await doBytesDiffer(context, key, sha256).catch(ignoreError(ColdObject));
+  return differ ?? !(await isListedAlike(context.from, context.to, key));
+}
+
+async function doBytesDiffer({ from, to, damaged }: CopyContext, key: string, sha256?: string): Promise<boolean> {
   const ours = await hashObject(from, key);
   const isDamaged = sha256 !== undefined && ours !== sha256;
   if (isDamaged) damaged.add(key);

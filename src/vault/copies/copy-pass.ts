@@ -1,6 +1,7 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
-import type { StoredObject, Vault, VaultJanitor } from '../../core/vault.ts';
+import { ColdObject, type StoredObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { verifySignature } from '../../io/signatures.ts';
@@ -17,6 +18,7 @@ import {
   copyWithSignature,
   doCopiesDiffer,
   type ObjectToCopy,
+  skipIfCold,
   sumSizes,
 } from './copy-object.ts';
 import { createTransferLimit } from './copy-order.ts';
@@ -132,9 +134,16 @@ export async function copySignedDocument(
   const store = pass.visited.has(signatureKey) ? copyDocument : copyWithSignature;
   if (copy === undefined || (await pass.findCopy(signatureKey)) === undefined)
     return store(pass, document).catch(async (error: unknown) => {
-      if (!(error instanceof CopiesDiffer && (await hasEquivalentTombstone(pass.to, document)))) throw error;
+      if (!(error instanceof CopiesDiffer && (await hasEquivalentTombstone(pass.to, document))))
+        skipIfCold(pass, error);
     });
-  if (pass.recheck !== 'documents') return;
+  if (pass.recheck === 'documents') await compareSignedCopy(pass, document).catch(ignoreError(ColdObject));
+}
+
+async function compareSignedCopy(pass: Pass, document: Document<{ readonly signer: string }>): Promise<void> {
+  const { key, sha256 } = document;
+  const signatureKey = getSignatureKey(key, sha256);
+
   if ((await hashObject(pass.to, key)) !== sha256 && !(await hasEquivalentTombstone(pass.to, document)))
     pass.damagedCopies.add(key);
   // Two signatures of the same bytes may differ, and both be valid.

@@ -3,9 +3,10 @@ import { defineError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/json.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { parseKnownFields } from '../../core/unknown-fields.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { listFolders } from '../../core/vault-folders.ts';
 import { sha256 } from '../../io/digest.ts';
+import { isListedAlike } from '../cold.ts';
 import {
   getChainManifestsPrefix,
   getLightningKey,
@@ -56,9 +57,10 @@ export async function compareLog(vault: Vault, copy: Vault, log: NumberedKeys): 
   const ours = await findNewestNumber(vault, log, theirs);
   const result = (state: LogComparison['state'], n: number) => ({ log, ours, theirs, state, key: log.keyOf(n) });
   const common = Math.min(ours, theirs);
-  if (common > 0) {
-    const key = log.keyOf(common);
-    const [own, other] = await Promise.all([vault.get(key), copy.get(key)]);
+  const key = log.keyOf(common);
+  const entries = common > 0 ? await readBothEntries(vault, copy, key) : undefined;
+  if (entries !== undefined) {
+    const [own, other] = entries;
     if (own === undefined || other === undefined || Buffer.compare(own, other) !== 0) {
       // A copy of our entry has our signature beside it, even if its bytes have changed.
       const isOtherBranch =
@@ -72,6 +74,16 @@ export async function compareLog(vault: Vault, copy: Vault, log: NumberedKeys): 
   const newest = log.keyOf(theirs);
   const bytes = await copy.get(newest);
   return result(isManifest(bytes) || (await isAsSigned(copy, newest, bytes)) ? 'behind' : 'copy-damaged', theirs);
+}
+
+/** Undefined if one of them is cold, and the listings show that they are the same. */
+async function readBothEntries(vault: Vault, copy: Vault, key: string) {
+  try {
+    return await Promise.all([vault.get(key), copy.get(key)]);
+  } catch (error) {
+    if (error instanceof ColdObject && (await isListedAlike(vault, copy, key))) return undefined;
+    throw error;
+  }
 }
 
 /** Also if the vault's entry is damaged: a repair would otherwise mix the two branches. */

@@ -18,6 +18,7 @@ import {
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { computeStreamSha256 } from '../../io/digest.ts';
 import { tapSha256 } from '../../io/hash-stream.ts';
 import type { SigningPorts } from '../trust.ts';
@@ -198,7 +199,7 @@ export class MemberDeliverySession {
     } catch (error) {
       if (vaultFailure !== undefined) throw vaultFailure.error;
       // Some destinations copy from the vault themselves, and report damage there.
-      if (isDamageError(error) && error !== this.error) throw error;
+      if ((isDamageError(error) || error instanceof ColdObject) && error !== this.error) throw error;
       this.stop(this.#signal.aborted ? this.#signal.reason : error);
       return undefined;
     }

@@ -1,11 +1,20 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { createForeignHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
+import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
 import { HISTORY } from '../chain/history.ts';
-import { type DestinationMarker, getChainManifestKey, getDestinationMarkerKey } from '../layout.ts';
+import { assertThawed } from '../cold.ts';
+import {
+  type DestinationMarker,
+  getChainManifestKey,
+  getChainPrefix,
+  getDestinationMarkerKey,
+  parseBlockRange,
+} from '../layout.ts';
+import { listKeys } from '../listing.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { isKeyOfKind } from '../parse-key.ts';
 import { VaultOutdated } from './compare-logs.ts';
 import {
   assertManifestUnchanged,
@@ -45,8 +54,8 @@ interface DeliveryContext extends DeliveryPorts {
 }
 
 /**
- * Stores what a member lacks, chain by chain. A damaged chain is delivered up to the damage, and does not stop the
- * others: resolves to the errors. Rejects with the vault's errors, or the reason of `signal`.
+ * Stores what a member lacks, chain by chain. A chain is delivered up to a damaged or cold object, and does not stop
+ * the others: resolves to the errors. Rejects with the vault's errors, or the reason of `signal`.
  */
 export async function deliverChains(
   ports: DeliveryPorts,
@@ -59,7 +68,7 @@ export async function deliverChains(
   const damages: unknown[] = [];
   const deferDamage = (work: Promise<void>) =>
     work.catch((error: unknown) => {
-      if (!isDamageError(error)) throw error;
+      if (!isDamageError(error) && !(error instanceof ColdObject)) throw error;
       damages.push(error);
     });
   const context: DeliveryContext = {
@@ -201,7 +210,17 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
     failures.push(error);
   }
   while (inFlight.length > 0) await finishOldestUnit();
+  if (failures[0] instanceof ColdObject) await assertLaterFilesThawed(vault, node, failures[0].key);
   if (failures.length > 0) throw failures[0];
+}
+
+/** Names all cold files that the member still needs. Otherwise each would take a thaw of its own. */
+async function assertLaterFilesThawed(vault: Vault, node: string, coldKey: string): Promise<void> {
+  const getFirstBlock = (key: string): number => parseBlockRange(key)?.[0] ?? 0;
+  const files = (await listKeys(vault, getChainPrefix(node))).filter((key) => isKeyOfKind(key, 'chain file'));
+  const later = files.filter((key) => getFirstBlock(key) >= getFirstBlock(coldKey));
+
+  if (files.includes(coldKey)) await assertThawed(vault, later);
 }
 
 /** Waits until a unit's other objects are sent, then queues its manifest and signature. */

@@ -1,5 +1,6 @@
+import { ignoreError } from '../../core/errors.ts';
 import type { Result, VaultRole } from '../../core/evidence/record.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { type CitedObject, hashObject } from '../copies/cited-objects.ts';
 import { readEvidence } from '../evidence.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
@@ -19,8 +20,9 @@ function getVaults({ ports }: Pass, role: VaultRole): { own: RepairedVault; othe
 export async function readUnit(pass: Pass, unit: ReadUnit): Promise<void> {
   const { extent, role } = unit;
   const { vault } = getVaults(pass, role).own;
-  const cited = await unit.listFiles(vault);
-  const files = cited && (await hashUnit(pass, unit, cited));
+  // A backup may have turned cold since the daily listing. The next one marks it.
+  const cited = await unit.listFiles(vault).catch(ignoreError(ColdObject));
+  const files = cited && (await hashUnit(pass, unit, cited).catch(ignoreError(ColdObject)));
   if (files === undefined) return;
   const damaged = files.filter(({ key, sha256 }) => pass.digests.get(`${role} ${key}`) !== sha256);
   if (damaged.length === 0) {

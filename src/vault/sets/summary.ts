@@ -1,7 +1,8 @@
+import { ignoreError } from '../../core/errors.ts';
 import { MAX_SEQ, type Sha256 } from '../../core/names.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { RetentionSummary } from '../../core/sets/summary.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readIfIntact } from '../documents.ts';
 import { getManifestKey, getTombstonesPrefix } from '../layout.ts';
@@ -46,7 +47,7 @@ export async function readRetentionSummary(
   let tried = 0;
   for await (const { key } of vault.list(getSummariesPrefix(node), '', NEWEST_KEYS)) {
     if (!/\/\d{8}-\d{8}-[0-9a-f]{8}\.json$/.test(key)) continue;
-    const summary = await readSummaryIfValid(vault, node, key, options);
+    const summary = await readSummaryIfValid(vault, node, key, options).catch(ignoreError(ColdObject));
     tried += 1;
     if (summary !== undefined || tried === MAX_SUMMARIES_TRIED) return summary;
   }

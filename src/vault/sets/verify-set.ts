@@ -1,5 +1,6 @@
 import { isSameJson } from '../../core/canonical.ts';
 import { ChainManifest } from '../../core/chain/chain.ts';
+import { COLD } from '../../core/cold.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
@@ -61,8 +62,8 @@ export async function verifyBackupContents(
   const receipts = await loadCitedReceipts(vault, manifest, findings);
   const artifacts = checkCitedArtifacts(manifest, receipts, findings);
   const known = getProtocolOrAddFinding(manifest, key, getProtocol, findings);
-  // Without a receipt of a newer release, the order and the positions cannot be judged.
-  if (known === undefined || findings.some(({ code }) => code === 'FORMAT_UNKNOWN'))
+  // If a receipt is cold or of a newer release, the order and the positions cannot be judged.
+  if (known === undefined || findings.some(({ code }) => code === 'FORMAT_UNKNOWN' || code === COLD))
     return { protocol: known, findings, comparisons: [], artifacts, receipts };
   const protocol = { ...known, laws: restrictInvariantsToDeclaredSources(manifest.components, known.laws) };
   const planned = checkDeclaredOrder(manifest, key, protocol, findings);

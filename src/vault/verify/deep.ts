@@ -1,3 +1,4 @@
+import { isColdFinding } from '../../core/cold.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
@@ -16,6 +17,7 @@ import { summarizeDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
 import { openDecodedArtifactStream, tapStream } from '../artifact.ts';
+import { toColdFindings } from '../cold.ts';
 import { type StoredManifest, toRecordedPosition } from '../manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, toVerdictFindings } from '../sets/verify-set.ts';
@@ -71,7 +73,7 @@ export async function verifySetContents(
     );
     reread.push({ component, role, reading, physical: verification.receipts.get(component)?.end?.value.physical });
   }
-  if (verification.protocol === undefined) return { findings, bytes };
+  if (verification.protocol === undefined || findings.some(isColdFinding)) return { findings, bytes };
   const { laws, sameIdentity } = verification.protocol;
   const verdict = evaluateInvariants({ laws, sameIdentity, readings: reread, order: manifest.order });
   return { findings: [...findings, ...toVerdictFindings(verdict, key)], bytes };
@@ -128,7 +130,7 @@ async function readArtifactPositions(
         createUnknownFinding('CONTENT_UNKNOWN', key, error.message),
         ...(await verifyStoredSha256(artifact, options)),
       );
-    } else throw error;
+    } else findings.push(...toColdFindings(error));
   }
   return undefined;
 }

@@ -30,6 +30,7 @@ export function formatCatchUp(result: Result, render: RenderAdvice): string[] {
 
 const REASONS = {
   damaged: 'a file has no version that matches its digest:',
+  cold: 'their files are in cold storage. Thaw them, and run this again:',
   expired: 'they expired at these times. If an attacker ran `prune`, fill an empty vault with an earlier `asOf`:',
   later: 'they were stored after `asOf`, at these times:',
   'set-aside': 'an earlier `catch-up` moved them to forks/:',

@@ -1,6 +1,7 @@
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
+import { ColdObject } from '../../../core/vault.ts';
 import { ignoreMissingFile } from '../../../io/file-errors.ts';
 import { syncFolder } from '../../../io/system/replace-file.ts';
 import type { Replica } from '../connect.ts';
@@ -170,6 +171,8 @@ async function querySourceNewestVersion({ place, newest }: RestoreSource): Promi
   try {
     return { place, newest: await newest() };
   } catch (error) {
+    // A cold vault is not lost, so the user must not be offered to restore without it.
+    if (error instanceof ColdObject) throw error;
     return { place, away: toUnavailableOrRethrow(error).away.message };
   }
 }

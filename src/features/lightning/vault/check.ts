@@ -1,3 +1,4 @@
+import { ColdObject } from '../../../core/vault.ts';
 import type { LightningVaultCheck } from '../ports.ts';
 import { EntryDamaged, type EntryLink } from './entry.ts';
 import { type LogLocation, readVerifiedEntry } from './log.ts';
@@ -14,6 +15,8 @@ export interface EntriesToCheck extends LogLocation {
   readonly before: LightningVaultCheck | undefined;
   readonly now: Date;
   readonly signal: AbortSignal;
+  /** Is told of an entry that was not checked, because it is in cold storage. */
+  readonly onCold?: (error: ColdObject) => void;
 }
 
 /** Reads the entries added since the last check, and some older ones. Rejects if the vault cannot be read. */
@@ -22,6 +25,7 @@ export async function verifyDueEntries({
   before,
   now,
   signal,
+  onCold,
   ...location
 }: EntriesToCheck): Promise<LightningVaultCheck> {
   const { base, n: last } = newest.header;
@@ -33,7 +37,7 @@ export async function verifyDueEntries({
   const damaged: string[] = [];
   for (const n of [...createRange(start, next), ...createRange(read + 1, last + 1)]) {
     signal.throwIfAborted();
-    if (damaged.length < MAX_REPORTED_ENTRIES) damaged.push(...(await findEntryDamage(location, n)));
+    if (damaged.length < MAX_REPORTED_ENTRIES) damaged.push(...(await findEntryDamage(location, n, onCold)));
   }
   const checkedAt = now.toISOString();
   const damage = damaged.length === 0 ? before?.damage : { entries: damaged, foundAt: checkedAt };
@@ -43,11 +47,17 @@ export async function verifyDueEntries({
 const createRange = (start: number, endExclusive: number): number[] =>
   Array.from({ length: endExclusive - start }, (_, at) => start + at);
 
-async function findEntryDamage(location: LogLocation, entryNumber: number): Promise<string[]> {
+async function findEntryDamage(
+  location: LogLocation,
+  entryNumber: number,
+  onCold: EntriesToCheck['onCold'],
+): Promise<string[]> {
   try {
     return (await readVerifiedEntry(location, entryNumber)) === undefined ? [`entry ${entryNumber} is missing`] : [];
   } catch (error) {
     if (error instanceof EntryDamaged) return [error.message];
-    throw error;
+    if (!(error instanceof ColdObject)) throw error;
+    onCold?.(error);
+    return [];
   }
 }

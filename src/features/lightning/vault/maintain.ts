@@ -1,3 +1,4 @@
+import type { ColdObject } from '../../../core/vault.ts';
 import type { LightningVaultCheck, VaultDamage } from '../ports.ts';
 import { verifyDueEntries } from './check.ts';
 import type { EntryLink } from './entry.ts';
@@ -32,6 +33,7 @@ export async function maintainVault(
   const { folder, signedBy, signal } = options;
   const { vault, node, clock } = options.writer;
   const before = readLastVaultCheckResult(folder, vault.url);
+  let cold: ColdObject | undefined;
   const found = await verifyDueEntries({
     vault,
     node,
@@ -40,11 +42,26 @@ export async function maintainVault(
     before,
     now: clock.now(),
     signal,
+    onCold: (error) => {
+      cold ??= error;
+    },
   });
   saveVaultCheckResult(folder, found);
-  if (!hasUnrepairedDamage(found)) return end;
+  if (!hasUnrepairedDamage(found)) return cold === undefined ? end : replaceColdState(options, end, cold);
   warnAboutDamage(found.damage, options);
   return maintainVault(options, end);
+}
+
+/** A node must not wait hours for a thaw while its channels are unwatched, so the vault gets a readable state. */
+async function replaceColdState(
+  options: VaultMaintenanceOptions,
+  newest: EntryLink,
+  cold: ColdObject,
+): Promise<EntryLink | undefined> {
+  const { folder, writer, warn } = options;
+  warn(`${cold.message}, so the whole database of ${writer.node} is shipped again.`);
+
+  return shipAllPendingEntries(options, (await uploadNextEntry(folder, writer, newest, true)) ?? newest);
 }
 
 export function warnAboutDamage({ entries }: VaultDamage, { writer, warn }: VaultMaintenanceOptions): void {

@@ -1,5 +1,8 @@
 import { appendFile, mkdir, rename, rm } from 'node:fs/promises';
 import type { ByteFilter } from '../../../core/ports.ts';
+import { ColdObject } from '../../../core/vault.ts';
+import { assertThawed } from '../../../vault/cold.ts';
+import { getLightningKey } from '../../../vault/layout.ts';
 import { getLogPath, getSnapshotPath, type LogFiles } from '../log/files.ts';
 import { rebuildDatabase } from '../log/rebuild.ts';
 import { type Entry, EntryDamaged } from './entry.ts';
@@ -25,6 +28,17 @@ export async function rebuildFromVault({ decrypt, newest, to, ...location }: Vau
   }
 }
 
+/** At a cold entry, rejects with all cold ones up to number `last`. */
+async function readNeededEntry(location: LogLocation, n: number, last: number): Promise<Entry | undefined> {
+  try {
+    return await readVerifiedEntry(location, n);
+  } catch (error) {
+    const toKey = (_: unknown, offset: number): string => getLightningKey(location.node, n + offset);
+    if (error instanceof ColdObject) await assertThawed(location.vault, Array.from({ length: last - n }, toKey));
+    throw error;
+  }
+}
+
 /** Reassembles the entries' payloads into log files: a snapshot, if there is one, and one log of all writes. */
 export async function downloadLogFiles(
   folder: string,
@@ -38,7 +52,7 @@ export async function downloadLogFiles(
   let version: number | undefined;
   let previous: Entry | undefined;
   for (let n = newest.header.base; n <= newest.header.n; n += 1) {
-    const entry = n === newest.header.n ? newest : await readVerifiedEntry(location, n);
+    const entry = n === newest.header.n ? newest : await readNeededEntry(location, n, newest.header.n);
     const name = `${location.vault.url}, entry ${n} of ${location.node}`;
     if (entry === undefined) throw new EntryDamaged(name, 'it is missing');
     if (previous !== undefined && entry.header.previous !== previous.sha256)

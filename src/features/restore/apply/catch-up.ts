@@ -11,6 +11,7 @@ import { type CarriedBackup, carryOverForks } from '../../../vault/catch-up/carr
 import type { ObjectToTake } from '../../../vault/catch-up/check-objects.ts';
 import { openMemberCopy } from '../../../vault/catch-up/member-copy.ts';
 import { type CatchUpPlan, planCatchUp } from '../../../vault/catch-up/plan.ts';
+import { toColdError, withBorrowedDocuments } from '../../../vault/cold.ts';
 import { sumSizes } from '../../../vault/copies/copy-object.ts';
 import { FORMAT_KEY } from '../../../vault/layout.ts';
 import { hasObjects } from '../../../vault/listing.ts';
@@ -224,7 +225,7 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
     return { result: { url, state: 'empty', ...NOTHING }, leftOut: skipped };
   const configured = ctx.config.nodes.filter((node) => !isSetNode(node)).map(({ name }) => name);
   const planned = await planCatchUp({
-    vault,
+    vault: copy.isMember ? vault : withBorrowedDocuments(vault, given.vault),
     copy,
     publicKeys,
     signal: ctx.signal,
@@ -238,7 +239,15 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
   const replaced = earlier === undefined ? [] : (planned?.branches.filter(({ own }) => own.length > 0) ?? []);
   const plan = replaced.length > 0 ? undefined : planned;
   const damaged = plan?.incomplete.map((backup) => ({ backup, reason: 'damaged' }) as const) ?? [];
-  const leftOut = [...damaged, ...skipped];
+  const coldFiles = plan?.cold ?? [];
+  const coldBackups = coldFiles.map(({ key, backup = key }) => ({ backup, reason: 'cold' }) as const);
+  const leftOut = [...damaged, ...coldBackups, ...skipped];
+
+  const cold = toColdError(given.vault, coldFiles);
+  // The vault's own backups give way only to files that are known to be intact.
+  if (cold !== undefined && plan?.branches.some(({ own }) => own.length > 0))
+    return { ...toFailure(given, cold), leftOut };
+
   const damage = [...(plan?.damage ?? [])];
   const skipsDamage = await maySkipDamage(job, plan);
   if (damage.length > 0 && !skipsDamage) return { ...toFailure(given, createDamageError(url, damage)), leftOut };
@@ -255,7 +264,15 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
   if (applied instanceof CatchUpRefused) return { ...toFailure(given, applied), leftOut };
 
   const result = { ...applied, damage, ...(ignored.length > 0 && { ignored }) };
-  const error = findLeftOutError(url, leftOut, request);
+  // New backups wait for the fill of a recovery, so it must not wait for a thaw.
+  const mayLeaveCold = request.isAutomatic === true;
+  if (cold !== undefined && mayLeaveCold)
+    ctx.report({
+      type: 'warning',
+      message: `\`ledgerhold catch-up\` has not copied all files: ${cold.message}. ${cold.remedy}`,
+    });
+
+  const error = findLeftOutError(url, leftOut, request) ?? (mayLeaveCold ? undefined : cold);
   if (error === undefined) return { result, leftOut, earlier };
   return { result: { ...result, error: describeError(error) }, error, leftOut, earlier };
 }

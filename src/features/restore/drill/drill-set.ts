@@ -19,7 +19,7 @@ import { createTestContext, getTestRoot, type TemporaryTarget, testSteps } from 
 import { readTestedConfig } from '../loop/stored-config.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
 import { createTimedStepRunner, type DrillResult, type DrillStep, type RunStep } from '../shared/drill-steps.ts';
-import { type RestorableSet, requireProtocolOfValidSet } from '../shared/planned-set.ts';
+import { assertSetThawed, type RestorableSet, requireProtocolOfValidSet } from '../shared/planned-set.ts';
 import { assertRestoredPositions, getAttestedPositions, type RestoredReading } from '../shared/reading.ts';
 import { getDataStepId } from '../shared/step-ids.ts';
 import { openCandidates } from '../survey/candidates.ts';
@@ -29,12 +29,14 @@ import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 /**
  * Runs a set's recovery into temporary servers, and checks that it is what was captured. The times of the steps add up to the
  * recovery time. A failed step ends the drill. Rejects only if the drill says nothing about the set: with `NoSuchSet`,
- * `IdentityNeeded`, the reason of `signal`, or a bug.
+ * `IdentityNeeded`, `ColdObject`, the reason of `signal`, or a bug.
  */
 export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
   const set = await readTestedSet(node, seq, options);
+  await assertSetThawed(options.vault, set, set.proof.artifacts);
+
   const steps: DrillStep[] = [];
   const runStep = createTimedStepRunner(steps, options);
   const runSetValidationStep = async () => ({

@@ -7,12 +7,14 @@ import type { Part } from '../../../core/restore/fit.ts';
 import { listIdsSourcesFirst } from '../../../core/restore/network-plan.ts';
 import { explainNoSafeSet, type Verdict } from '../../../core/restore/objections.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { toColdError } from '../../../vault/cold.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { assertKnownSigner } from '../shared/errors.ts';
 import { type AssessedPart, addCandidateStatesFromSets, type RecoverySurvey } from '../survey/stored-sets.ts';
 import { PositionUnread } from '../survey/survey-parts.ts';
+import { findColdCandidate, warnOfColdBackups } from './cold-backups.ts';
 import { type ChosenSet, type PlanFormat, type PlannedSet, type PlanSurvey, planSet } from './set-plan.ts';
 
 /** The state that each part goes back to. */
@@ -36,6 +38,8 @@ export async function planRecovery(
   format: PlanFormat,
 ): Promise<PlannedRecovery> {
   const choice = await chooseRecovery(survey);
+  for (const chosen of choice.sets) await warnOfColdBackups(ctx, survey.options.vault, chosen);
+
   // Plan concurrently, because the servers of each node may hang until the connection times out.
   const plans = await mapConcurrent(choice.sets, (chosen) => planSet(ctx, request, chosen, survey, format));
   return { ...choice, plans };
@@ -57,7 +61,7 @@ export async function chooseRecovery(survey: RecoverySurvey): Promise<RecoveryCh
     const decided = chooseConsistentRestoreStates(survey.addPoints?.(parts) ?? parts, laws, Object.keys(repairs));
     const [missed] = listUnreadPartsNeededForDecision(decided.decisions, laws, new Set(unread.keys()));
     if (missed !== undefined) throw new PositionUnread(missed, unread.get(missed) ?? '');
-    if (!decided.fits) assertRepairable(parts, survey.options.set);
+    if (!decided.fits) await assertRepairable(parts, survey);
     const restored = decided.fits || survey.withRepairs === true ? listRestoredParts(parts, decided) : [];
     const unseen = restored.filter(({ part, backup }) => !inspected.has(toKey(part, backup)));
     if (unseen.length === 0) return { ...decided, parts, sets: groupBySet(restored, survey) };
@@ -68,12 +72,31 @@ export async function chooseRecovery(survey: RecoverySurvey): Promise<RecoveryCh
 }
 
 /** A database can be rebuilt from the others, but a whole node cannot. */
-function assertRepairable(parts: readonly AssessedPart[], named: string | undefined): void {
+async function assertRepairable(parts: readonly AssessedPart[], survey: RecoverySurvey): Promise<void> {
+  const { vault, set: named } = survey.options;
   const whole = parts.find(({ component }) => component === undefined);
-  if (whole === undefined) return;
+  if (whole === undefined) return assertNoThawNeeded(parts, survey);
+
   for (const { id, backup } of whole.verdicts)
     if (id === (named ?? id)) assertKnownSigner(`backup ${id}`, backup.findings);
-  throw explainNoSafeSet(whole.verdicts, named);
+
+  const wanted = whole.verdicts.filter(({ id }) => id === (named ?? id));
+  throw explainNoSafeSet(whole.verdicts, named, (await findColdCandidate(vault, wanted))?.remedy);
+}
+
+/** Rebuilding a database loses data, so it is not proposed if the only obstacle is cold storage. */
+async function assertNoThawNeeded(parts: readonly AssessedPart[], survey: RecoverySurvey): Promise<void> {
+  if (survey.withRepairs === true) return;
+
+  const stranded = parts.filter(
+    ({ id, verdicts }) => survey.lost.has(id) && verdicts.every(({ why }) => why.length > 0),
+  );
+  const found = await mapConcurrent(stranded, ({ verdicts }) => findColdCandidate(survey.options.vault, verdicts));
+  const cold = toColdError(
+    survey.options.vault,
+    found.flatMap((each) => each?.objects ?? []),
+  );
+  if (cold !== undefined) throw cold;
 }
 
 /** A part that comes from a set, or that takes the settings for its restore by log from one. */

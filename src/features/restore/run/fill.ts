@@ -2,7 +2,7 @@ import { getIntervalSeconds } from '../../../config/every.ts';
 import { queryWithFallback } from '../../../core/errors.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
-import { VaultUnavailable } from '../../../core/vault.ts';
+import { ColdObject, VaultUnavailable } from '../../../core/vault.ts';
 import { takeEssentials, takeRestoreRecords } from '../../../vault/catch-up/log-tails.ts';
 import { assertVaultNetwork } from '../../../vault/format.ts';
 import type { Context } from '../../shared/context.ts';
@@ -159,7 +159,10 @@ export async function fillFirstVault(
       message: `not copied from ${address}: ${damage}. Run \`ledgerhold verify --all\`.`,
     });
 
-  const why = unasked ?? answer?.errors[0]?.message;
+  const [error] = answer?.errors ?? [];
+  if (error instanceof ColdObject) first.report({ type: 'warning', message: `${error.message}. ${error.remedy}` });
+
+  const why = unasked ?? error?.message;
   return why && describeFailedFill(first, address, why);
 }
 

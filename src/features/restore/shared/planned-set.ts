@@ -1,18 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isDocument } from '../../../core/cold.ts';
 import { ignoreError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { Finding } from '../../../core/proof.ts';
-import { explainTooOld } from '../../../core/restore/faults.ts';
+import { explainTooOld, listColdKeys } from '../../../core/restore/faults.ts';
 import { NoSafeSet } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
-import type { Vault } from '../../../core/vault.ts';
+import type { Artifact } from '../../../core/sets/receipts.ts';
+import { ColdObject, type Vault } from '../../../core/vault.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
+import { assertThawed } from '../../../vault/cold.ts';
 import { NotADocument } from '../../../vault/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../../../vault/manifests.ts';
 import { getEarliestCaptureStart } from '../../../vault/sets/catalogue.ts';
 import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
+import { listArtifactsWithTheirChunks } from '../../../vault/verify-files.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { assertKnownSigner, PlanOutdated, SetNotProven, SetNotSound } from './errors.ts';
 import type { RestoreProtocol } from './reading.ts';
@@ -23,6 +27,8 @@ export type RestorableSet = VerifiedSet & { readonly protocol: RestoreProtocol }
 export async function verifyPlannedSet(plan: RestorePlan, options: VerifySetOptions): Promise<RestorableSet> {
   const set = await loadCheckedSet(plan.node, plan.seq, options);
   if (set.manifest.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
+  const isByLog = findEarliestRestorePoint(plan) !== undefined;
+  await assertSetThawed(options.vault, set, isByLog ? [] : plan.components);
   const protocol = requireProtocolOfValidSet(set, acceptsUnproven(plan));
   for (const { component, artifact } of plan.components) {
     const cited = set.proof.artifacts.find((each) => each.component === component)?.artifact;
@@ -30,6 +36,18 @@ export async function verifyPlannedSet(plan: RestorePlan, options: VerifySetOpti
   }
   await assertNoNewerSet(plan, options);
   return { ...set, protocol };
+}
+
+/** Rejects with `ColdObject` if the set's documents, or the files of these parts, must be thawed first. */
+export async function assertSetThawed(
+  vault: Vault,
+  { report }: VerifiedSet,
+  parts: readonly { readonly artifact: Artifact }[],
+): Promise<void> {
+  const files = await listArtifactsWithTheirChunks(vault, parts, []);
+  const documents = listColdKeys([], report.findings).filter(isDocument);
+
+  await assertThawed(vault, [...files.map(({ artifact }) => artifact.key), ...documents]);
 }
 
 /** Like `verifyPlannedSet`, and rejects if the set has become too old. */
@@ -53,8 +71,9 @@ export const acceptsUnproven = ({ accepted }: RestorePlan): boolean =>
 async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOptions): Promise<void> {
   for await (const seq of listManifestSeqsNewestFirst(vault, plan.node)) {
     if (seq <= plan.seq) return;
-    // Plans skip damaged manifests.
-    const sealedAt = (await readManifest(vault, plan.node, seq).catch(ignoreError(NotADocument)))?.value.sealedAt;
+    // Plans skip damaged and cold manifests.
+    const sealedAt = (await readManifest(vault, plan.node, seq).catch(ignoreError(NotADocument, ColdObject)))?.value
+      .sealedAt;
     if (sealedAt === undefined) continue;
     if (Date.parse(sealedAt) <= Date.parse(plan.createdAt)) return;
     throw new PlanOutdated(

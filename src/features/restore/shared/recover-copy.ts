@@ -10,6 +10,7 @@ import { viewListedCopy } from '../../../vault/catch-up/listed-copy.ts';
 import { recoverBucket } from '../../../vault/catch-up/recover.ts';
 import { readHistories } from '../../../vault/catch-up/versions.ts';
 import { HISTORY } from '../../../vault/chain/history.ts';
+import { readOrBorrowDocument, withBorrowedDocuments } from '../../../vault/cold.ts';
 import type { StoredConfig } from '../../../vault/configs.ts';
 import { createReadOnce } from '../../../vault/copies/read-once.ts';
 import { FORMAT_KEY, getManifestsPrefix, getTombstoneKey } from '../../../vault/layout.ts';
@@ -33,7 +34,7 @@ export async function recoverCopy(ctx: Context, given: Copy, { vault, publicKeys
   const { bucket, asOf } = unwrapAsOf(given.vault);
   const versions = await findVersions(bucket);
   if (versions === undefined) {
-    const listed = given.isMember ? given.vault : await viewListedCopy(given.vault);
+    const listed = given.isMember ? given.vault : await viewListedCopy(withBorrowedDocuments(given.vault, vault));
     return { copy: { ...given, vault: listed }, leftOut: [], ignored: [] };
   }
 
@@ -47,7 +48,10 @@ export async function recoverCopy(ctx: Context, given: Copy, { vault, publicKeys
     read: (version, range) => {
       // A repair deletes current versions, which then need their id.
       const open = () => versions.read(isOwn ? { ...version, isCurrent: false } : version, range);
-      return range === undefined ? readOnce(`${version.id} ${version.key}`, version.size, open) : open();
+      if (range !== undefined) return open();
+
+      const bytes = readOnce(`${version.id} ${version.key}`, version.size, open);
+      return version.isCurrent ? readOrBorrowDocument(bytes, bucket, vault) : bytes;
     },
     time: asOf === undefined ? Infinity : Date.parse(asOf),
     network: ctx.config.network,

@@ -1,3 +1,4 @@
+import { isColdFinding } from '../../../core/cold.ts';
 import { listDamage } from '../../../core/evidence/queries.ts';
 import type { Damage } from '../../../core/evidence/record.ts';
 import { isInRepository } from '../../../core/kinds/kinds.ts';
@@ -69,7 +70,10 @@ async function reviewRecordedDamage(backup: Backup, options: CandidateOptions): 
   if (options.rereads?.(backup.id) !== true && !(await Promise.all(damage.map(isReplaced))).every(Boolean))
     return backup;
   const rest = evidence.damage.filter((each) => !damage.includes(each));
-  return { ...(await readEveryByte(backup, options)), evidence: { ...evidence, damage: rest } };
+  const reread = await readEveryByte(backup, options);
+  // A cold file was not read, so its damage stands.
+  if (reread.findings.some(isColdFinding)) return reread;
+  return { ...reread, evidence: { ...evidence, damage: rest } };
 }
 
 /** Adds what the bytes of a backup show. `only`: the one component to read. */

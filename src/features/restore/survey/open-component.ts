@@ -11,7 +11,7 @@ import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../.
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { assertValidSet, listFindingTexts } from '../shared/planned-set.ts';
+import { assertSetThawed, assertValidSet, listFindingTexts } from '../shared/planned-set.ts';
 import { applyDefaultNode, findNewestUsableSet } from './choose-set.ts';
 
 /** The set to read a component from, and the key that decrypts it. */
@@ -30,6 +30,11 @@ export async function openComponentArtifact(ctx: VaultContext, source: Component
   const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
   const selected = await loadNamedOrNewestUsableSet(ctx, selection, options);
   const set = await fallBackToSetWithComponent(ctx, selected, component, source.set !== undefined, options);
+  await assertSetThawed(
+    vault,
+    set,
+    set.proof.artifacts.filter((each) => each.component === component),
+  );
   const artifact = requireValidArtifact(set, component);
   const { set: id, status } = set.report;
   if (status !== 'proven') {

@@ -16,7 +16,13 @@ import type { ChainRestore } from './import-job.ts';
 import { assertTesseraConfiguredOrWaived } from './private-state.ts';
 import { type RestoredChain, restoreChain } from './restore.ts';
 import { explainLackOfRoom } from './room.ts';
-import { assertHistoryVerified, type HistoryOptions, readSoundHistory, type ValidHistory } from './valid-history.ts';
+import {
+  assertChainFilesThawed,
+  assertHistoryVerified,
+  type HistoryOptions,
+  readSoundHistory,
+  type ValidHistory,
+} from './valid-history.ts';
 
 export interface ChainApplyOptions
   extends HistoryOptions,
@@ -88,6 +94,7 @@ async function readPlannedRecords(
   if (!doesPlanMatchHistory(plan, history, records)) {
     throw new PlanOutdated(`the history of ${plan.node} has changed`);
   }
+  await assertChainFilesThawed(records, reading);
   return { records, newest: history.records.at(-1)?.end.number ?? plan.head.number };
 }
 

@@ -5,6 +5,7 @@ import type { Decryption } from '../../../../core/ports.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 import { listTrustedStates } from '../../../../vault/chain/stored-states.ts';
+import { findColdKeys, toColdError } from '../../../../vault/cold.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { readConfigPublicKeys } from '../../../shared/signing-keys.ts';
 import { openVault } from '../../../shared/vaults.ts';
@@ -30,10 +31,13 @@ export async function findStates(ctx: VaultContext, vault: Vault, node: string):
   const found: FoundState[] = [];
   const warn = (message: string) => ctx.report({ type: 'warning', message });
   const search = async (place: Vault, publicKeys: readonly string[]) => {
-    for (const { key, document } of await listTrustedStates(place, node, publicKeys))
+    for (const { key, document } of await listTrustedStates(place, node, publicKeys)) {
+      const cold = document && toColdError(place, await findColdKeys(place, [document.value.archive.key]));
       if (document === undefined)
         warn(`the stored state ${key} is passed over: it is damaged, or no trusted key has signed it`);
+      else if (cold !== undefined) warn(`the stored state ${key} is passed over: ${cold.message}. ${cold.remedy}`);
       else found.push({ vault: place, key, state: document.value });
+    }
   };
   try {
     const loaded = ctx.findConfig();

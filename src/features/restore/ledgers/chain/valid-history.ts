@@ -1,14 +1,16 @@
 import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
-import { NO_EVIDENCE } from '../../../../core/evidence/record.ts';
+import { isColdFinding, isDocument } from '../../../../core/cold.ts';
+import { ignoreError } from '../../../../core/errors.ts';
 import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
-import { listChainFaults } from '../../../../core/restore/faults.ts';
-import type { Vault } from '../../../../core/vault.ts';
+import { listChainFaults, listColdKeys } from '../../../../core/restore/faults.ts';
+import { ColdObject, type Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
 import { isBlockDamage } from '../../../../vault/chain/block-evidence.ts';
 import { readChainManifestsNewestFirst } from '../../../../vault/chain/newest-history.ts';
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
+import { assertThawed, findColdKeys, toColdError } from '../../../../vault/cold.ts';
 import { hashObject } from '../../../../vault/copies/cited-objects.ts';
 import { type Document, UnknownFormat } from '../../../../vault/documents.ts';
 import { readEvidenceWithKeys } from '../../../../vault/evidence.ts';
@@ -44,7 +46,7 @@ export async function readValidHistory(node: string, options: HistoryOptions, la
   const { vault, publicKeys, signal } = options;
   const format = await readVaultFormat(vault);
   const trust = await resolveTrustedKeys(vault, publicKeys);
-  const { report, branch, archived } = await verifyHistory(node, {
+  const { report, branch } = await verifyHistory(node, {
     vault,
     network: format?.network,
     trust,
@@ -53,7 +55,12 @@ export async function readValidHistory(node: string, options: HistoryOptions, la
     ...(signal && { signal }),
   });
   // A restore may have the genesis from elsewhere. One that takes it from the vault verifies it then.
-  const ofHistory = report.findings.filter(({ about }) => !isGenesisKey(about));
+  const relevant = report.findings.filter(({ about }) => !isGenesisKey(about));
+  // Without one of its documents, the history would silently lack blocks.
+  const coldKeys = listColdKeys([], relevant);
+  if (coldKeys.some(isDocument)) await assertThawed(vault, coldKeys);
+
+  const ofHistory = relevant.filter((finding) => !isColdFinding(finding) || isDocument(finding.about));
   assertKnownSigner(`the history of ${node}`, ofHistory);
   const findings = await omitLostEarlierAgreements(vault, node, ofHistory);
   await assertDamageCovered(
@@ -70,15 +77,27 @@ export async function readValidHistory(node: string, options: HistoryOptions, la
   if (unreadable !== undefined) throw new UnknownFormat(unreadable.text, 'Use a newer version of ledgerhold.');
   const { head, records } = branch;
   if (head === undefined || records.length === 0) throw new NoSuchSet(`of the chain ${node}`, []);
-  const files = records.map(({ file }) => getChainFileKey(node, file.name));
-  const [first, ...more] = listChainFaults(
-    NO_EVIDENCE,
-    [],
-    files.filter((key) => archived.has(key)),
-  );
-  // Not a refusal: the files can be brought back before the import, or a stored state covers them.
-  if (first !== undefined) options.warn?.(`${first.text}${more.length > 0 ? `, like ${more.length} more` : ''}`);
+
+  // Not a refusal: the files can be thawed before the import, or a stored state covers them.
+  const cold = options.warn && toColdError(vault, await findColdKeys(vault, records.map(toFileKey)));
+  if (cold !== undefined) options.warn?.(`${cold.message}. ${cold.remedy}`);
   return { head, records, doubts };
+}
+
+const toFileKey = ({ node, file }: ChainRecord): string => getChainFileKey(node, file.name);
+
+/** Rejects with `ColdObject` if an import would need cold files. It needs none up to the block of a stored state. */
+export async function assertChainFilesThawed(records: readonly ChainRecord[], options: HistoryOptions): Promise<void> {
+  const cold = await findColdKeys(options.vault, records.map(toFileKey));
+  if (cold.length === 0) return;
+
+  const stateBlock = (await options.findStateBlock?.(records).catch(ignoreError(ColdObject))) ?? -1;
+  const needed = new Set(records.filter(({ end }) => end.number > stateBlock).map(toFileKey));
+  const error = toColdError(
+    options.vault,
+    cold.filter(({ key }) => needed.has(key)),
+  );
+  if (error !== undefined) throw error;
 }
 
 /** Like `readValidHistory`, with the faults that earlier reads have recorded. A file may have been put back since. */
