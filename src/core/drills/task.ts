@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { NetworkName, NodeName } from '../names.ts';
+import { LockPolicy } from '../object-lock.ts';
 import { ServerSideEncryption } from '../server-side-encryption.ts';
 import { MAX_TASK_DISK_GIB } from './limits.ts';
 
@@ -28,7 +29,7 @@ export const DrillOrder = z.strictObject({
   account: z.union([
     z.strictObject({
       signing: z.strictObject({ kms: z.string(), earlier: z.array(z.string()) }),
-      lock: z.strictObject({ mode: z.enum(['GOVERNANCE', 'COMPLIANCE']), recordDays: z.int(), artifactDays: z.int() }),
+      lock: LockPolicy,
     }),
     z.strictObject({
       copiesOf: z.strictObject({ account: z.string(), region: z.string() }),
