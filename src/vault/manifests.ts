@@ -7,7 +7,7 @@ import { Manifest, Tombstone } from '../core/sets/manifest.ts';
 import { getReadingWithMembers } from '../core/sets/noted-members.ts';
 import type { ComponentReading } from '../core/sets/positions.ts';
 import { EndReceipt, StartReceipt } from '../core/sets/receipts.ts';
-import type { Vault } from '../core/vault.ts';
+import { ColdObject, type Vault } from '../core/vault.ts';
 import { mapLazilyInGrowingBatches } from './concurrency.ts';
 import { type Document, NotADocument, readDocument, readIfIntact, UnknownFormat } from './documents.ts';
 import { getManifestKey, getManifestsPrefix, getTombstoneKey, parseKeyNumber } from './layout.ts';
@@ -90,7 +90,7 @@ export interface StoredSet {
 /** A set with a document that cannot be read, and why. */
 export interface UnreadableSet {
   readonly id: string;
-  readonly fault: NotADocument | UnknownFormat;
+  readonly fault: NotADocument | UnknownFormat | ColdObject;
 }
 
 export const isReadable = (set: StoredSet | UnreadableSet): set is StoredSet => !('fault' in set);
@@ -103,7 +103,8 @@ export async function* readSetsIncludingUnreadable(
 ): AsyncIterable<StoredSet | UnreadableSet> {
   const readSetOrCaptureError = (seq: number): Promise<StoredSet | UnreadableSet> =>
     readSet(vault, node, seq).catch((error: unknown) => {
-      if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
+      if (!(error instanceof NotADocument || error instanceof UnknownFormat || error instanceof ColdObject))
+        throw error;
       return { id: formatSetId(node, seq), fault: error };
     });
   yield* mapLazilyInGrowingBatches(seqs ?? (await listManifestSeqs(vault, node)), readSetOrCaptureError);

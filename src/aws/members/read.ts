@@ -1,6 +1,8 @@
 import { GetObjectCommand } from '@aws-sdk/client-s3';
 import { MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import { sha256 } from '../../io/digest.ts';
+import { createS3BucketContext } from '../s3/bucket.ts';
+import { createColdError, isColdRefusal } from '../s3/cold.ts';
 import { getHttpStatus, hasErrorName } from '../s3/errors.ts';
 import { getMemberObjectParams, type MemberBucket } from './bucket.ts';
 import { createTimestampedCanary, writeCanary } from './check.ts';
@@ -23,6 +25,11 @@ export async function streamMemberObjectIfReadable(
     return translateStreamErrors(target, Body as unknown as AsyncIterable<Uint8Array>, signal);
   } catch (error) {
     signal.throwIfAborted();
+    if (isColdRefusal(error)) {
+      const cause = await createColdError(createS3BucketContext(target), { key }, error);
+      throw new MemberUnavailable(cause.message, cause.remedy, { cause });
+    }
+
     const translated = translateMemberS3Error(target, error);
     const isMissingOrDenied = translated instanceof MemberRefused && [403, 404].includes(getHttpStatus(error) ?? 0);
     if (isMissingOrDenied && !hasErrorName(error, 'NoSuchBucket')) return undefined;

@@ -45,12 +45,20 @@ const READ_CONCURRENCY = 16;
 
 /**
  * Reads all manifests and finds the valid records. With `lastSeq`, returns the history as of that manifest, even if its
- * blocks have been orphaned since. Rejects with `ChainDamaged` or `HistoryDamaged`.
+ * blocks have been orphaned since. Rejects with `ChainDamaged` or `HistoryDamaged`. `omitted`: the keys of manifests and
+ * records to leave out, which makes the result fit only for display.
  */
-export async function readHistory(vault: Vault, node: string, lastSeq = Number.POSITIVE_INFINITY): Promise<History> {
+export async function readHistory(
+  vault: Vault,
+  node: string,
+  lastSeq = Number.POSITIVE_INFINITY,
+  omitted: ReadonlySet<string> = new Set(),
+): Promise<History> {
   const manifests: Document<ChainManifest>[] = [];
-  for (;;) {
-    const seqs = Array.from({ length: READ_CONCURRENCY }, (_, n) => manifests.length + 1 + n);
+  for (let first = 1; ; first += READ_CONCURRENCY) {
+    const seqs = Array.from({ length: READ_CONCURRENCY }, (_, n) => first + n).filter(
+      (seq) => !omitted.has(getChainManifestKey(node, seq)),
+    );
     const page = await Promise.all(
       seqs.map(async (seq) => (seq > lastSeq ? undefined : readSealedManifest(vault, HISTORY, node, seq))),
     );
@@ -65,7 +73,11 @@ export async function readHistory(vault: Vault, node: string, lastSeq = Number.P
     seq,
     canonical: !orphanedDigests.has(sha256),
   });
-  const entries = await mapConcurrent(cited, readEntry, READ_CONCURRENCY);
+  const entries = await mapConcurrent(
+    cited.filter(({ key }) => !omitted.has(key)),
+    readEntry,
+    READ_CONCURRENCY,
+  );
   const reorganisations = manifests.map(({ value }) => value).filter(({ orphaned }) => orphaned.length > 0);
   return { entries, manifests, head: manifests.at(-1), reorganisations };
 }

@@ -9,6 +9,7 @@ import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { readStoredGenesis } from '../chain/genesis.ts';
 import { HISTORY } from '../chain/history.ts';
 import { readDocument } from '../documents.ts';
+import { readFormatBytes } from '../format.ts';
 import { InvalidKey } from '../keys.ts';
 import { FORMAT_KEY, getChainFileKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from '../layout.ts';
 import { readSealedManifest, readSealedManifestWithSignature } from '../manifest-log.ts';
@@ -158,7 +159,7 @@ async function readDeliveryUnitOfManifest(
 
 /** The format and the public keys with their endorsements. They make a member's copy a vault that can be verified. */
 export async function* readVaultMetadata(vault: Vault): AsyncGenerator<Deliverable> {
-  const format = await vault.get(FORMAT_KEY);
+  const format = await readFormatBytes(vault);
   if (format !== undefined) yield toDeliverableDocument(FORMAT_KEY, format);
   for await (const { key } of vault.list('keys/')) {
     const [, fingerprint] = /^keys\/([0-9a-f]{64})\.pem$/.exec(key) ?? [];

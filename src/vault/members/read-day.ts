@@ -9,6 +9,7 @@ import {
 import type { Member } from '../../core/members/members.ts';
 import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '../../core/members/read-back.ts';
 import { toInstant } from '../../core/names.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { readCurrentRegistrationReceipts } from './deliveries.ts';
 import type { DeliveryPorts } from './delivery-walk.ts';
@@ -78,12 +79,14 @@ export async function readBackObjectsOfDay(
     });
     for (const [n, end] of (await Promise.allSettled(reads)).entries()) {
       const each = batch[n] as DueObject;
-      if (end.status === 'rejected') {
+      // A member may archive its copy. That is no fault.
+      const isCold = end.status === 'rejected' && Object(end.reason).cause instanceof ColdObject;
+      if (end.status === 'rejected' && !isCold) {
         const error: unknown = end.reason;
         const fault = error instanceof MemberRefused ? { name: error.fault.name, key: each.key } : null;
         return { read: buildResult(false, fault), error, shouldRecord: fault !== null || read.objects > 0 };
       }
-      tallyObject(read, each, maxObjectBytes);
+      tallyObject(read, each, isCold || each.size > maxObjectBytes);
     }
     at += batch.length;
   }
@@ -95,10 +98,10 @@ type Counts = Pick<ReadBackResult, 'objects' | 'bytes' | 'unread' | 'newlyProven
 function tallyObject(
   counts: { -readonly [Key in keyof Counts]: Counts[Key] },
   { key, size, unproven }: DueObject,
-  maxObjectBytes: number,
+  isUnread: boolean,
 ): void {
   counts.after = key;
-  if (size > maxObjectBytes) {
+  if (isUnread) {
     counts.unread += 1;
     return;
   }

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import type { VaultAccess } from '../../../features/shared/context.ts';
-import { readChainHistory } from '../../../features/status/history/history.ts';
+import { listChainBackups } from '../../../features/status/history/backups.ts';
 import { SetListJson, toSetListJson } from '../../../features/status/sets/json.ts';
-import { isDataGone, listVaultSets } from '../../../features/status/sets/list.ts';
+import { isColdSet, isDataGone, listVaultSets } from '../../../features/status/sets/list.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { getExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
@@ -29,8 +29,11 @@ async function runListSets(cli: CliContext, options: Options): Promise<CommandRe
   const ctx = await loadVaultContext(cli, options);
   const list = await listVaultSets(ctx, options);
   const chains = list.sets.length > 0 || cli.flags.json ? [] : list.chains;
-  const histories = await Promise.all(chains.map((node) => readChainHistory(ctx, { node })));
-  const exits = list.sets.map((set) => ('fault' in set ? getExitCode(set.fault) : getSignatureExitCode(set.signature)));
+  const histories = await Promise.all(chains.map((node) => listChainBackups(ctx, node)));
+  const exits = list.sets.flatMap((set) => {
+    if (!('fault' in set)) return getSignatureExitCode(set.signature);
+    return isColdSet(set) ? [] : getExitCode(set.fault);
+  });
   if (list.sets.some((set) => !('fault' in set) && isDataGone(set))) exits.push(KIND_EXIT_CODES.violation);
   return {
     exit: pickWorstExitCode(exits),

@@ -1,8 +1,10 @@
 import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
+import type { ChainBackups } from '../../../features/status/history/backups.ts';
 import type { ChainHistory } from '../../../features/status/history/history.ts';
 import type { RenderAdvice } from '../advice.ts';
+import { COLD_NOTE } from '../sets/sets.ts';
 import { formatTotalSize } from './backup.ts';
 
 export function formatHistory(history: ChainHistory): string[] {
@@ -19,25 +21,43 @@ export function formatHistory(history: ChainHistory): string[] {
 
 /** One row for each backup of these chains. Undefined if they have none. */
 export function formatChainBackupList(
-  histories: readonly ChainHistory[],
+  histories: readonly ChainBackups[],
   now: Date,
   render: RenderAdvice,
 ): string[] | undefined {
-  const rows = histories.flatMap(({ manifests, entries }) =>
-    manifests.map(({ value: { node, seq, slot, sealedAt, reason } }) => {
-      const added = entries.filter((entry) => entry.seq === seq);
-      const files = added.map(({ record }) => record.value);
-      const range = files.length === 0 ? 'none' : `${files[0]?.start.number} to ${files.at(-1)?.end.number}`;
-      const blocks = added.every(({ canonical }) => canonical) ? range : `${range}, since replaced`;
-      return [`${node}/${seq}`, slot, formatTimeAgo(sealedAt, now), blocks, formatTotalSize(files), reason];
-    }),
-  );
+  const rows = histories.flatMap((history) => buildBackupRows(history, now));
   if (rows.length === 0) return undefined;
   return [
     ...formatTable([['BACKUP', 'SCHEDULED', 'FINISHED', 'NEW BLOCKS', 'SIZE', 'REASON'], ...rows]),
     '',
+    ...(histories.some(({ coldSeqs }) => (coldSeqs?.size ?? 0) > 0) ? [render(COLD_NOTE)] : []),
     `${formatCount(rows.length, 'backup')} in ${histories[0]?.vault}. Files and signatures were not checked: ${render('`ledgerhold verify`')} does that.`,
   ];
+}
+
+function buildBackupRows({ node, manifests, entries, coldSeqs = new Set() }: ChainBackups, now: Date): string[][] {
+  const rows = new Map([...coldSeqs].map((seq) => [seq, [`${node}/${seq}`, '-', '-', 'cold', '-', '-']]));
+  const entriesBySeq = Map.groupBy(entries, ({ seq }) => seq);
+
+  for (const { seq, slot, sealedAt, reason, records } of manifests.map(({ value }) => value)) {
+    const added = entriesBySeq.get(seq) ?? [];
+    if (coldSeqs.has(seq) && added.length < records.length) continue;
+
+    const files = added.map(({ record }) => record.value);
+    const blocks = [files.length === 0 ? 'none' : `${files[0]?.start.number} to ${files.at(-1)?.end.number}`];
+    if (!added.every(({ canonical }) => canonical)) blocks.push('since replaced');
+    if (coldSeqs.has(seq)) blocks.push('cold');
+    rows.set(seq, [
+      `${node}/${seq}`,
+      slot,
+      formatTimeAgo(sealedAt, now),
+      blocks.join(', '),
+      formatTotalSize(files),
+      reason,
+    ]);
+  }
+
+  return [...rows].sort(([a], [b]) => a - b).map(([, row]) => row);
 }
 
 export const formatHistoryFiles = (entries: ChainHistory['entries']): string[] =>

@@ -6,10 +6,19 @@ import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import { isDataGone, type ListedSet, type ReadableSet, type SetList } from '../../../features/status/sets/list.ts';
+import {
+  isColdSet,
+  isDataGone,
+  type ListedSet,
+  type ReadableSet,
+  type SetList,
+} from '../../../features/status/sets/list.ts';
 import type { RenderAdvice } from '../advice.ts';
 
 const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'REASON', 'SIGNATURE', 'KEPT'];
+
+export const COLD_NOTE =
+  'A cold backup must be thawed before a restore: `ledgerhold restore plan --set BACKUP` prints the command.';
 
 export function formatSetList(list: SetList, now: Date, node: string | undefined, render: RenderAdvice): string[] {
   const { vault, sets } = list;
@@ -24,7 +33,10 @@ export function formatSetList(list: SetList, now: Date, node: string | undefined
   return [
     ...formatTable(rows.map((row) => row.filter((_, column) => !hidden.includes(HEADER[column] ?? '')))),
     '',
-    ...sets.flatMap((set) => ('fault' in set ? [`${set.id}: ${set.fault.message}. ${render(set.fault.remedy)}`] : [])),
+    ...sets.flatMap((set) =>
+      'fault' in set && !isColdSet(set) ? [`${set.id}: ${set.fault.message}. ${render(set.fault.remedy)}`] : [],
+    ),
+    ...(sets.some(isColdSet) ? [render(COLD_NOTE)] : []),
     ...formatPhysicalBackupProblems(sets.filter((set): set is ReadableSet => !('fault' in set))),
     ...list.chains.map((name) =>
       render(`The backups of ${name} are listed apart: \`ledgerhold list --node ${name}\`.`),
@@ -34,13 +46,13 @@ export function formatSetList(list: SetList, now: Date, node: string | undefined
 }
 
 function buildSetTableRow(set: ListedSet, now: Date): string[] {
-  if ('fault' in set) return [set.id, '-', '-', set.state, '-', '-', '-'];
+  if ('fault' in set) return [set.id, '-', '-', isColdSet(set) ? 'cold' : set.state, '-', '-', '-'];
   const { value } = set.manifest;
   return [
     set.id,
     value.slot,
     formatTimeAgo(value.sealedAt, now),
-    formatState(set),
+    `${formatState(set)}${isColdSet(set) ? ', cold' : ''}`,
     formatSetSize(value),
     value.reason,
     set.signature ?? '',

@@ -10,6 +10,7 @@ import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import { isServerOutage, listErrorCodes } from '../../../io/outages.ts';
 import { withRetry } from '../../../io/retry.ts';
 import { pause } from '../../../local/timers.ts';
+import { readFormatBytes } from '../../../vault/format.ts';
 import { FORMAT_KEY } from '../../../vault/layout.ts';
 import { compareLog, getNodeLogs } from '../../../vault/members/compare-logs.ts';
 import { isDeliveredCopy } from '../../../vault/members/delivered-copy.ts';
@@ -275,6 +276,6 @@ async function isWritable(ctx: Context): Promise<boolean> {
   if (readOnly === true) return false;
   if (folder !== undefined) return succeeds(access(ctx.path(folder), constants.W_OK));
   const vault = await openVault(ctx.config.vault, ctx);
-  const format = await vault.get(FORMAT_KEY);
+  const format = await readFormatBytes(vault);
   return format !== undefined && succeeds(vault.putOnce(FORMAT_KEY, format));
 }

@@ -9,7 +9,7 @@ import type { Json } from '../../shared/json.ts';
 import { HistoryFileJson, toHistoryFileJson } from '../history/json.ts';
 import type { ChainBackupDetails } from './chain-details.ts';
 import type { SetDetails } from './details.ts';
-import type { ListedSet, ReadableSet, SetList } from './list.ts';
+import { isColdSet, type ListedSet, type ReadableSet, type SetList } from './list.ts';
 
 export const VerdictStatus = z.enum(['proven', 'unknown', 'violated']);
 
@@ -37,6 +37,8 @@ const SetJson = z.object({
   isStillStored: z.literal(true).optional(),
   /** A part is missing, or an earlier read or restore test has found it damaged. */
   isDamaged: z.literal(true).optional(),
+  /** One of its files is in cold storage, and must be thawed before a restore. */
+  isCold: z.literal(true).optional(),
   /** Volume snapshots and pgBackRest backups that are gone (`violation`), or out of reach (`unknown`). Only in a list. */
   findings: z.array(FindingJson).optional(),
   /** Why it is kept; empty if the next retention removes it. Only in a list, with a policy or a hold. */
@@ -54,6 +56,8 @@ const UnreadableSetJson = z.object({
   node: z.string(),
   seq: z.int(),
   state: z.enum(['damaged', 'unreadable']),
+  /** Its manifest or tombstone is in cold storage. */
+  isCold: z.literal(true).optional(),
   error: z.string(),
 });
 
@@ -85,6 +89,7 @@ export const ChainBackupDetailsJson = SetJson.omit({
   state: true,
   isStillStored: true,
   isDamaged: true,
+  isCold: true,
   findings: true,
   keptFor: true,
   components: true,
@@ -109,7 +114,14 @@ export function toChainBackupDetailsJson({
 function toListedSetJson(set: ListedSet): Json<typeof SetJson | typeof UnreadableSetJson> {
   if (!('fault' in set)) return toSetJson(set);
   const [node = '', seq] = set.id.split('/');
-  return { set: set.id, node, seq: Number(seq), state: set.state, error: set.fault.message };
+  return {
+    set: set.id,
+    node,
+    seq: Number(seq),
+    state: set.state,
+    error: set.fault.message,
+    ...(isColdSet(set) && { isCold: true }),
+  };
 }
 
 function toSealJson(id: string, { node, seq, slot, fence, reason, sealedAt }: Manifest | ChainManifest) {
@@ -125,6 +137,7 @@ function toSetJson(set: ReadableSet): Json<typeof SetJson> {
     state,
     ...(isStillStored && { isStillStored }),
     ...(isDamaged && { isDamaged }),
+    ...(isColdSet(set) && { isCold: true }),
     ...(physical.length > 0 && { findings: physical }),
     ...(keptFor && { keptFor }),
     bytes: getSetBytes(manifest.value),

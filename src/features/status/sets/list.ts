@@ -2,8 +2,9 @@ import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import type { Finding } from '../../../core/proof.ts';
-import type { Vault } from '../../../core/vault.ts';
+import { ColdObject, type Vault } from '../../../core/vault.ts';
 import { mapAbortable } from '../../../io/async/map-concurrent.ts';
+import { withResolvedTiers } from '../../../vault/cold.ts';
 import { NODE_CONCURRENCY } from '../../../vault/concurrency.ts';
 import {
   isReadable,
@@ -33,13 +34,15 @@ export interface ReadableSet extends StoredSet {
   readonly physical?: readonly Finding[];
   /** A part is missing, or an earlier read or restore test has found it damaged. */
   readonly isDamaged?: boolean;
+  /** One of its files must be thawed before a restore. */
+  readonly isCold?: boolean;
   /** Why it is kept; empty if the next retention removes it. Only in a list, with a policy or a hold. */
   readonly keptFor?: readonly string[] | undefined;
   /** Undefined if no public keys were given. */
   readonly signature: SignatureStatus | undefined;
 }
 
-/** `unreadable`: the manifest has the format of a newer version. */
+/** `unreadable`: the manifest is cold, or has the format of a newer version. */
 export type ListedSet = ReadableSet | (UnreadableSet & { readonly state: 'damaged' | 'unreadable' });
 
 export interface SetList {
@@ -137,7 +140,7 @@ export async function takeListedInventory(
   scope?: readonly number[],
 ): Promise<Inventory> {
   // The preview of retention reads the same documents.
-  const vault = withReadCache(await ctx.openVault());
+  const vault = withReadCache(withResolvedTiers(await ctx.openVault()));
   const trust = await resolveTrustedKeys(vault, await listKeyFingerprints(vault));
   const hasConfig = findValidConfig(ctx) !== undefined;
   const take = (firstVault: Vault | undefined) =>
@@ -160,6 +163,9 @@ export function toReadableSet(set: StoredSet, signature: SignatureStatus | undef
   const isDamaged = row !== undefined && (row.isWhole === false || row.hasFailedTest);
   return { ...set, state: 'kept', signature, physical: row?.outside ?? [], isDamaged };
 }
+
+export const isColdSet = (set: ListedSet): boolean =>
+  'fault' in set ? set.fault instanceof ColdObject : set.isCold === true;
 
 export const isDataGone = ({ physical = [] }: ReadableSet): boolean =>
   physical.some(({ level }) => level === 'violation');

@@ -2,7 +2,10 @@ import { beforeAll, expect, jest, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
 import { HistoryDamaged } from '../../../../src/core/chain/chain.ts';
 import { toSlot } from '../../../../src/core/time/schedule.ts';
-import { readValidHistory } from '../../../../src/features/restore/ledgers/chain/valid-history.ts';
+import {
+  assertChainFilesThawed,
+  readValidHistory,
+} from '../../../../src/features/restore/ledgers/chain/valid-history.ts';
 import { resolveChainManifestSelector } from '../../../../src/vault/chain/chain-set.ts';
 import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
 import { UnknownFormat } from '../../../../src/vault/documents.ts';
@@ -65,15 +68,21 @@ test('a chain’s plan names the archived files that it needs, and no orphaned o
   const vault = original.copy();
   const list = vault.list.bind(vault);
   vault.list = async function* (...args) {
-    for await (const each of list(...args)) yield { ...each, isArchived: true };
+    for await (const each of list(...args))
+      yield { ...each, isArchived: true, thaw: { command: 'thaw', name: each.key, isUnderWay: false } };
   };
   const warnings: string[] = [];
   const warn = (message: string) => warnings.push(message);
   const { records } = await readValidHistory(node, { vault, publicKeys: [keys.publicKey], warn });
-  const first = `chain/${node}/${records[0]?.file.name}`;
-  expect(warnings).toEqual([
-    `${first} is in an archive class, and cannot be read now, like ${records.length - 1} more`,
-  ]);
+  const keys = records.map(({ file }) => `chain/${node}/${file.name}`);
+  expect(warnings).toEqual([expect.stringContaining(`for name in ${keys.join(' ')}; do thaw "$name"; done`)]);
+
+  // An import needs only the files after a stored state.
+  const check = (block?: number) =>
+    assertChainFilesThawed(records, { vault, publicKeys: [], findStateBlock: async () => block });
+  await expect(check()).rejects.toMatchObject({ objects: keys.map((key) => ({ key })) });
+  await expect(check(records[0]?.end.number)).rejects.toMatchObject({ key: keys[1] });
+  await expect(check(records.at(-1)?.end.number)).resolves.toBeUndefined();
 });
 
 test('restoring a chain backup is refused if a later backup’s manifest is damaged', async () => {
