@@ -22,6 +22,8 @@ export const copySnapshots = defineStep({
     snapshots: z.array(UncopiedSnapshot),
     /** Deadline for polling. Copies unfinished by then are left to the next run. */
     lookUntil: Instant,
+    /** From `copy-vault`. The run fails for them at its end. */
+    failedNodes: z.array(z.string()).optional(),
   }),
   output: z.strictObject({
     /** Whether this run has nothing left to wait for. */

@@ -14,7 +14,7 @@ import type { copySnapshots } from './contract.ts';
  * node's newest complete copy is too old.
  */
 export async function run(
-  { snapshots, lookUntil }: InputOf<typeof copySnapshots>,
+  { snapshots, lookUntil, failedNodes = [] }: InputOf<typeof copySnapshots>,
   ports: CopySnapshotsPorts,
 ): Promise<OutputOf<typeof copySnapshots>> {
   const { faults, lookAgainSeconds, ...counts } = await advanceSnapshotCopies(snapshots, ports);
@@ -22,9 +22,19 @@ export async function run(
   const done = counts.going + counts.waiting === 0 || secondsLeft < lookAgainSeconds;
   ports.journal.note('brought further', { done, ...counts });
   if (done)
-    assertNoCopyErrors([...faults, ...(await listOverdueErrors(new Set(snapshots.map(({ node }) => node)), ports))]);
+    assertNoCopyErrors([
+      ...faults,
+      ...failedNodes.map(createFilesError),
+      ...(await listOverdueErrors(new Set(snapshots.map(({ node }) => node)), ports)),
+    ]);
   return { done, waitSeconds: done ? 0 : lookAgainSeconds, ...counts };
 }
+
+const createFilesError = (node: string): SnapshotNotCopied =>
+  new SnapshotNotCopied(
+    `the files of ${node} were not all copied to the second vault`,
+    'The log of the function `CopyVault` has the cause, under “not copied”.',
+  );
 
 async function listOverdueErrors(
   nodes: ReadonlySet<string>,

@@ -21,6 +21,8 @@ export const copyVault = defineStep({
     snapshots: z.array(UncopiedSnapshot).max(MAX_SNAPSHOTS_PER_RUN),
     /** Deadline for polling the snapshot copies in this run. */
     lookUntil: Instant,
+    /** The nodes whose files could not all be copied. */
+    failedNodes: z.array(z.string()),
   }),
   errors: [VaultUnavailable],
 });

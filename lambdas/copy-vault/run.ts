@@ -1,3 +1,4 @@
+import type { LedgerholdError } from '../../src/core/errors.ts';
 import { type Instant, toInstant } from '../../src/core/names.ts';
 import type { Clock, Journal } from '../../src/core/ports.ts';
 import { MAX_SNAPSHOTS_PER_RUN } from '../../src/core/snapshots/copies.ts';
@@ -47,14 +48,22 @@ export async function run(
     if (copied.objects >= MAX_OBJECTS || clock.now().getTime() >= end) controller.abort(BUDGET_EXHAUSTED);
   };
   const recheck = clock.now().getUTCHours() === RECHECK_HOUR_UTC ? ({ recheck: 'sizes' } as const) : {};
-  const options = { signal: controller.signal, onObject, large, ...recheck };
+  const failed = new Map<string, LedgerholdError>();
+  const onNodeFailure = (node: string, error: LedgerholdError) => void failed.set(node, error);
+  const options = { signal: controller.signal, onObject, onNodeFailure, large, ...recheck };
   const timer =
     timeLimitMs === undefined ? undefined : setTimeout(() => controller.abort(BUDGET_EXHAUSTED), timeLimitMs);
   const done = await didCopyFinishWithinBudget(copyAll(vault, second, options).finally(() => clearTimeout(timer)));
   journal.note('copied', { done, ...copied });
-  const snapshots = done ? await listUncopiedSnapshots(vault, second, MAX_SNAPSHOTS_PER_RUN) : [];
+  const snapshots = done ? await listUncopiedSnapshots(vault, second, MAX_SNAPSHOTS_PER_RUN, failed) : [];
+
+  // The snapshots of the other nodes are copied before the run fails.
+  for (const [node, error] of failed) journal.failure('not copied', { node }, error);
+  const [firstError] = failed.values();
+  if (firstError !== undefined && snapshots.length === 0) throw firstError;
+
   const lookUntil = addMinutes(new Date(startedAt ?? clock.now()), WORK_MINUTES);
-  return { done, ...copied, snapshots, lookUntil };
+  return { done, ...copied, snapshots, lookUntil, failedNodes: [...failed.keys()] };
 }
 
 /** Abort reason for a call that has used up its time or object budget. Not an error. */

@@ -6,7 +6,7 @@ import type { Vault } from '../../src/core/vault.ts';
 import { recordAudit } from '../../src/vault/audit/schedule.ts';
 import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
 import type { NodeOutlook } from '../../src/vault/read-back/load.ts';
-import { readBackNode } from '../../src/vault/read-back/read-back.ts';
+import { readBackNode, toFailedReport } from '../../src/vault/read-back/read-back.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { ReadBackSettings, readBack } from './contract.ts';
 
@@ -51,7 +51,9 @@ export async function run(
   for (const { node, kind } of [...nodes.slice(first), ...nodes.slice(0, first)]) {
     if (clock.now().getTime() - began > START_MS) break;
     const outlook = getNodeOutlook(retention, node, second !== undefined);
-    const report = await readBackNode(passPorts, { node, kind, bytesPerDay, ...LIMITS, ...outlook });
+    const report = await readBackNode(passPorts, { node, kind, bytesPerDay, ...LIMITS, ...outlook }).catch(
+      (error: unknown) => toFailedReport(error, signal),
+    );
     for (const text of [...report.repaired, ...report.damaged]) journal.note('damaged', { node, text });
     if (report.failure !== undefined) journal.failure('not read back', { node }, report.failure);
     total.whole += report.whole;

@@ -57,13 +57,13 @@ const MAX_RUN_DURATION = Duration.hours(1);
  * It succeeds only if no node's copy is overdue, because an alarm counts its successful runs.
  */
 function buildSecondVaultCopyFlow(scope: Construct, steps: SecondVault): IChainable {
-  const { snapshots, lookUntil } = copyVault;
+  const { snapshots, lookUntil, failedNodes } = copyVault;
   const copy = steps.copyVault.task('CopyMissingFiles', {
     input: { startedAt: executionStartTime },
     retries: [VAULT_RETRY],
   });
   const advanceCopies = steps.copySnapshots.task('CopySnapshots', {
-    input: { snapshots, lookUntil },
+    input: { snapshots, lookUntil, failedNodes },
     retries: [VAULT_RETRY, { ...RDS_RETRY, on: [RdsUnavailable, SnapshotsUnavailable] }],
   });
   const areSnapshotsCopied = new Choice(scope, 'AreSnapshotsCopied')

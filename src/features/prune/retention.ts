@@ -2,6 +2,7 @@ import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import { assertStoreOfNetwork, ForeignVault } from '../../core/deletion-gate.ts';
+import { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
@@ -11,6 +12,7 @@ import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/res
 import { ignoreNodeError } from '../../protocols/answers.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
 import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
+import type { NodeFailureHandler } from '../../vault/copies/copy-vault.ts';
 import { readEvidenceWithKeys } from '../../vault/evidence.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { InspectedFiles } from '../../vault/inspect-files.ts';
@@ -103,6 +105,15 @@ export async function prepareNodeRetention(
   return prepare({ ...inspected, repositoryResults: [...results, { kind: 'bytes-read-back', bytes }] });
 }
 
+export interface SecondVaultScope {
+  /** Default: all of the config. */
+  readonly nodes?: readonly string[] | undefined;
+  readonly skipped?: readonly string[];
+  readonly isFull?: boolean;
+  /** Receives a node's error, so that the other nodes continue. */
+  readonly onNodeFailure?: NodeFailureHandler;
+}
+
 /**
  * Removes from the second vault what has expired in the first and no rule keeps there, and unfinished files. A full
  * one without a rule of its own does not wait for new backups to replace old ones. Resolves to lines for the log.
@@ -112,22 +123,29 @@ export async function expireBackupsInSecondVault(
   second: Vault,
   location: VaultLocation,
   signal: AbortSignal,
-  { nodes, isFull = false }: { readonly nodes?: readonly string[] | undefined; readonly isFull?: boolean },
+  { nodes, skipped = [], isFull = false, onNodeFailure }: SecondVaultScope,
 ): Promise<string[]> {
   const { config } = ctx;
   // Without a retention of its own, this machine should not have permission to delete from a second bucket.
   if (location.folder === undefined && config.secondVault?.retention === undefined) return [];
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
-    if (nodes?.includes(name) === false) continue;
+    if (nodes?.includes(name) === false || skipped.includes(name)) continue;
+
     const usual = findRetentionPolicy(config, name);
     // New backups replace recent ones soon, but never those of past months and years.
     const least = { keepLast: 1, monthly: usual.monthly, yearly: usual.yearly, history: usual.history };
     const keep = config.secondVault?.retention ?? (isFull ? least : usual);
     const prepare = (each: RetentionPolicy, maxReadBytes = MAX_BYTES_READ_BETWEEN_RUNS) =>
       prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location, maxReadBytes, node: name, keep: each });
-    const { apply } = await prepareScheduled(ctx, name, 'second', keep, prepare);
-    lines.push(...describeRetention(await apply(signal)));
+
+    try {
+      const { apply } = await prepareScheduled(ctx, name, 'second', keep, prepare);
+      lines.push(...describeRetention(await apply(signal)));
+    } catch (error) {
+      if (onNodeFailure === undefined || signal.aborted || !(error instanceof LedgerholdError)) throw error;
+      onNodeFailure(name, error);
+    }
   }
   return lines;
 }

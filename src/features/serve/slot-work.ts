@@ -5,6 +5,7 @@ import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { ORDER_WORDS } from '../../core/sets/order-words.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { formatAlarmReason, getAlarmForRunError, RUN_ALARMS } from '../../vault/checks/node-checks.ts';
+import type { NodeFailureHandler } from '../../vault/copies/copy-vault.ts';
 import { BackupDamaged, type RetentionOutcome } from '../prune/outcome.ts';
 import type { AlarmBoard } from './alarm-board.ts';
 import type { FailureRecorder } from './failures.ts';
@@ -36,7 +37,7 @@ export interface SlotSteps {
   backup(node: string, slot: string, signal: AbortSignal, extra?: ExtraCause): Promise<RunResult>;
   retain(node: string, signal: AbortSignal): Promise<RetentionOutcome>;
   /** Copies missing objects to the second vault. Resolves to lines for the log. Absent without a second vault. */
-  copy?(signal: AbortSignal, nodes: readonly string[]): Promise<readonly string[]>;
+  copy?(signal: AbortSignal, nodes: readonly string[], onNodeFailure?: NodeFailureHandler): Promise<readonly string[]>;
 }
 
 export interface SlotPorts {
@@ -137,23 +138,29 @@ async function runSlotRetention(job: SlotJob): Promise<unknown[]> {
   return [];
 }
 
-/** Makes one copy for all these slots, and resolves to its errors. Rejects only when `signal` aborts. */
+/** Makes one copy for all these slots, and resolves to its errors by node. Rejects only when `signal` aborts. */
 export async function updateSecondVault(
   slots: readonly ServedSlot[],
   ports: SlotPorts,
   signal: AbortSignal,
-): Promise<unknown[]> {
+): Promise<ReadonlyMap<string, unknown>> {
+  const errors = new Map<string, unknown>();
+  if (slots.length === 0 || ports.steps.copy === undefined) return errors;
+
   const slotByNode = new Map(slots.map(({ node, slot }) => [node, slot]));
-  const copying = slots.length === 0 ? undefined : ports.steps.copy?.(signal, [...slotByNode.keys()]);
-  if (copying === undefined) return [];
-  const errors = new Set<unknown>();
+  const copying = ports.steps.copy(signal, [...slotByNode.keys()], (node, error) => void errors.set(node, error));
   for (const [node, slot] of slotByNode) {
-    const end = await runOrAlarm({ node, slot, ports, signal }, () => copying, 'SECOND_VAULT_BEHIND');
-    if ('error' in end) errors.add(end.error);
+    const awaitCopy = async () => {
+      await copying;
+      if (errors.has(node)) throw errors.get(node);
+    };
+    const end = await runOrAlarm({ node, slot, ports, signal }, awaitCopy, 'SECOND_VAULT_BEHIND');
+    if ('error' in end) errors.set(node, end.error);
     else ports.alarms.release('SECOND_VAULT_BEHIND', node);
   }
-  if (errors.size === 0) for (const line of await copying) ports.log(`second vault: ${line}`);
-  return [...errors];
+
+  if (errors.size < slotByNode.size) for (const line of await copying) ports.log(`second vault: ${line}`);
+  return errors;
 }
 
 /** Runs `work`. If it fails, raises an alarm and returns the error. Rejects if `signal` has aborted. */

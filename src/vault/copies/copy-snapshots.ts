@@ -16,7 +16,8 @@ import {
 } from '../../core/snapshots/copies.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
+import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
+import { NotADocument, UnknownFormat } from '../documents.ts';
 import { type PendingCopy, readPendingCopy, writeSnapshotCopyRecord } from './pending-copy.ts';
 import { getCopyProgressName, trackStallSeconds } from './seen-progress.ts';
 
@@ -86,8 +87,11 @@ async function trySnapshotAction<T>(
 ): Promise<T | undefined> {
   try {
     return await action();
-  } catch (error) {
+  } catch (cause) {
+    const isOfDocument = cause instanceof NotADocument || cause instanceof UnknownFormat || cause instanceof ColdObject;
+    const error = isOfDocument ? new SnapshotNotCopied(cause.message, cause.remedy, { cause }) : cause;
     if (!(error instanceof SnapshotNotCopied)) throw error;
+
     errors.push(error);
     journal.failure('not copied', { node, seq, component }, error);
     return undefined;

@@ -1,6 +1,8 @@
-import type { StoredObject, Vault, VaultJanitor } from '../../core/vault.ts';
+import { LedgerholdError } from '../../core/errors.ts';
+import { type StoredObject, type Vault, type VaultJanitor, VaultUnavailable } from '../../core/vault.ts';
 import { listFolders } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { withoutOutageWaits } from '../../io/outages.ts';
 import { FORKS_PREFIX, FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
 import {
@@ -27,6 +29,8 @@ import { copyStates, expireCopiedStates } from './copy-states.ts';
 
 export { CopiesDiffer, CopyDamaged, CopyRefused, type LargeCopy } from './copy-object.ts';
 
+export type NodeFailureHandler = (node: string, error: LedgerholdError) => void;
+
 interface CopyOptions {
   readonly signal?: AbortSignal;
   /** Called after each copied object; `size` in bytes. */
@@ -46,6 +50,8 @@ interface CopyOptions {
    * that are kept and a chain's newest runs are compared, and leases of failed runs are left out.
    */
   readonly recheck?: 'sizes' | 'documents';
+  /** Receives the errors that concern only one node. Default: the copy rejects with the first, after all other nodes. */
+  readonly onNodeFailure?: NodeFailureHandler;
 }
 
 export interface Copied {
@@ -58,8 +64,8 @@ export interface Copied {
  * after its tombstone: a reader of the copy never sees an incomplete backup. Cited objects are hashed on the way. May
  * be repeated, interrupted or run twice at once.
  *
- * Rejects before any write with `VaultOutdated` if `to` has backups that `from` lacks, and with `CopiesDiffer` if it is
- * of another network. After copying all else, rejects with `CopiesDiffer` for a record that differs, `CopyRefused` for
+ * Rejects before any write with `CopiesDiffer` if `to` is of another network. One node's failure stops no other node:
+ * `VaultOutdated` if `to` has backups that `from` lacks, `CopiesDiffer` for a record that differs, `CopyRefused` for
  * damage in `from`, or `CopyDamaged` in `to`.
  */
 export async function copyMissingVaultObjects(from: Vault, to: Vault, options: CopyOptions = {}): Promise<Copied> {
@@ -73,54 +79,101 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
   const [ownFormat, format] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
   if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
     throw new CopiesDiffer(FORMAT_KEY, from, to);
-  const { nodes, members } = await compareAllLogs(from, to, options.nodes);
-  const all = [...nodes.flatMap(({ sets, chain, lightning }) => [sets, chain, lightning]), ...members];
-  const ahead = all.find(isBehindOrForked);
-  if (ahead !== undefined) throw new VaultOutdated(to.url, ahead.key);
 
-  const listKeys = (state: LogComparison['state']) => all.filter((each) => each.state === state).map(({ key }) => key);
-  const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
   const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
-  const differing = new Set<string>();
-  const context: BackupCopyContext = {
-    from,
-    to,
-    signal,
-    onObject,
-    large,
-    janitor,
-    progress,
-    recheck,
-    differing,
-    ...damage,
-  };
+  const failures = new Map<string, LedgerholdError>();
+  await copyNodes({ from, to, signal, onObject, large, janitor, progress, recheck, failures }, options.nodes);
+
+  for (const [node, error] of failures) {
+    if (options.onNodeFailure === undefined) throw error;
+    options.onNodeFailure(node, error);
+  }
+  return total;
+}
+
+interface VaultCopy extends Omit<BackupCopyContext, 'damaged' | 'damagedCopies' | 'differing'> {
+  /** The first error of each node. */
+  readonly failures: Map<string, LedgerholdError>;
+}
+
+interface ComparedNode extends Record<'sets' | 'chain' | 'lightning', LogComparison> {
+  readonly node: string;
+}
+
+async function copyNodes(copy: VaultCopy, only: readonly string[] | undefined): Promise<void> {
+  const { janitor, recheck, failures } = copy;
+  const { nodes, members } = await compareAllLogs(copy, only);
+  // An outdated vault must write nothing.
+  if (nodes.length === 0 && failures.size > 0) return;
+
+  const shared = startPart(copy, members);
   const prefixes = ['format', ...listFolders('files').map((folder) => `${folder}/`)];
-  const [formats = [], ...files] = await mapConcurrent(prefixes, (prefix) => listMissingObjects(context, prefix));
-  await copyObjects(context, formats);
-  await copyObjects(context, files.flat());
+  const [formats = [], ...files] = await mapConcurrent(prefixes, (prefix) => listMissingObjects(shared, prefix));
+  await copyObjects(shared, formats);
+  await copyObjects(shared, files.flat());
 
   // If each copy runs out of time, no node may always be the last.
-  for (const { node, sets, chain, lightning } of nodes.toSorted((a, b) => countUncopied(b) - countUncopied(a))) {
-    await copySetBackups(context, node, sets);
-    await copyChainBackups(context, node, chain);
-    await copyLogEntries(context, [lightning]);
-    await copyNodeRecords(context, node);
-    if (recheck !== undefined) await copyFailedRuns(context, node, [sets, chain]);
-  }
+  const parts = nodes
+    .toSorted((a, b) => countUncopied(b) - countUncopied(a))
+    .map((each) => ({ ...each, context: startPart(copy, [each.sets, each.chain, each.lightning]) }));
+  for (const part of parts) await tryForNode(copy, part.node, () => copyNode(part.context, part));
+
   // After the chains, because receipts cite their manifests.
-  await copyLogEntries(context, members);
-  if (members.length > 0) await copyUnderPrefix(context, 'begun/');
-  if (recheck !== undefined) await copyUnderPrefix(context, FORKS_PREFIX);
-  // Last, because they are large, and no backup should wait for them.
-  for (const { node } of nodes.filter(({ chain }) => chain.ours > 0)) {
-    await copyStates(context, node);
-    if (janitor !== undefined) await expireCopiedStates(context, janitor, node);
+  if (members.length > 0 && !(await includesChain(copy.from, [...failures.keys()]))) {
+    await copyLogEntries(shared, members);
+    await copyUnderPrefix(shared, 'begun/');
   }
+  if (recheck !== undefined) await copyUnderPrefix(shared, FORKS_PREFIX);
+
+  // States come last, because they are large, and no backup should wait for them.
+  for (const { node, chain, context } of parts.filter((each) => !failures.has(each.node))) {
+    await tryForNode(copy, node, async () => {
+      if (chain.ours > 0) await copyStates(context, node);
+      if (chain.ours > 0 && janitor !== undefined) await expireCopiedStates(context, janitor, node);
+      assertNoDamage(context);
+    });
+  }
+  assertNoDamage(shared);
+}
+
+async function copyNode(context: BackupCopyContext, { node, sets, chain, lightning }: ComparedNode): Promise<void> {
+  await copySetBackups(context, node, sets);
+  await copyChainBackups(context, node, chain);
+  await copyLogEntries(context, [lightning]);
+  await copyNodeRecords(context, node);
+  if (context.recheck !== undefined) await copyFailedRuns(context, node, [sets, chain]);
+}
+
+/** Each node collects its own damage, and so do the records that all nodes share. */
+function startPart(copy: VaultCopy, logs: readonly LogComparison[]): BackupCopyContext {
+  const listKeys = (state: LogComparison['state']) => logs.filter((each) => each.state === state).map(({ key }) => key);
+  const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
+  return { ...copy, ...damage, differing: new Set() };
+}
+
+function assertNoDamage({ from, to, differing = new Set(), damaged, damagedCopies }: BackupCopyContext): void {
   const [differingKey] = differing;
   if (differingKey !== undefined) throw new CopiesDiffer(differingKey, from, to);
-  if (context.damaged.size > 0) throw new CopyRefused([...context.damaged]);
-  if (context.damagedCopies.size > 0) throw new CopyDamaged(to, [...context.damagedCopies]);
-  return total;
+  if (damaged.size > 0) throw new CopyRefused([...damaged]);
+  if (damagedCopies.size > 0) throw new CopyDamaged(to, [...damagedCopies]);
+}
+
+/** Notes the node's error, and resolves to undefined. Rejects if a whole vault is down, or each node would wait for it. */
+async function tryForNode<T>(copy: VaultCopy, node: string, work: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await work();
+  } catch (error) {
+    if (copy.signal.aborted || !(error instanceof LedgerholdError)) throw error;
+    if (error instanceof VaultUnavailable && !(await doBothAnswer(copy))) throw error;
+
+    copy.failures.set(node, error);
+    return undefined;
+  }
+}
+
+async function doBothAnswer({ from, to }: VaultCopy): Promise<boolean> {
+  const answers = await withoutOutageWaits(() => Promise.allSettled([from.stat(FORMAT_KEY), to.stat(FORMAT_KEY)]));
+  return answers.every(({ status }) => status === 'fulfilled');
 }
 
 const countUncopied = ({ sets, chain }: Record<'sets' | 'chain', LogComparison>): number =>
@@ -132,19 +185,36 @@ export async function listNamesInFolders(vaults: readonly Vault[], folders: read
   return [...new Set(names.flat())].sort();
 }
 
-async function compareAllLogs(from: Vault, to: Vault, only: readonly string[] | undefined) {
+async function includesChain(vault: Vault, nodes: readonly string[]): Promise<boolean> {
+  const firstRuns = await mapConcurrent(nodes, (node) => vault.stat(getNodeLogs(node).chain.keyOf(1)));
+  return firstRuns.some((run) => run !== undefined);
+}
+
+/** Leaves out the nodes that cannot be compared, or of which the copy has more. */
+async function compareAllLogs(copy: VaultCopy, only: readonly string[] | undefined) {
+  const { from, to } = copy;
   const names = only ?? (await listNamesInFolders([from], ['sets', 'chain', 'lightning', 'settings', 'leases']));
-  const hasChain = await mapConcurrent(only ?? [], async (node) => from.stat(getNodeLogs(node).chain.keyOf(1)));
-  const ids = only === undefined || hasChain.some(Boolean) ? await listFolderNames(from, 'members') : [];
+  const ids = only === undefined || (await includesChain(from, only)) ? await listFolderNames(from, 'members') : [];
   // Before the chains, so that every receipt that is copied finds the manifests that it cites.
   const members = await mapConcurrent(ids.flatMap(listMemberLogs), (log) => compareLog(from, to, log));
-  const nodes = await mapConcurrent(new Set(names), async (node) => {
+
+  const compareNode = async (node: string): Promise<ComparedNode> => {
     const logs = getNodeLogs(node);
     const compare = (kind: keyof typeof logs) => compareLog(from, to, logs[kind]);
     const [sets, chain, lightning] = await Promise.all([compare('sets'), compare('chain'), compare('lightning')]);
+    assertNotOutdated(to, [sets, chain, lightning, ...(chain.ours > 0 ? members : [])]);
     return { node, sets, chain, lightning };
-  });
-  return { nodes, members };
+  };
+  const nodes = await mapConcurrent(new Set(names), (node) => tryForNode(copy, node, () => compareNode(node)));
+
+  // The members' records are the trouble of the chains, if there are any.
+  if (!(await includesChain(from, [...copy.failures.keys()]))) assertNotOutdated(to, members);
+  return { nodes: nodes.filter((each) => each !== undefined), members };
+}
+
+function assertNotOutdated(copy: Vault, logs: readonly LogComparison[]): void {
+  const ahead = logs.find(isBehindOrForked);
+  if (ahead !== undefined) throw new VaultOutdated(copy.url, ahead.key);
 }
 
 /** Copies the leases and observations that belong to no manifest. */

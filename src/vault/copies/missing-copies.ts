@@ -1,3 +1,4 @@
+import { LedgerholdError } from '../../core/errors.ts';
 import { listSnapshotReferences } from '../../core/kinds/rds.ts';
 import { ComponentName, NodeName } from '../../core/names.ts';
 import type { UncopiedSnapshot } from '../../core/snapshots/copies.ts';
@@ -23,10 +24,23 @@ interface UncopiedBackup {
  * Lists up to `limit` snapshots of sets in `from` that have no copy in `to`, in the order in which to copy them: backups
  * whose copy has begun, because half a copy restores nothing; the newest backup of each node, starting with the node
  * whose copy is oldest; then older backups. Expired snapshots have no reference, so they are not listed.
+ * The nodes in `failures` are left out, and a node that cannot be read is added to it.
  */
-export async function listUncopiedSnapshots(from: Vault, to: Vault, limit: number): Promise<UncopiedSnapshot[]> {
-  const nodes = await listVaultSubfolderNames(from);
-  const backups = await mapConcurrent(nodes, (node) => listUncopiedBackups(from, to, node));
+export async function listUncopiedSnapshots(
+  from: Vault,
+  to: Vault,
+  limit: number,
+  failures?: Map<string, LedgerholdError>,
+): Promise<UncopiedSnapshot[]> {
+  const nodes = (await listVaultSubfolderNames(from)).filter((node) => failures?.has(node) !== true);
+  const backups = await mapConcurrent(nodes, (node) =>
+    listUncopiedBackups(from, to, node).catch((error: unknown) => {
+      if (failures === undefined || !(error instanceof LedgerholdError)) throw error;
+      failures.set(node, error);
+      return [];
+    }),
+  );
+
   return backups
     .flat()
     .sort((a, b) => a.rank - b.rank || a.nodeServedAt.localeCompare(b.nodeServedAt))

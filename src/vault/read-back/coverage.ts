@@ -56,7 +56,7 @@ export async function readCoverage(request: CoverageRequest): Promise<ReadCovera
   const hasSecond = request.hasSecondVault ?? (register !== null && register.second !== null);
   const roles: VaultRole[] = hasSecond ? ['first', 'second'] : ['first'];
 
-  // `serve` does not read the backups of a disabled node.
+  // With a node's schedule, `serve` itself may have ended.
   const hasEnded = request.isNodeEnabled === false && register !== null && isUnvisited(register.first, now);
   const isOff = request.isReadBackOff === true || register?.bytesPerDay === 0 || hasEnded;
   if (isOff || register === null) return { register: null, vaults: [], figures: isOff ? roles.map(toOffFigures) : [] };

@@ -1,4 +1,4 @@
-import type { LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError } from '../../core/errors.ts';
 import { getBytesReadToday, isRepositoryReadDue } from '../../core/evidence/due.ts';
 import { chooseLane, createReadQueue, NO_TURNS, PATIENT_DAYS, type ReadQueue } from '../../core/read-back/queue.ts';
 import { countWaitingDays, formatUtcDay } from '../../core/read-back/register.ts';
@@ -32,6 +32,12 @@ export interface ReadBackReport {
 }
 
 const NOTHING_READ: ReadBackReport = { whole: 0, bytes: 0, repaired: [], damaged: [] };
+
+/** Turns one node's error into its report, so that the other nodes are still read. */
+export function toFailedReport(error: unknown, signal: AbortSignal): ReadBackReport {
+  if (signal.aborted || !(error instanceof LedgerholdError)) throw error;
+  return { ...NOTHING_READ, failure: error };
+}
 
 /** After this many errors, a lane is left to the next pass. Unreadable old backups must not block the new ones. */
 const MAX_ERRORS = 3;

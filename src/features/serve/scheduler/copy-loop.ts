@@ -28,9 +28,11 @@ export function createCopyLoop(
         await queue.waitUntilIdle();
         const served = [...waiting.values()];
         const errors = await updateSecondVault(served, ports, signal);
-        failures = errors.length === 0 ? 0 : failures + 1;
-        for (const each of served) if (failures === 0 && waiting.get(each.node) === each) waiting.delete(each.node);
-        if (ports.steps.copy !== undefined) onCopied(errors.length === 0 ? served : []);
+        failures = errors.size === 0 ? 0 : failures + 1;
+
+        const copied = served.filter(({ node }) => !errors.has(node));
+        for (const each of copied) if (waiting.get(each.node) === each) waiting.delete(each.node);
+        if (ports.steps.copy !== undefined) onCopied(copied);
       }
       await settlesWithin(computeBackoffSeconds(failures), next, ports.pause, signal);
     }

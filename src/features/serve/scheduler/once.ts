@@ -77,13 +77,13 @@ async function runDueWork(nodes: readonly ServedNode[], ports: ServePorts, signa
   await ports.audit?.(signal);
   return nodes
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
-    .map((served) => ({ ...served, end: addErrorsAfterRun(served.end, copyErrors) }));
+    .map((served) => ({ ...served, end: addErrorAfterRun(served.end, copyErrors.get(served.node)) }));
 }
 
-function addErrorsAfterRun(end: SlotResult, errors: readonly unknown[]): SlotResult {
+function addErrorAfterRun(end: SlotResult, error: unknown): SlotResult {
   const run = getSlotRun(end);
-  if (run === undefined || errors.length === 0) return end;
-  return { state: 'failed', run, errors: [...(end.state === 'failed' ? end.errors : []), ...errors] };
+  if (run === undefined || error === undefined) return end;
+  return { state: 'failed', run, errors: [...(end.state === 'failed' ? end.errors : []), error] };
 }
 
 async function runUntilCaughtUp(node: ServedNode, ports: ServePorts, signal: AbortSignal) {
