@@ -4,7 +4,7 @@ import type { Clock, Journal, Signer } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { recordAudit } from '../../src/vault/audit/schedule.ts';
-import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
+import { listExistingNodes } from '../../src/vault/nodes.ts';
 import type { NodeOutlook } from '../../src/vault/read-back/load.ts';
 import { readBackNode, toFailedReport } from '../../src/vault/read-back/read-back.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
@@ -42,13 +42,11 @@ export async function run(
   );
   // `copy-vault` replaces what is missing in the second vault.
   const passPorts = { ...ports, trust, signal, second: second && { vault: second, isReadOnly: true } };
-  const nodes = [];
-  for (const kind of ['sets', 'chain'] as const)
-    for (const node of await listVaultSubfolderNames(vault, kind)) nodes.push({ node, kind });
+  const nodes = await listExistingNodes({ vaults: [vault] });
   // Each hour starts with another node, so that none waits for ever behind large ones.
   const first = Math.floor(began / 3_600_000) % nodes.length;
   const total = { whole: 0, bytes: 0, repaired: 0, damaged: 0 };
-  for (const { node, kind } of [...nodes.slice(first), ...nodes.slice(0, first)]) {
+  for (const { name: node, kind } of [...nodes.slice(first), ...nodes.slice(0, first)]) {
     if (clock.now().getTime() - began > START_MS) break;
     const outlook = getNodeOutlook(retention, node, second !== undefined);
     const report = await readBackNode(passPorts, { node, kind, bytesPerDay, ...LIMITS, ...outlook }).catch(

@@ -20,6 +20,8 @@ export const watchdog = defineStep({
     keys: z.array(z.string()).max(100),
     /** Fingerprints of the keys that signed before the stack's own. */
     earlierKeys: z.array(z.string()).optional(),
+    /** With `ofNetwork`: the nodes of all groups. This call also watches the kept backups of every other node. */
+    watched: z.array(z.string()).optional(),
     nodes: z.array(WatchedNode).max(1000),
   }),
   output: z.strictObject({ watched: z.int(), unreadable: z.int() }),

@@ -11,14 +11,17 @@ import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
-import { createInspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
+import type { NodeLog } from '../../src/vault/audit/backups.ts';
+import { createInspector, type Inspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
 import { findCurrentLosses, LOSS_CHECK, toLossFindings } from '../../src/vault/checks/loss.ts';
 import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../src/vault/checks/ports.ts';
+import { createRetiredNodeJobs } from '../../src/vault/checks/retired.ts';
 import { runCheckJob } from '../../src/vault/checks/run.ts';
 import { addWaits, createWaitPorts, type WaitPorts } from '../../src/vault/checks/waits.ts';
 import { hasAllCopies } from '../../src/vault/copies/usable-copy.ts';
+import { listExistingNodes } from '../../src/vault/nodes.ts';
 import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
 import { resolveTrustedKeys, type Trust } from '../../src/vault/trust.ts';
 import type { watchdog } from './contract.ts';
@@ -96,13 +99,16 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
   ]);
   const assessments = seen.flatMap((assessment) => assessment ?? []);
   const watched = assessments.length;
-  const findings = assessments.flatMap((each) => each.findings);
-  const losses = watched === 0 ? [] : await watchLosses(network, [...checked.values()], readTrust, ports, setup);
-  const failed = [...findings, ...losses].filter(isReportedByCheckFailed);
+  const ofNodes = assessments.flatMap((each) => each.findings);
   const unreadable = nodes.length - watched;
-  const unmeasured = measurer.failed.filter((name) => OUTSIDE_VAULT.includes(name));
   // WATCHDOG_SILENT stands for all of them. A 0 would end a raised alarm, which would page again afterwards.
   const isBlind = watched === 0 && unreadable > 0;
+
+  const ofVault = isBlind ? [] : await watchKeptBackups(input.watched, inspector, ports, setup);
+  const findings = [...ofNodes, ...ofVault];
+  // A retired node has no alarms of its own.
+  const failed = [...ofNodes.filter(isReportedByCheckFailed), ...ofVault.filter(({ level }) => level === 'page')];
+  const unmeasured = measurer.failed.filter((name) => OUTSIDE_VAULT.includes(name));
   if (!isBlind) gauges.set('FailedChecks', failed.length + unreadable + unmeasured.length, { network });
   const unconfirmed = findings.filter(({ alarm }) => alarm === 'KEY_UNCONFIRMED');
   if (!isBlind) gauges.set('KeysUnconfirmed', unconfirmed.length, { network });
@@ -195,24 +201,36 @@ async function watchNode(
   return assessment;
 }
 
-/** Reports what the audit has found, and looks at the versions of the newest manifests. */
-async function watchLosses(
-  network: string,
-  nodes: readonly CheckedNode[],
-  readTrust: () => Promise<Trust>,
+/**
+ * Reports what the audit has found, and looks at the versions of the newest manifests. With the names of all `scheduled`
+ * nodes, also reports what was found in the backups of the others.
+ */
+async function watchKeptBackups(
+  scheduled: readonly string[] | undefined,
+  inspector: Inspector,
   { vault, clock, journal }: WatchdogPorts,
   setup: Setup,
 ): Promise<Assessment['findings']> {
+  const { network, nodes, readTrust } = inspector;
+  if (nodes.length === 0 && scheduled === undefined) return [];
+
+  let retired: NodeLog[] = [];
   const run = async (signal: AbortSignal) => {
     const ports = { vault, role: 'first', trust: await readTrust(), clock, signal, readsOnlyDocuments: true } as const;
     const first = { ...(await findCurrentLosses(ports, nodes)), address: vault.url };
+    if (scheduled !== undefined) {
+      const existing = await listExistingNodes(first.audit ? { audits: [first.audit] } : { vaults: [vault] });
+      retired = existing.filter(({ name }) => !scheduled.includes(name));
+    }
     return toLossFindings({ known: [], vaults: [first], publicKey: 'FILE', isOnAws: true }, clock.now());
   };
-  const result = await runCheckJob(
-    { check: LOSS_CHECK, subject: network, run },
-    { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS },
-  );
-  const assessment = toAssessment({ now: clock.now(), results: [result], setup, skipped: [], recovery: [] });
+
+  const options = { clock, timeoutSeconds: CHECK_TIMEOUT_SECONDS };
+  const ofLosses = await runCheckJob({ check: LOSS_CHECK, subject: network, run }, options);
+  const jobs = retired.flatMap((node) => createRetiredNodeJobs({ ...node, isOnAws: true }, inspector));
+  const results = [ofLosses, ...(await mapConcurrent(jobs, (job) => runCheckJob(job, options)))];
+
+  const assessment = toAssessment({ now: clock.now(), results, setup, skipped: [], recovery: [] });
   logAssessment(journal, assessment);
   return assessment.findings;
 }

@@ -105,6 +105,8 @@ export const Assessment = z.object({
   maintenance: z.array(Maintenance).optional(),
   /** When the daily audit of each vault last completed. Absent before the first. */
   audits: z.array(z.object({ vault: z.enum(['first', 'second']), completedAt: z.string() })).optional(),
+  /** The nodes that get no new backups, but whose kept ones are watched. Absent if there is none. */
+  retired: z.array(z.string()).optional(),
   /** The problems, worst first. */
   findings: z.array(HealthFinding),
   /** The checks that did not run, and what each lacked. */

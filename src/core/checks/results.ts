@@ -171,12 +171,13 @@ export interface CheckRun {
   readonly recovery: readonly Recovery[];
   readonly maintenance?: Assessment['maintenance'];
   readonly audits?: Assessment['audits'];
+  readonly retired?: readonly string[];
   /** For whom the remedies are written. */
   readonly setup?: Setup;
 }
 
 export function toAssessment(run: CheckRun): Assessment {
-  const { now, results, skipped, recovery, maintenance = [], audits = [], setup = PLAIN_SETUP } = run;
+  const { now, results, skipped, recovery, maintenance = [], audits = [], retired = [], setup = PLAIN_SETUP } = run;
   const problems = replaceRefusedAdvice(results).flatMap((result) =>
     result.findings.flatMap((found) => (found.level === 'ok' ? [] : [{ result, found }])),
   );
@@ -204,6 +205,7 @@ export function toAssessment(run: CheckRun): Assessment {
     recovery: [...recovery],
     ...(maintenance.length > 0 && { maintenance }),
     ...(audits.length > 0 && { audits }),
+    ...(retired.length > 0 && { retired: [...retired] }),
     findings,
     notChecked,
   };

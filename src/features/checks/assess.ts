@@ -16,7 +16,6 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { listStoredNodes } from '../../vault/audit/audit.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { LOSS_CHECK, toLossFindings } from '../../vault/checks/loss.ts';
@@ -26,6 +25,7 @@ import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob } from '../../vault/checks/run.ts';
 import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
 import { readVaultFormat } from '../../vault/format.ts';
+import { listExistingNodes } from '../../vault/nodes.ts';
 import { withRequestLimit } from '../../vault/request-limit.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
@@ -41,6 +41,7 @@ import { createJobRunner, type JobRunnerOptions, VAULT_TIMEOUT_SECONDS } from '.
 import { openLiveNodes } from './live-nodes.ts';
 import { checkMembers, MEMBERS_CHECK } from './members.ts';
 import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
+import { planRetiredChecks, type RetiredChecks } from './retired.ts';
 import { createVaultReads, type VaultReads } from './vault-reads.ts';
 
 export interface AssessOptions extends Partial<JobRunnerOptions> {
@@ -50,6 +51,8 @@ export interface AssessOptions extends Partial<JobRunnerOptions> {
   readonly nodes?: readonly string[] | undefined;
   /** Also runs the config's checks for nodes whose schedule is off. */
   readonly includesDisabled?: boolean;
+  /** Also checks the kept backups of retired nodes. Default: unless `nodes` is given. */
+  readonly includesRetired?: boolean;
   /** When the wait for a node's first backup began. Default: when the config was last changed. */
   readonly watchedSince?: Date;
   /** The nodes for which the calling `serve` has not yet finished an attempt, each with the time of its start. */
@@ -80,7 +83,11 @@ export function createCheckRunner(
   options: AssessOptions,
 ): (reads?: VaultReads) => Promise<CheckRun> {
   const { clock, signal } = base;
-  const { timeoutSeconds = NODE_TIMEOUT_SECONDS, includesDisabled = false } = options;
+  const {
+    timeoutSeconds = NODE_TIMEOUT_SECONDS,
+    includesDisabled = false,
+    includesRetired = options.nodes === undefined,
+  } = options;
   const ctx = findContextOfVault(base);
   const reach = ctx === undefined ? ['vault'] : (options.reach ?? DEFAULT_REACH);
   const live = ctx && reach.includes('node') ? openLiveNodes(ctx, timeoutSeconds) : undefined;
@@ -98,7 +105,7 @@ export function createCheckRunner(
     // Without a config, the vault's folders say which nodes there are.
     const all: CheckedNode[] = await (ctx
       ? listConfiguredCheckedNodes(ctx, live, options.watchedSince, options.queued)
-      : listStoredNodes(vault));
+      : listExistingNodes({ vaults: [vault] }));
     const selected = all.filter(
       ({ name, schedule }) => options.nodes?.some((each) => [name, schedule?.chain].includes(each)) ?? true,
     );
@@ -129,11 +136,14 @@ export function createCheckRunner(
       return toMaintenanceFindings(maintenance);
     };
     let audits: Assessment['audits'];
+    let retired: RetiredChecks = { names: [], jobs: [] };
     const checkLosses = async (signal: AbortSignal) => {
       const losses = await findVaultLosses({ ...base, openVault, signal }, selected, readTrust);
       audits = losses.vaults.flatMap(({ role, completedAt }) =>
         completedAt === undefined ? [] : { vault: role === 'first' ? role : 'second', completedAt },
       );
+      const lastAudits = losses.vaults.map(({ audit }) => audit);
+      if (ctx !== undefined && includesRetired) retired = await planRetiredChecks(ctx, lastAudits, selected, inspector);
       return toLossFindings(losses, now);
     };
     const jobs: CheckJob[] = [
@@ -160,9 +170,10 @@ export function createCheckRunner(
     ];
     if (ctx === undefined && all.length === 0) jobs.push(createEmptyVaultJob(vault.url));
     const found = await runJobs(jobs.filter(({ check }) => reach.includes(check.needs)));
+    const ofRetired = await runJobs(retired.jobs);
     const seconds = options.deadlineSeconds ?? VAULT_TIMEOUT_SECONDS;
     const withWaits = withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts));
-    const results = (await withWaits.catch(ignoreError(CheckTimedOut))) ?? found;
+    const results = [...((await withWaits.catch(ignoreError(CheckTimedOut))) ?? found), ...ofRetired];
     const hasRun = new Set(results.map(({ check }) => check.id));
     // Without a config, nothing says which of the other checks apply.
     const applicable = ctx
@@ -173,6 +184,7 @@ export function createCheckRunner(
       results,
       maintenance,
       audits,
+      retired: retired.names,
       setup: detectSetup(base),
       skipped: [...applicable].filter(({ id }) => !hasRun.has(id)),
       recovery: await mapConcurrent(selected, async (node) => {

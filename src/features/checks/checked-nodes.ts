@@ -73,6 +73,7 @@ export async function listConfiguredCheckedNodes(
       },
       ...(live && { readCommitments: () => live.readCommitments(node), readNotes: () => live.readNotes(node) }),
       mutedCounterparties: listMutedCounterparties(node),
+      isRetired: !node.enabled && node.chain === undefined,
       databases: Object.keys(node.components),
       ...common,
       ageLimit: getRestoreAgeLimit(node),

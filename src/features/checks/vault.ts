@@ -1,9 +1,14 @@
+import { access, constants } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import { AUDITS_PREFIX } from '../../core/audit.ts';
 import { advise, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { ForeignVault } from '../../core/deletion-gate.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
+import { VaultUnavailable } from '../../core/vault.ts';
 import { readFreeBytes } from '../../local/disk.ts';
+import { ignoreOrTranslateDiskErrors } from '../../local/disk-errors.ts';
 import { getBucketSettings } from '../../stores/kinds.ts';
 import { mapNodes } from '../../vault/concurrency.ts';
 import { readVaultFormat } from '../../vault/format.ts';
@@ -46,9 +51,40 @@ export const vaultCheck: Check = {
     const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
       ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
-      : [toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`), ...risks];
+      : [
+          toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`),
+          ...risks,
+          ...(await checkAuditRecords(ctx)),
+        ];
   },
 };
+
+/** No audit has this role or number, so readers ignore it. */
+const AUDIT_PROBE_KEY = `${AUDITS_PREFIX}probe/00000000.audit.json`;
+
+/** A policy or a folder's owner may allow every write but the audit's. A deployed stack has its own role for that. */
+async function checkAuditRecords({ vault, config, path }: CheckContext): Promise<CheckFinding[]> {
+  if (config.aws !== undefined) return [];
+
+  const { folder } = config.vault;
+  try {
+    if (folder === undefined) await vault.putOnce(AUDIT_PROBE_KEY, Buffer.from('{}'));
+    else await assertAuditFoldersWritable(join(path(folder), AUDITS_PREFIX));
+    return [];
+  } catch (error) {
+    if (!(error instanceof VaultUnavailable)) throw error;
+
+    const remedy = `Let Ledgerhold write to the whole vault, including ${AUDITS_PREFIX}.`;
+    return [
+      { ...toFailFinding(`the daily audit cannot store its results: ${error.message}`, remedy), kind: error.kind },
+    ];
+  }
+}
+
+async function assertAuditFoldersWritable(audits: string): Promise<void> {
+  for (const folder of [dirname(audits), audits, join(audits, 'first'), join(audits, 'second')])
+    await ignoreOrTranslateDiskErrors(folder, ['ENOENT'], access(folder, constants.W_OK | constants.X_OK));
+}
 
 /** Kubernetes sets this variable in every pod. */
 function checkOutlivesNamespace({ config: { vault, secondVault }, childEnv }: CheckContext): CheckFinding[] {

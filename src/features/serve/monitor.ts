@@ -48,7 +48,8 @@ export async function refreshAlarms(ports: MonitorPorts, signal: AbortSignal): P
   const selected = (await ports.outages?.selectFindings(assessment)) ?? assessment.findings;
   const findings = selected.filter((finding) => finding.level !== 'show' && !unconfirmed.includes(finding));
   const joined = findings.map((each) => joinCause(each, findings, assessment, alarms));
-  const keeps = (raised: RaisedAlarm) => isWaiting(assessment, raised) || couldNotCheck(assessment, raised);
+  const keeps = (raised: RaisedAlarm) =>
+    isWaiting(assessment, raised) || couldNotCheck(assessment, raised) || mayBeOfRetiredNode(assessment, raised);
   await alarms.sync(toFoundAlarms(joined), keeps, signal);
   return assessment;
 }
@@ -101,6 +102,19 @@ const isWaiting = ({ findings }: Assessment, { alarm, node }: RaisedAlarm): bool
     findings.filter(({ subject }) => subject === node),
     alarm,
   );
+
+const RETIRED_NODE_ALARMS: readonly string[] = [
+  'SET_DAMAGED',
+  'SET_UNPROVEN',
+  'SECOND_VAULT_BEHIND',
+  'READ_BACK_OVERDUE',
+];
+
+/** The check for losses finds the retired nodes, so their alarms stay raised while it fails. */
+function mayBeOfRetiredNode({ findings, recovery, audits }: Assessment, { alarm, node }: RaisedAlarm): boolean {
+  const isUnknown = audits === undefined && findings.some((each) => isOutage(each) || isUnreadable(each));
+  return isUnknown && RETIRED_NODE_ALARMS.includes(alarm) && !recovery.some((each) => each.node === node);
+}
 
 const MEMBER_ALARMS: readonly string[] = ['MEMBER_SUSPENDED', 'MEMBER_LAGS', 'BACKFILL_STALLED'];
 

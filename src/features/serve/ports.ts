@@ -19,6 +19,7 @@ import { createLockRenewal } from './locks.ts';
 import type { ServedNode } from './node-schedule.ts';
 import { readBackServedNode } from './read-back.ts';
 import { createRestoreTests } from './restore-tests.ts';
+import { createRetiredNodeCare } from './retired.ts';
 import type { ServePorts } from './scheduler/ports.ts';
 import { listServedNodes } from './served-nodes.ts';
 import { createSlotSteps } from './steps.ts';
@@ -76,6 +77,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
         await tests.run(node, signal),
         await readBackServedNode(ctx, node, signal, recordFailure),
       ].includes(true),
+    retired: createRetiredNodeCare(ctx, recordFailure),
     audit: createAuditJob(ctx, recordFailure),
     assess: async () => {
       // A new pod starts before it can know that the old one has ended.
@@ -98,7 +100,8 @@ function createServeAssessor(
   const names = nodes.map(({ name }) => name);
   // A folder's reads cost nothing, and its files can rot without a new date.
   const create = ctx.config.vault.folder === undefined ? createCachedAssessor : createAssessor;
-  const assess = create(ctx, { nodes: names, ...options });
+  // A deployed stack raises the alarms of retired nodes itself.
+  const assess = create(ctx, { nodes: names, includesRetired: ctx.config.aws === undefined, ...options });
   const chains = new Map(listChainCompanionNodes(ctx.config).map(({ name, chain }) => [String(name), chain?.name]));
   return async () => {
     const assessment = await assess();

@@ -1,12 +1,16 @@
 import { isChainNode } from '../../config/order.ts';
 import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
-import { LedgerholdError } from '../../core/errors.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../core/evidence/due.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import { type ReadBackReport, type ReadBackRequest, readBackNode } from '../../vault/read-back/read-back.ts';
+import {
+  type ReadBackReport,
+  type ReadBackRequest,
+  readBackNode,
+  toFailedReport,
+} from '../../vault/read-back/read-back.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { getNodeOutlook } from '../backup/outlook.ts';
 import { BackupDamaged } from '../prune/outcome.ts';
@@ -25,26 +29,34 @@ export async function readBackServedNode(
   signal: AbortSignal,
   recordFailure?: FailureRecorder,
 ): Promise<boolean> {
-  const bytesPerDay = ctx.config.readBack?.perDay ?? DEFAULT_READ_BACK_BYTES_PER_DAY;
   let hasNews = false;
   for (const each of selectNamedOrEnabledNodes(ctx.config, served)) {
-    const node = each.name;
     const kind = isChainNode(each) ? 'chain' : 'sets';
-    const request: ReadBackRequest = { node, kind, bytesPerDay, ...getNodeOutlook(ctx.config, each) };
-    const { whole, bytes, repaired, damaged, failure } = await readBothVaults(ctx, request, signal).catch(
-      (error: unknown): ReadBackReport => {
-        if (signal.aborted || !(error instanceof LedgerholdError)) throw error;
-        return { whole: 0, bytes: 0, repaired: [], damaged: [], failure: error };
-      },
-    );
-    if (whole > 0 && damaged.length === 0)
-      logProgress(ctx, `${node}: ${formatBytes(bytes)} of its backups read back and found intact`);
-    for (const line of [...repaired, ...damaged]) logWarning(ctx, `${node}: damaged: ${line}`);
-    if (failure !== undefined) logWarning(ctx, `${node}: not read back: ${failure.message}. ${failure.remedy}`);
-    if (damaged.length > 0) recordFailure?.({ step: 'read-back', subject: node, error: new BackupDamaged(damaged) });
-    hasNews ||= whole > 0 || damaged.length > 0;
+    const subject = { node: each.name, kind, ...getNodeOutlook(ctx.config, each) } as const;
+    if (await readBackStoredNode(ctx, subject, signal, recordFailure)) hasNews = true;
   }
   return hasNews;
+}
+
+/** Like `readBackServedNode`, for a node that need not be in the config. */
+export async function readBackStoredNode(
+  ctx: ServeContext,
+  subject: Omit<ReadBackRequest, 'bytesPerDay'>,
+  signal: AbortSignal,
+  recordFailure?: FailureRecorder,
+): Promise<boolean> {
+  const { node } = subject;
+  const bytesPerDay = ctx.config.readBack?.perDay ?? DEFAULT_READ_BACK_BYTES_PER_DAY;
+  const reading = readBothVaults(ctx, { ...subject, bytesPerDay }, signal);
+  const { whole, bytes, repaired, damaged, failure } = await reading.catch((error) => toFailedReport(error, signal));
+
+  if (whole > 0 && damaged.length === 0)
+    logProgress(ctx, `${node}: ${formatBytes(bytes)} of its backups read back and found intact`);
+  for (const line of [...repaired, ...damaged]) logWarning(ctx, `${node}: damaged: ${line}`);
+  if (failure !== undefined) logWarning(ctx, `${node}: not read back: ${failure.message}. ${failure.remedy}`);
+  if (damaged.length > 0) recordFailure?.({ step: 'read-back', subject: node, error: new BackupDamaged(damaged) });
+
+  return whole > 0 || damaged.length > 0;
 }
 
 async function readBothVaults(

@@ -1,6 +1,6 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { listOpenLosses } from '../../core/audit.ts';
-import { ignoreError } from '../../core/errors.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import { isSameVault } from '../../core/vault.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
@@ -9,13 +9,26 @@ import type { NodeLog } from '../../vault/audit/backups.ts';
 import { readAuditRecord } from '../../vault/audit/records.ts';
 import type { AuditPorts } from '../../vault/audit/request.ts';
 import { auditNow, hasNewestChanged } from '../../vault/audit/schedule.ts';
-import { describeLosses, findCurrentLosses, type Losses, SEARCH_TIMEOUT_SECONDS } from '../../vault/checks/loss.ts';
+import { getManifestLog } from '../../vault/chain/history.ts';
+import {
+  type AddressedLosses,
+  describeLosses,
+  findCurrentLosses,
+  type Losses,
+  SEARCH_TIMEOUT_SECONDS,
+  type WitnessedBackup,
+} from '../../vault/checks/loss.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { findLostKnownBackups } from '../../vault/losses.ts';
+import { readHeadManifest } from '../../vault/manifest-log.ts';
+import { getLogPrefix, listExistingNodes } from '../../vault/nodes.ts';
 import { listKeyFingerprints, resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
 import { findVersions } from '../../vault/versions.ts';
+import type { LoadedConfig } from './config.ts';
 import type { VaultContext } from './context.ts';
+import { readJobFailures } from './job-failures.ts';
 import { readKnownBackups } from './known-backups.ts';
+import { isInConfig } from './retired-nodes.ts';
 import { assertDiskStillMounted, formatVaultAddress, formatVaultLocation, isReadOnly, openVault } from './vaults.ts';
 
 export interface AuditedVault extends AuditPorts {
@@ -57,10 +70,42 @@ export async function findVaultLosses(
   const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   const versions = loaded === undefined ? await findVersions(vault) : undefined;
   const nodes = versions === undefined ? configured : await listStoredNodes(versions);
-  const vaults = await Array.fromAsync(all, async (each) => ({ ...each, ...(await findCurrentLosses(each, nodes)) }));
+  const noted = loaded && (await readJobFailures(loaded, 'audit'));
+  const vaults = await Array.fromAsync(all, async (each) => {
+    const found = await findCurrentLosses(each, nodes);
+    // An audit that cannot write its record cannot record its failure either.
+    const unrecorded = noted?.get(each.address);
+    const isCurrent = unrecorded !== undefined && unrecorded.lastAt > (found.completedAt ?? '');
+    return { ...each, ...found, failure: found.failure ?? (isCurrent ? unrecorded : undefined) };
+  });
+
   // With `asOf`, the newer backups are left out on purpose.
-  const remembered = loaded && !isReadOnly(loaded.config.vault) ? await readKnownBackups(loaded, vault, nodes) : [];
+  const remembered =
+    loaded && !isReadOnly(loaded.config.vault) ? await listWitnessedBackups(loaded, nodes, vaults) : [];
   return { known: await findLostKnownBackups(vault, remembered, readTrust), vaults, publicKey: formatPublicKey(ctx) };
+}
+
+/**
+ * The newest backups that the first vault must have, whatever its own audit says: those that this machine remembers, and
+ * those of a node that only the second vault names.
+ */
+export async function listWitnessedBackups(
+  ctx: LoadedConfig,
+  nodes: readonly NodeLog[],
+  [first, second]: readonly AddressedLosses[],
+): Promise<WitnessedBackup[]> {
+  const witnessed: WitnessedBackup[] = first === undefined ? [] : await readKnownBackups(ctx, first.vault, nodes);
+  if (first?.audit === undefined || second === undefined) return witnessed;
+
+  for (const node of await listExistingNodes({ audits: [first.audit, second.audit] })) {
+    if (isInConfig(ctx.config, node.name) || getLogPrefix(node) in first.audit.nodes) continue;
+
+    // The checks of the second vault report that it does not answer.
+    const read = () => readHeadManifest(second.vault, getManifestLog(node), node.name);
+    const head = await withTimeLimit(SEARCH_TIMEOUT_SECONDS, undefined, read).catch(ignoreError(LedgerholdError));
+    if (head !== undefined) witnessed.push({ ...node, seq: head.value.seq, sha256: head.sha256, isInSecond: true });
+  }
+  return witnessed;
 }
 
 /** `verify --vault` takes the keys of a config file by itself. */

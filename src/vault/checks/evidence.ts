@@ -39,18 +39,24 @@ export const damageCheck: VaultCheck = {
     const byBackup = Map.groupBy(current, ({ vault, seq, file }) => `${vault} ${seq ?? file}`);
     const found = [...byBackup.values()].flatMap((files) => files.slice(0, 1)).slice(-MAX_DAMAGES_SHOWN);
     return [
-      ...found.map((each) => toDamageFinding(node.name, each)),
+      ...found.map((each) => toDamageFinding(node, each)),
       ...(unreadable === undefined ? [] : [toUnreadableFinding(unreadable)]),
     ];
   },
 };
 
-function toDamageFinding(node: string, { vault, seq, file, text }: Damage): CheckFinding {
+function adviseGivingUp({ name, isRetired }: CheckedNode, { vault, seq }: Damage): string {
+  if (seq === undefined) return '';
+  if (isRetired === true) return ` If there is none, run \`ledgerhold prune --forget ${formatSetId(name, seq)}\`.`;
+
+  return ` If there is none, take a newer backup and run \`ledgerhold prune --damaged\`.${vault === 'first' ? '' : ' To give up a backup that only the second vault keeps, first delete a changed file there.'}`;
+}
+
+function toDamageFinding(checked: CheckedNode, damage: Damage): CheckFinding {
+  const node = checked.name;
+  const { vault, seq, file, text } = damage;
   const what = `${seq === undefined ? node : formatSetId(node, seq)} is damaged${vault === 'first' ? '' : ' in the second vault'}`;
-  const otherwise =
-    seq === undefined
-      ? ''
-      : ` If there is none, take a newer backup and run \`ledgerhold prune --damaged\`.${vault === 'first' ? '' : ' To give up a backup that only the second vault keeps, first delete a changed file there.'}`;
+  const otherwise = adviseGivingUp(checked, damage);
   const remedy = isBlockDamage(file)
     ? 'Check that the genesis is the one that the nodes run with, and run `ledgerhold verify --all`. If that fails again, export the chain from another node under another name.'
     : `Put the file back from another copy of the ${isInRepository(file) ? 'repository' : 'vault'}, and run \`ledgerhold verify --all\`.${otherwise}`;
@@ -167,6 +173,8 @@ const TASK_TEXTS: Readonly<Record<TaskFailure['task'], string>> = {
   'restore-test': 'the restore test did not run',
 };
 
+const FORGET_REMEDY = 'Give up each of these backups with `ledgerhold prune --forget BACKUP`.';
+
 export const tasksCheck: VaultCheck = {
   id: 'tasks',
   title: 'scheduled tasks',
@@ -177,7 +185,11 @@ export const tasksCheck: VaultCheck = {
       .filter(({ task }) => task !== 'restore-test' || node.testsSetting === undefined)
       .map(({ task, name, message, remedy = 'See the log of `serve`.' }) =>
         name === SNAPSHOT_MISSING
-          ? { ...toFailFinding(message, remedy), code: name, alarm: 'SET_DAMAGED' }
+          ? {
+              ...toFailFinding(message, node.isRetired === true ? FORGET_REMEDY : remedy),
+              code: name,
+              alarm: 'SET_DAMAGED',
+            }
           : {
               ...toWarnFinding(`${node.name}: ${TASK_TEXTS[task]}: ${name}: ${message}`, remedy),
               code: name,

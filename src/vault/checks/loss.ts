@@ -13,6 +13,7 @@ import { readAuditRecord } from '../audit/records.ts';
 import type { AuditPorts } from '../audit/request.ts';
 import { auditNow, hasNewestChanged } from '../audit/schedule.ts';
 import type { KnownBackup } from '../losses.ts';
+import { parseKey } from '../parse-key.ts';
 import { findTimeBefore } from '../versions.ts';
 
 export const LOSS_CHECK: CheckInfo = {
@@ -37,8 +38,13 @@ export interface AddressedLosses extends VaultLosses {
   readonly address: string;
 }
 
+export interface WitnessedBackup extends KnownBackup {
+  /** Otherwise this machine remembers it. */
+  readonly isInSecond?: true;
+}
+
 export interface Losses {
-  readonly known: readonly KnownBackup[];
+  readonly known: readonly WitnessedBackup[];
   /** The first vault comes first. */
   readonly vaults: readonly AddressedLosses[];
   /** The argument of `--public-key`, if the reader has no config file. */
@@ -73,6 +79,13 @@ export async function findCurrentLosses(ports: AuditPorts, nodes: readonly NodeL
 const ACCEPT = 'If the loss is intended or final, run `ledgerhold catch-up --accept-loss`.';
 const ATTACK = 'If nobody can explain this, follow docs/attack.md.';
 
+function adviseRefill({ vault }: VaultLosses): string {
+  const refill =
+    'What the first vault still has is copied again. If the second vault was moved, copy the other files from its old place (docs/move-vault.md).';
+  const inTurn = 'To use two disks in turn, move `secondVault.retention` to `retention`, and accept this loss once.';
+  return vault.url.startsWith('file:') ? `${refill} ${inTurn}` : refill;
+}
+
 export async function toLossFindings(losses: Losses, now: Date): Promise<CheckFinding[]> {
   const runs = losses.vaults.flatMap((each) => checkAuditRuns(each, now, losses.isOnAws === true));
   return [...(await describeOpenLosses(losses)), ...runs];
@@ -89,7 +102,7 @@ export async function describeOpenLosses({ known, vaults, publicKey }: Losses): 
     const repair =
       each.role === 'first'
         ? `\`ledgerhold catch-up${from}\` brings them back${from === '' ? ' from a copy' : ''}.`
-        : 'What the first vault still has is copied again.';
+        : adviseRefill(each);
     findings.push(
       toFailFinding(text, `${ATTACK} ${verify === undefined ? '' : `${verify} reads them. `}${repair} ${ACCEPT}`),
     );
@@ -98,7 +111,10 @@ export async function describeOpenLosses({ known, vaults, publicKey }: Losses): 
   const others = known.filter(({ name }) => !audited.includes(name));
   if (others.length > 0) {
     const ids = formatNames(others.map(({ name, seq }) => formatSetId(name, seq)));
-    const text = `${vaults[0]?.vault.url} was emptied, or has gone back to an older state: it has lost ${ids}, which this machine stored there`;
+    const witness = others.some(({ isInSecond }) => isInSecond)
+      ? 'which it once had'
+      : 'which this machine stored there';
+    const text = `${vaults[0]?.vault.url} was emptied, or has gone back to an older state: it has lost ${ids}, ${witness}`;
     findings.push(toFailFinding(text, `${ATTACK} Fill it from a copy with \`ledgerhold catch-up\`. ${ACCEPT}`));
   }
   return findings;
@@ -128,7 +144,10 @@ const MAX_NAMES = 5;
 const formatNames = (names: readonly string[]): string =>
   `${names.slice(0, MAX_NAMES).join(', ')}${names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''}`;
 
-const getNodeName = ({ node, key }: Loss): string | undefined => node ?? /^(?:sets|chain)\/([^/]+)\//.exec(key)?.[1];
+const getNodeName = ({ node, key }: Loss): string | undefined => {
+  const { folder, owner } = parseKey(key);
+  return node ?? (folder === 'sets' || folder === 'chain' ? owner : undefined);
+};
 
 function formatLoss({ code, key, node = '', seq }: Loss): string {
   if (code === 'VAULT_EMPTIED') return `everything of ${node}`;

@@ -41,6 +41,8 @@ export interface CheckedNode {
   /** If false, what was found in an earlier second vault does not count. */
   readonly hasSecondVault?: boolean;
   readonly isReadBackOff?: boolean;
+  /** No remedy may ask for a new backup. */
+  readonly isRetired?: boolean;
   /** The interval of the restore tests that `serve` runs. */
   readonly testEverySeconds?: number | undefined;
   /** The config's line that turns them on, if they are off but could run. */

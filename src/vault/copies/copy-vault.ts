@@ -151,7 +151,7 @@ function startPart(copy: VaultCopy, logs: readonly LogComparison[]): BackupCopyC
   return { ...copy, ...damage, differing: new Set() };
 }
 
-function assertNoDamage({ from, to, differing = new Set(), damaged, damagedCopies }: BackupCopyContext): void {
+function assertNoDamage({ from, to, differing, damaged, damagedCopies }: BackupCopyContext): void {
   const [differingKey] = differing;
   if (differingKey !== undefined) throw new CopiesDiffer(differingKey, from, to);
   if (damaged.size > 0) throw new CopyRefused([...damaged]);

@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
+import { run as copySnapshots } from '../../../lambdas/copy-snapshots/run.ts';
 import { run as turn } from '../../../lambdas/copy-vault/run.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
+import { NodeName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
 import { secondVaultCheck } from '../../../src/features/checks/copies.ts';
@@ -13,7 +15,7 @@ import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { holdStatus, holdStatusThen } from '../../fakes/snapshots/state.ts';
 import { listSeeds } from '../../support/seeds.ts';
-import { toyProtocol } from '../../support/sets/toy-sets.ts';
+import { runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 import {
   createTwoAccounts,
   FIRST,
@@ -114,6 +116,21 @@ describe('the copies of a backup’s snapshots', () => {
       'toy-1/1 app',
       'toy-1/1 ledger',
     ]);
+  });
+
+  test('a node whose files cannot be copied fails the run only after the snapshots of the others', async () => {
+    const { vault, second, keys, now } = fixture;
+    await runToyBackup({ vault, keys, now }, 'last', { node: NodeName.parse('old') });
+    await vault.remove('sets/old/runs/last/1/app.bin');
+    const journal = { note: () => {}, failure: () => {} };
+    const ports = { vault, second, journal, clock: { now } };
+    const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
+
+    const copied = await turn({}, { ...ports, large, timeBudgetMs: 60_000 });
+    expect(copied).toMatchObject({ failedNodes: ['old'], snapshots: [{ node: 'toy-1' }, { node: 'toy-1' }] });
+
+    const ending = copySnapshots({ ...copied, snapshots: [] }, { ...ports, copier: fixture.copier });
+    await expect(ending).rejects.toThrow('the files of old were not all copied');
   });
 
   test('verify accepts off-site snapshot copies and notes their location, but rejects a mismatched copy', async () => {

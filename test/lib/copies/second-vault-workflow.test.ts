@@ -19,7 +19,7 @@ function copying(turn: (n: number) => boolean, look: (n: number) => boolean = ()
   const turning = defineLocalStep(copyVault, async () => {
     turns += 1;
     const done = turn(turns);
-    return { done, objects: 1, bytes: 1, snapshots: done ? snapshots : [], lookUntil };
+    return { done, objects: 1, bytes: 1, snapshots: done ? snapshots : [], lookUntil, failedNodes: ['other'] };
   });
   const looking = defineLocalStep(copySnapshots, async (input) => {
     looks.push(input);
@@ -63,7 +63,7 @@ describe('the off-site copy workflow', () => {
     );
     await run();
     expect(turns()).toBe(2);
-    expect(looks).toEqual(Array(3).fill({ snapshots, lookUntil }));
+    expect(looks).toEqual(Array(3).fill({ snapshots, lookUntil, failedNodes: ['other'] }));
   });
 
   test('the copy workflow retries when RDS does not answer, and fails for a snapshot that cannot be copied', async () => {

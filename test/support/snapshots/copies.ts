@@ -66,6 +66,7 @@ export function createTwoAccounts({ account = SECOND, region = 'eu-west-1' } = {
     second,
     keys,
     key,
+    copier,
     notes,
     failures,
     look,

@@ -41,6 +41,7 @@ export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean, r
     ...members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled, render)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member, render)),
     upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
+    assessment.retired === undefined ? [] : [`Retired: ${assessment.retired.join(', ')}.`],
     formatAudits(assessment, now, isVerbose),
     formatNotChecked(assessment, isVerbose, render),
   ];

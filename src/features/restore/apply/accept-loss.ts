@@ -11,8 +11,8 @@ import { storeSignerPublicKey } from '../../../vault/trust.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
-import { listNodeLogs, readKnownBackups } from '../../shared/known-backups.ts';
-import { openAuditedVaults } from '../../shared/losses.ts';
+import { listNodeLogs } from '../../shared/known-backups.ts';
+import { listWitnessedBackups, openAuditedVaults } from '../../shared/losses.ts';
 import { openVaultToFill } from '../../shared/vaults.ts';
 import { findOpenFill, openFillJournal } from '../records/fills.ts';
 
@@ -36,7 +36,7 @@ export async function acceptVaultLoss(ctx: Context, { dryRun = false }): Promise
     vaults.push({ ...ports, audit: found?.audit });
   }
   const [{ vault, trust }] = all;
-  const remembered = await readKnownBackups(ctx, vault, listNodeLogs(config.nodes));
+  const remembered = await listWitnessedBackups(ctx, listNodeLogs(config.nodes), vaults);
   const known = await findLostKnownBackups(vault, remembered, async () => trust);
   const findings = await describeOpenLosses({ known, vaults });
   if (findings.length > 0 && !dryRun) {

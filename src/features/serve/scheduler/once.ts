@@ -74,7 +74,11 @@ async function runDueWork(nodes: readonly ServedNode[], ports: ServePorts, signa
   await Promise.all(runs);
   const copyErrors = await distribute();
   for (const { name } of nodes) await ports.gatherEvidence?.(name, signal);
+  await ports.retired?.copy(signal);
   await ports.audit?.(signal);
+  // This repairs what the audit has found.
+  await ports.retired?.readBack(signal);
+
   return nodes
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
     .map((served) => ({ ...served, end: addErrorAfterRun(served.end, copyErrors.get(served.node)) }));

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../core/ports.ts';
 import type { MonitorPorts } from '../monitor.ts';
+import type { RetiredNodeCare } from '../retired.ts';
 import type { SlotPorts } from '../slot-work.ts';
 
 /** The ports that `serve` needs. */
@@ -9,6 +10,7 @@ export interface ServePorts extends SlotPorts, MonitorPorts {
   readonly deliver?: (signal: AbortSignal) => Promise<void>;
   /** Tests and reads back what is due of a node. Resolves to true if it has learned anything. Rejects like `deliver`. */
   readonly gatherEvidence?: (node: string, signal: AbortSignal) => Promise<boolean>;
+  readonly retired?: RetiredNodeCare;
   /** Audits the vaults if that is due. Resolves to true if it has. Rejects like `deliver`. */
   readonly audit?: (signal: AbortSignal) => Promise<boolean>;
   /** Seconds between the checks, which also follow each run. Default: 5 minutes. */

@@ -45,6 +45,7 @@ export async function runScheduler(
     copies.run(),
     evidence.run(),
     runAuditLoop(ports, end.signal, monitor.request),
+    runRetiredNodeLoop(ports, end.signal, monitor.request),
     runDeliveryLoop(ports, sealed, end, monitor.request),
     monitor.run(startupCheck.ended),
   ];
@@ -64,5 +65,18 @@ async function runAuditLoop({ audit, pause }: ServePorts, signal: AbortSignal, o
   for (let seconds = FIRST_AUDIT_SECONDS; audit !== undefined; seconds = 3600) {
     await pause(seconds, signal);
     if (await audit(signal)) onAudited();
+  }
+}
+
+/** Starts before the first audit, which expects the copies. A long read of a retired node delays no other work. */
+async function runRetiredNodeLoop(
+  { retired, pause }: ServePorts,
+  signal: AbortSignal,
+  onNews: () => void,
+): Promise<void> {
+  for (let seconds = FIRST_AUDIT_SECONDS / 2; retired !== undefined; seconds = 3600) {
+    await pause(seconds, signal);
+    await retired.copy(signal);
+    if (await retired.readBack(signal)) onNews();
   }
 }

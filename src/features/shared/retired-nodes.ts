@@ -1,0 +1,104 @@
+import { isDeepStrictEqual } from 'node:util';
+import { runsOnAws } from '../../config/from-aws.ts';
+import { isChainNode } from '../../config/order.ts';
+import type { Config } from '../../config/schema.ts';
+import { ignoreError, ignoreViolation, LedgerholdError } from '../../core/errors.ts';
+import { getAgeSeconds } from '../../core/time/age.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
+import { memoizeFirstCall } from '../../io/async/memoize.ts';
+import type { NodeLog } from '../../vault/audit/backups.ts';
+import { getManifestLog } from '../../vault/chain/history.ts';
+import { filterConcurrent } from '../../vault/concurrency.ts';
+import { readStoredConfigs, type StoredConfig, shareNode } from '../../vault/configs.ts';
+import { readHeadManifest } from '../../vault/manifest-log.ts';
+import { listExistingNodes, type NodeSources } from '../../vault/nodes.ts';
+import { readRecordedSchedule } from '../../vault/schedules.ts';
+import { resolveGivenOrOwnKeys } from '../../vault/trust.ts';
+import type { Context } from './context.ts';
+import { listNodeLogs, readKnownBackups } from './known-backups.ts';
+
+/**
+ * - `scheduled`: this config backs it up. A chain in the config always counts, because the vault can enable it.
+ * - `retired`: it has `enabled: false`, or has left the config, and nobody backs it up.
+ * - `elsewhere`: another machine backs it up, with another config.
+ */
+export type NodeStanding = 'scheduled' | 'retired' | 'elsewhere';
+
+/** The other machine may be down for a weekend. */
+const LEAST_SILENCE_SECONDS = 3 * 86_400;
+
+export const isInConfig = (config: Config, name: string): boolean =>
+  listNodeLogs(config.nodes).some((node) => node.name === name);
+
+/** Creates the function that tells a node's standing. It reads nothing for a node of the config. */
+export function createStandingReader(ctx: Context, vault: Vault): (node: NodeLog) => Promise<NodeStanding> {
+  const { config } = ctx;
+  const scheduled = listNodeLogs(config.nodes.filter((node) => node.enabled || isChainNode(node)));
+  const readTrust = memoizeFirstCall(async () =>
+    resolveGivenOrOwnKeys(vault, (await ctx.readTrustedKeys().catch(ignoreError(LedgerholdError))) ?? []),
+  );
+  const readConfigs = memoizeFirstCall(async () => readStoredConfigs(vault, await readTrust()));
+
+  return async (node) => {
+    if (scheduled.some(({ name }) => name === node.name)) return 'scheduled';
+    if (isInConfig(config, node.name)) return 'retired';
+
+    const head = await readHeadManifest(vault, getManifestLog(node), node.name)
+      .catch(ignoreViolation)
+      .catch(ignoreError(ColdObject));
+    if (head === undefined) return 'retired';
+
+    const [takenHere] = await readKnownBackups(ctx, vault, [node]);
+    if (takenHere?.sha256 === head.sha256) return 'retired';
+
+    const trust = await readTrust();
+    if (!trust.has(head.value.signer)) return 'elsewhere';
+
+    const now = ctx.clock.now();
+    const { schedule } = (await readRecordedSchedule({ vault, network: config.network, trust }, node.name, now)) ?? {};
+    const isTurnedOff = schedule?.enabled === false && schedule.chain === undefined;
+    const isSilent =
+      getAgeSeconds(head.value.sealedAt, now) > Math.max(LEAST_SILENCE_SECONDS, schedule?.maxLossSeconds ?? 0);
+    if (isTurnedOff || isSilent) return 'retired';
+
+    const { verified } = await readConfigs();
+    return isOfAnotherConfig(config, verified, schedule?.chain ?? node.name, head.value.sealedAt)
+      ? 'elsewhere'
+      : 'retired';
+  };
+}
+
+/** A stored config that shares a node with this one is its earlier version, unless both have been in use at once. */
+function isOfAnotherConfig(
+  config: Config,
+  newestFirst: readonly StoredConfig[],
+  node: string,
+  lastBackupAt: string,
+): boolean {
+  const naming = newestFirst.find(({ nodes }) => nodes.some((name) => name === node));
+  if (naming === undefined) return false;
+
+  const own = { nodes: config.nodes.map(({ name }) => name) };
+  if (!shareNode(naming, own)) return true;
+
+  const isOwn = ({ nodes }: StoredConfig) => isDeepStrictEqual(nodes, own.nodes);
+  const newer = newestFirst.slice(0, newestFirst.indexOf(naming));
+  return newer.some((stored) => isOwn(stored) && stored.storedAt < lastBackupAt);
+}
+
+/** The retired ones among the nodes that the sources name. */
+export async function listRetiredNodes(ctx: Context, vault: Vault, sources: NodeSources): Promise<NodeLog[]> {
+  const readStanding = createStandingReader(ctx, vault);
+
+  // A node that cannot be read stays watched, so that its own checks report the error.
+  return filterConcurrent(await listExistingNodes(sources), async (node) => {
+    const standing = await readStanding(node).catch(ignoreError(LedgerholdError));
+    return standing === 'retired' || standing === undefined;
+  });
+}
+
+/** Whether the deployed stack applies a node's retention. It does so for every node that has left its config. */
+export function isRetainedOnAws(config: Config, name: string): boolean {
+  if (!isInConfig(config, name)) return config.aws !== undefined;
+  return config.nodes.some((node) => node.name === name && runsOnAws(config, node));
+}
