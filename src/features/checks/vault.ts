@@ -11,7 +11,7 @@ import { readFreeBytes } from '../../local/disk.ts';
 import { ignoreOrTranslateDiskErrors } from '../../local/disk-errors.ts';
 import { getBucketSettings } from '../../stores/kinds.ts';
 import { mapNodes } from '../../vault/concurrency.ts';
-import { readVaultFormat } from '../../vault/format.ts';
+import { readFormatBytes, readVaultFormat } from '../../vault/format.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
 import { openStore } from '../shared/vaults.ts';
@@ -48,7 +48,7 @@ export const vaultCheck: Check = {
     // `networkCheck` reports it.
     if (format.network !== config.network) return [];
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
-    const bytes = (await vault.get(FORMAT_KEY)) ?? new Uint8Array();
+    const bytes = (await readFormatBytes(vault)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
       ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
       : [

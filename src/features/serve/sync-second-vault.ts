@@ -2,7 +2,7 @@ import type { VaultLocation } from '../../config/schema.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
 import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
 import {
@@ -81,9 +81,9 @@ async function runSync(ctx: ServeContext, location: VaultLocation, request: Sync
   return { lines: sync.lines, failures: sync.failures };
 }
 
-/** Damage stops no other backup from being copied, so without retention the disk would fill up. */
+/** A damaged or cold file stops no other backup from being copied, so without retention the disk would fill up. */
 const allowsRetention = (error: LedgerholdError | undefined): boolean =>
-  error === undefined || error instanceof CopyDamaged || error instanceof CopyRefused;
+  error === undefined || [CopyDamaged, CopyRefused, ColdObject].some((each) => error instanceof each);
 
 /** Resolves to the error that concerns all nodes, if there is one. */
 async function tryCopy(sync: Sync): Promise<LedgerholdError | undefined> {

@@ -1,7 +1,7 @@
 import { type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import { ignoreError } from '../../core/errors.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { NoSuchKey, type Vault } from '../../core/vault.ts';
+import { ColdObject, NoSuchKey, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { computeStreamSha256 } from '../../io/digest.ts';
 import { tapStream } from '../artifact.ts';
@@ -27,7 +27,7 @@ export async function listCitedObjects(
 ): Promise<CitedObject[]> {
   if ('records' in manifest) {
     const files = await mapConcurrent(manifest.records, async (record) => {
-      const { file } = (await readIfCited(vault, record, ChainRecord)) ?? {};
+      const { file } = (await readIfCited(vault, record, ChainRecord).catch(ignoreError(ColdObject))) ?? {};
       return file ? { key: getChainFileKey(manifest.node, file.name), sha256: file.sha256, size: file.size } : [];
     });
     return [...files.flat(), ...manifest.records, manifest.agreement];

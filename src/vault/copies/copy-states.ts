@@ -3,16 +3,17 @@ import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { listStates, removeStates } from '../chain/stored-states.ts';
 import { type CopyContext, copyObjectOrMarkDamaged, copyWithSignature } from './copy-object.ts';
 
-/** Copies the states of a chain's finished tests. A damaged one is left out, and fails no copy: it is not a backup. */
+/** Copies the states of a chain's finished tests. A damaged or cold one fails no copy: it is not a backup. */
 export async function copyStates(context: CopyContext, node: string): Promise<void> {
   const { from, to } = context;
   for (const { key, document } of await listStates(from, node)) {
     if (document === undefined || document.value.isPartial) continue;
     const { archive } = document.value;
-    const own = { ...context, damaged: new Set<string>() };
+    const own = { ...context, damaged: new Set<string>(), cold: [] };
     const isThere =
       (await to.stat(archive.key)) !== undefined || (await copyObjectOrMarkDamaged(own, archive, archive.sha256));
-    if (isThere && own.damaged.size === 0 && (await to.stat(key)) === undefined) await copyWithSignature(own, document);
+    if (isThere && own.damaged.size + own.cold.length === 0 && (await to.stat(key)) === undefined)
+      await copyWithSignature(own, document);
   }
 }
 

@@ -3,6 +3,8 @@ import { type StoredObject, type Vault, type VaultJanitor, VaultUnavailable } fr
 import { listFolders } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withoutOutageWaits } from '../../io/outages.ts';
+import { toColdError } from '../cold.ts';
+import { readFormatBytes } from '../format.ts';
 import { FORKS_PREFIX, FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
 import {
@@ -76,7 +78,7 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
     options.onObject?.(key, size);
   };
   const { signal = AbortSignal.any([]), large, janitor, progress } = options;
-  const [ownFormat, format] = await Promise.all([from.get(FORMAT_KEY), to.get(FORMAT_KEY)]);
+  const [ownFormat, format] = await Promise.all([readFormatBytes(from), readFormatBytes(to)]);
   if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
     throw new CopiesDiffer(FORMAT_KEY, from, to);
 
@@ -148,14 +150,17 @@ async function copyNode(context: BackupCopyContext, { node, sets, chain, lightni
 function startPart(copy: VaultCopy, logs: readonly LogComparison[]): BackupCopyContext {
   const listKeys = (state: LogComparison['state']) => logs.filter((each) => each.state === state).map(({ key }) => key);
   const damage = { damaged: new Set(listKeys('vault-damaged')), damagedCopies: new Set(listKeys('copy-damaged')) };
-  return { ...copy, ...damage, differing: new Set() };
+  return { ...copy, ...damage, differing: new Set(), cold: [] };
 }
 
-function assertNoDamage({ from, to, differing, damaged, damagedCopies }: BackupCopyContext): void {
+function assertNoDamage({ from, to, differing, damaged, damagedCopies, cold = [] }: BackupCopyContext): void {
   const [differingKey] = differing;
   if (differingKey !== undefined) throw new CopiesDiffer(differingKey, from, to);
   if (damaged.size > 0) throw new CopyRefused([...damaged]);
   if (damagedCopies.size > 0) throw new CopyDamaged(to, [...damagedCopies]);
+
+  const coldError = toColdError(from, cold);
+  if (coldError !== undefined) throw coldError;
 }
 
 /** Notes the node's error, and resolves to undefined. Rejects if a whole vault is down, or each node would wait for it. */

@@ -1,13 +1,15 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { ignoreViolation, type LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, ignoreViolation, type LedgerholdError } from '../../core/errors.ts';
 import { hasKind } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { FILE_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
-import { type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { ColdObject, type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { getManifestLog } from '../chain/history.ts';
+import { withBorrowedDocuments } from '../cold.ts';
+import { readFormatBytes } from '../format.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
 import { readSealedManifest } from '../manifest-log.ts';
 import {
@@ -48,12 +50,12 @@ export async function inspectSecondVault(
 ): Promise<SecondVaultState> {
   let format: Uint8Array | undefined;
   try {
-    format = await second.get(FORMAT_KEY);
+    format = await readFormatBytes(second);
   } catch (error) {
     if (error instanceof VaultUnavailable) return { state: 'unreachable', error };
     throw error;
   }
-  const ownFormat = await vault.get(FORMAT_KEY);
+  const ownFormat = await readFormatBytes(vault);
   if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
     return { state: 'foreign', error: new CopiesDiffer(FORMAT_KEY, vault, second) };
   const logs = getNodeLogs(node);
@@ -67,7 +69,7 @@ export async function inspectSecondVault(
   const compared = chain.ours + chain.theirs > 0 ? chain : sets;
   const log = getManifestLog({ kind: compared === chain ? 'chain' : 'sets' });
   const readManifest = (from: Vault, seq: number) => readSealedManifest(from, log, node, seq).catch(ignoreViolation);
-  const readCopy = memoize((seq: number) => readManifest(second, seq));
+  const readCopy = memoize((seq: number) => readManifest(withBorrowedDocuments(second, vault), seq));
   const damaged = await listDamagedKeysOfNewestCopy(second, node, compared, readCopy);
   if (damaged.length > 0) return { state: 'damaged', error: new CopyDamaged(second, damaged) };
   const { ours, theirs } = compared;
@@ -122,5 +124,5 @@ export async function hasChanged(
 ): Promise<boolean> {
   if (size !== undefined && size !== stored.size) return true;
   // Retention may remove the object meanwhile.
-  return readsBytes && ((await hashObject(vault, key, signal)) ?? sha256) !== sha256;
+  return readsBytes && ((await hashObject(vault, key, signal).catch(ignoreError(ColdObject))) ?? sha256) !== sha256;
 }

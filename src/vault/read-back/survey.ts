@@ -15,6 +15,7 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { withResolvedTiers } from '../cold.ts';
 import { createSeqRange, filterConcurrent } from '../concurrency.ts';
 import { listCitedObjects } from '../copies/cited-objects.ts';
 import { getChainPrefix, getChunksPrefix, getManifestKey, parseBlockRange } from '../layout.ts';
@@ -95,7 +96,7 @@ export async function surveyCopiesIfDue(source: SurveySource, first: VaultSurvey
   const isDue = isListingDue(source, 'second') || evidence.damage.some(({ vault }) => vault === 'second');
   if (second === undefined || !isDue) return undefined;
 
-  const listed = await listCopiedSeqs({ first: source.vault, second: second.vault, evidence }, node);
+  const listed = await listCopiedSeqs({ first: source.vault, second: withResolvedTiers(second.vault), evidence }, node);
   const coldKeys = new Set([...listed.coldKeys, ...(await listColdKeys(second.vault, getChunksPrefix(node)))]);
   const seqs = new Set([...listCopiedKeptSeqs(source, first), ...listed.seqs]);
   const survey = await surveySets(source, 'second', [...seqs], coldKeys);
@@ -229,6 +230,6 @@ async function listColdKeys(vault: Vault, prefix: string): Promise<Set<string>> 
   // A folder has no storage classes.
   if (vault.url.startsWith('file:')) return keys;
 
-  for await (const { key, isArchived } of vault.list(prefix)) if (isArchived === true) keys.add(key);
+  for await (const { key, isArchived } of withResolvedTiers(vault).list(prefix)) if (isArchived === true) keys.add(key);
   return keys;
 }
