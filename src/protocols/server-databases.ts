@@ -2,7 +2,7 @@ import { ignoreError, LedgerholdError } from '../core/errors.ts';
 import type { ServerDatabase } from '../core/probe.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../io/postgres/connection.ts';
 import { withDatabaseServer } from '../io/postgres/servers/database-server.ts';
-import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../io/postgres/sessions/query-facts.ts';
+import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '../io/postgres/sessions/query-facts.ts';
 import { openSession } from '../io/postgres/sessions/session.ts';
 import type { ToolOptions } from '../io/postgres/tools.ts';
 import { HELM_DATABASE, isProviderDatabase } from './canton/other-databases.ts';
@@ -48,7 +48,7 @@ async function readContents(connection: Connection, options: ToolOptions): Promi
   if ((await session.queryRows(FIRST_USER_TABLE)).length === 0) return { isEmpty: true };
 
   await beginReadOnlySnapshotTransaction(session);
-  const facts = await createFactsQuerier(session)(RECOGNITION_QUERIES).catch(ignoreError(LedgerholdError));
+  const facts = await createLiveFactsQuerier(session)(RECOGNITION_QUERIES).catch(ignoreError(LedgerholdError));
   const found = facts && recognizeDatabase(facts);
   if (found?.role === 'app') return { isEmpty: false, readsFrom: [...found.readsFrom] };
   return { isEmpty: false, identity: found?.identity ?? undefined };

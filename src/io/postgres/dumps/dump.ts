@@ -120,7 +120,7 @@ async function storePgDumpOutput(
   void snapshot.watchForWaiter(watch.signal).then(async (gaveWay) => {
     if (gaveWay === undefined) return;
     watch.abort(gaveWay);
-    // It has locked the tables with the positions.
+    // A concurrent index build waits for its transaction too.
     await snapshot.close();
   });
   const signal = AbortSignal.any([watch.signal, ...(options.signal ? [options.signal] : [])]);

@@ -47,6 +47,26 @@ export function createFactsQuerier(session: Session): QueryFacts {
   };
 }
 
+/**
+ * Like `createFactsQuerier`, for the database of a running node. Each query releases its table locks at once, so that the
+ * node never waits for one table while we wait for another. The session must be in a transaction, whose snapshot stays.
+ */
+export function createLiveFactsQuerier(session: Session): QueryFacts {
+  const queryRows: Session['queryRows'] = async (sql) => {
+    const rows = await session.queryRows(sql);
+    await session.run('ROLLBACK TO facts');
+    return rows;
+  };
+  const queryFacts = createFactsQuerier({ ...session, queryRows });
+
+  return async (queries) => {
+    await session.run('SAVEPOINT facts');
+    const facts = await queryFacts(queries);
+    await session.run('RELEASE facts');
+    return facts;
+  };
+}
+
 /** Finds the queried tables as a dump has them: no temporary, system or extension tables, no generated columns. */
 async function queryTableDefinitions(session: Session, queries: readonly FactQuery[]): Promise<FoundTable[]> {
   if (queries.length === 0) return [];

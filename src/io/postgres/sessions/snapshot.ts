@@ -6,7 +6,7 @@ import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
 import { queryDatabaseNotesForReceipt } from './describe.ts';
 import { watchForWaiter } from './give-way.ts';
-import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './query-facts.ts';
+import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from './query-facts.ts';
 import { openSession, queryRequiredValue } from './session.ts';
 import type { Session } from './session-port.ts';
 import { type ChangeScope, findChangeSinceSnapshot } from './table-changes.ts';
@@ -53,7 +53,7 @@ export async function openSnapshotWithoutNotes(
       id: await queryRequiredValue(session, 'SELECT pg_export_snapshot()'),
       serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
       bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
-      queryFacts: createFactsQuerier(session),
+      queryFacts: createLiveFactsQuerier(session),
       findChange: (scope) => findChangeSinceSnapshot(session, scope),
       watchForWaiter: (signal) => watchForWaiter(session, connection, signal),
       close: session.close,

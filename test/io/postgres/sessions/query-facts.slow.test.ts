@@ -13,8 +13,10 @@ import {
   createFactsQuerier,
 } from '../../../../src/io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
+import { openSnapshotWithoutNotes } from '../../../../src/io/postgres/sessions/snapshot.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
 const run = promisify(execFile);
@@ -57,6 +59,22 @@ describeWithPostgres('queries for a database’s facts', () => {
       byDump(queries, 'pg_dump-plain', '-Fp'),
       byDump(queries, 'pg_dump-plain', '-Fp', '--column-inserts'),
     ]);
+
+  test.each(['directly', 'with via'])('a query that waits %s for one table keeps no other locked', async (how) => {
+    await client.query('CREATE TABLE early AS SELECT 1 AS n; CREATE TABLE late AS SELECT 1 AS n');
+    const via = how === 'directly' ? {} : { via: `env "PATH=${server.tools}:/usr/bin:/bin"` };
+    const connection = parseConnection({ url: server.url('postgres'), ...via });
+    await using snapshot = await openSnapshotWithoutNotes(connection, options);
+
+    await client.query('BEGIN; LOCK late; UPDATE late SET n = 2');
+    const facts = snapshot.queryFacts(['early', 'late'].map((table) => ({ table, columns: ['n'] })));
+    const findWaiting = async () => (await client.query('SELECT pid FROM pg_locks WHERE NOT granted')).rows[0];
+    await pollUntilDefined(findWaiting, 'the waiting query');
+    await client.query('LOCK early NOWAIT; COMMIT');
+
+    expect(await facts).toMatchObject({ early: [{ rows: [{ n: '1' }] }], late: [{ rows: [{ n: '1' }] }] });
+    await client.query('DROP TABLE early, late');
+  });
 
   test('filtering rows by column value gives the same result on a live database and on its dumps', async () => {
     await client.query(`CREATE TABLE filtered (store int, owner text, is_open bool, serial int);
