@@ -5,14 +5,20 @@ import { WALLET_FILE_READINGS } from './wallet-file-formats.ts';
 
 const hasCountDropped = (currentCount: number, previousCount: number): boolean => currentCount < previousCount;
 
+export const PEERS_NOT_ASKED = 'backups on AWS cannot ask its peers';
+
+const SUBSCRIBE_REMEDY =
+  'Let a node on another machine `subscribe` to those streams, let it answer this machine with `rpcallowip`, name it under `peers`, and run `ledgerhold backup`.';
+const SELF_HOST_REMEDY =
+  'Let one of its `peers` `subscribe` to those streams, and back the node up from your own machine, which that peer must answer (`rpcallowip`).';
+
 export const OUTSIDE_PARTS = {
   chain: {
     remedy: 'Run a node on another machine and name it under `peers`, or store the data folder with `state`.',
     mayLag: true,
   },
   'off-chain-items': {
-    remedy:
-      'Let a node on another machine `subscribe` to those streams, let it answer this machine with `rpcallowip`, name it under `peers`, and run `ledgerhold backup`.',
+    remedy: (text: string): string => (text.includes(PEERS_NOT_ASKED) ? SELF_HOST_REMEDY : SUBSCRIBE_REMEDY),
   },
 } as const;
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Assessment } from '../../../src/core/findings.ts';
 import { readAllCopies, readCopies } from '../../../src/protocols/multichain/health/copies.ts';
+import { OUTSIDE_PARTS } from '../../../src/protocols/multichain/multichain.ts';
 import { createWalletRpc } from '../../../src/protocols/multichain/rpc.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../../fakes/multichain/node.ts';
@@ -89,6 +90,17 @@ test.each(['amid 600 other items', 'published without subscribing'])(
     expect(await readStates(peer)).toMatchObject({ 'off-chain-items': 'missing' });
   },
 );
+
+test('peers that a backup on AWS cannot ask are named, and count as no copy of an off-chain item', async () => {
+  answers.transactions = [{ items: [{ name: 'orders', offchain: true }] }];
+  const node = { ...buildNodeConfig(master.origin), hasUnaskedPeers: true };
+  const ports = createFetchPorts([]);
+
+  const [, items] = await readAllCopies(node, await createWalletRpc(node, ports), ports);
+
+  expect(items).toMatchObject({ state: 'missing', text: expect.stringContaining('cannot ask its peers') });
+  expect(OUTSIDE_PARTS['off-chain-items'].remedy(items?.text ?? '')).toContain('from your own machine');
+});
 
 test('a MultiChain node that restarts has not lost its chain, if the backups of another node have it', async () => {
   await using restarting = await serveTcp((socket) => socket.destroy());

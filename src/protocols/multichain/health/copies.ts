@@ -10,6 +10,7 @@ import type { NodePorts } from '../../fetched.ts';
 import { checkBlockOnActiveChain, readTip } from '../chain.ts';
 import { readHandshakeAddresses } from '../fence/other-nodes.ts';
 import type { OtherNodeConfig } from '../fence/schema.ts';
+import { PEERS_NOT_ASKED } from '../multichain.ts';
 import { createWalletRpc, type MultiChainRpcNode, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { joinFirstTenNames, listSubscribedStreamsAndAssets } from '../subscriptions.ts';
@@ -161,8 +162,9 @@ export async function readOffChainCopy(
   const { found, isComplete } = await findOwnOffChainStreams(rpc, copied);
   if (found.length > 0) {
     const unanswered = silent.length === 0 ? '' : ` (no answer from ${silent.join(', ')})`;
-    const text = `off-chain items are in streams that no node on another machine is known to subscribe to: ${joinFirstTenNames(found)}${unanswered}`;
-    const mayBeCopied = inOutage.length > 0 || node.hasUnaskedPeers === true;
+    const unasked = node.hasUnaskedPeers === true ? ` (${PEERS_NOT_ASKED})` : '';
+    const text = `off-chain items are in streams that no node on another machine is known to subscribe to: ${joinFirstTenNames(found)}${unanswered}${unasked}`;
+    const mayBeCopied = inOutage.length > 0;
     return mayBeCopied
       ? keepIfMissing(answer('unconfirmed', text), parseCopyNotes(previous).copies)
       : answer('missing', text);
