@@ -48,6 +48,8 @@ test.each([
   ['geth', '--gcmode archive', /only the last 90,000 blocks/],
   ['geth', '--gcmode=archive --history.state=0', /Stored state has only the history/],
   ['geth', '--gcmode=archive --state.scheme hash --db.engine=pebble', /^$/],
+  ['geth', '--history.trienode 0', /not stored with the genesis/],
+  ['geth', '--gcmode=full --state.scheme=path --db.engine=pebble', /only the last 90,000 blocks/],
   ['quorum', '--cache=64', /--gcmode=archive\. Put/],
 ] as const)('a user of %s with %s is told how the restored database may differ', (client, args, expected) => {
   expect(listStorageHazards(client, args.split(' ')).join()).toMatch(expected);

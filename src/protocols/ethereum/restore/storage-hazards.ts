@@ -21,6 +21,9 @@ const STATE_HISTORY_LIMITED =
 const STATE_HISTORY_NOT_COMPARED =
   'Stored state has only the history that its restore test kept. If it was made in Fargate, or with other --history options, restore with `storeState: false`.';
 
+const HISTORY_NOT_STORED =
+  'The --history options are not stored with the genesis, so a restore without this config uses geth’s defaults: keep a copy of the config.';
+
 /** Says how a database that is imported with these options may differ from the node's own. No RPC call tells that. */
 export function listStorageHazards(client: Client, args: readonly string[]): string[] {
   if (client === 'besu') return setsBesuStorage(args) ? [] : [BESU_STORAGE_UNKNOWN];
@@ -36,11 +39,12 @@ export function listStorageHazards(client: Client, args: readonly string[]): str
       `A restore uses ${CLIENT_COMMANDS[client].title}’s defaults for storage options that \`restore.args\` lacks: ${risks.join('; ')}. Put the node’s options there, also those from its config file.`,
     );
 
+  if (args.some((arg) => arg.startsWith('--history.'))) hazards.push(HISTORY_NOT_STORED);
+
   const storage = pickStorageArgs(args);
   const mayUsePathScheme = client === 'geth' && !storage.includes('--state.scheme=hash');
   if (!mayUsePathScheme) return hazards;
 
-  if (isSet('--history.state')) hazards.push(STATE_HISTORY_NOT_COMPARED);
-  else if (storage.includes('--gcmode=archive')) hazards.push(STATE_HISTORY_LIMITED);
+  hazards.push(isSet('--history.state') ? STATE_HISTORY_NOT_COMPARED : STATE_HISTORY_LIMITED);
   return hazards;
 }
