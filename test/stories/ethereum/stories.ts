@@ -235,7 +235,7 @@ export const STORIES: readonly Story[] = [
   },
   { name: 'a QBFT network and the operator’s machine come back from the vault alone', spec: QBFT, play: loseNetwork },
   { name: 'a frozen validator fails the backup by name', spec: QBFT, play: freezeNode(2) },
-  { name: 'a frozen monitor fails the backup by name', spec: QBFT, play: freezeNode(0) },
+  { name: 'a frozen monitor fails the backup by name', isRepeat: true, spec: QBFT, play: freezeNode(0) },
   { name: 'a restored QBFT validator joins its running network', spec: QBFT, play: loseOneNode },
   {
     name: 'restored legacy IBFT validators use the same chain config as a node that was never lost',
@@ -251,6 +251,7 @@ export const STORIES: readonly Story[] = [
   },
   {
     name: 'a Raft restore keeps blocks that a crashed node has on disk but does not report',
+    isRepeat: true,
     spec: RAFT,
     play: loseNetworkWithSurvivor('crash'),
   },
