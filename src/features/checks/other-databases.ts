@@ -1,12 +1,18 @@
 import { isSetNode } from '../../config/order.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { GENERATION_ROLES } from '../../core/sets/generations.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type PostgresSource, setUrlDatabase } from '../../io/postgres/connection.ts';
 import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
 import { isCantonLedger } from '../../protocols/canton/ordering.ts';
-import { IgnoredDatabases, mayNeedBackup, TAKE_OR_IGNORE } from '../../protocols/canton/other-databases.ts';
-import { RECOGNITION_QUERIES, recognizeDatabase } from '../../protocols/canton/recognize.ts';
+import {
+  IgnoredDatabases,
+  mayNeedBackup,
+  SUCCESSOR_ADVICE,
+  TAKE_OR_IGNORE,
+} from '../../protocols/canton/other-databases.ts';
+import { isUninitializedNode, RECOGNITION_QUERIES, recognizeDatabase } from '../../protocols/canton/recognize.ts';
 import { withDatabaseSnapshot } from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
 import { type PreparedNode } from '../shared/nodes.ts';
@@ -38,7 +44,9 @@ export async function checkOtherDatabases(ctx: CheckContext, prepared: PreparedN
       'databases',
       TAKE_OR_IGNORE,
     );
-    warn(ofOtherNodes, 'databases of other nodes', OWN_NODE_OR_IGNORE);
+    const hasSynchronizer = prepared.components.some(({ role }) => GENERATION_ROLES.includes(role));
+    const remedy = hasSynchronizer ? `${OWN_NODE_OR_IGNORE} ${SUCCESSOR_ADVICE}` : OWN_NODE_OR_IGNORE;
+    warn(ofOtherNodes, 'databases of other nodes', remedy);
   }
   return findings;
 }
@@ -54,17 +62,19 @@ async function listDatabasesOfOtherNodes(
   names: readonly string[],
 ): Promise<string[]> {
   if (names.length === 0) return [];
-  const recognize = (source: PostgresSource) =>
-    withDatabaseSnapshot(source, ctx.childEnv, async (query) => recognizeDatabase(await query(RECOGNITION_QUERIES)));
+  const readFacts = (source: PostgresSource) =>
+    withDatabaseSnapshot(source, ctx.childEnv, (query) => query(RECOGNITION_QUERIES));
   const own = await mapConcurrent(
     [...databases.values()],
-    (each) => recognize(each).catch(ignoreError(LedgerholdError)),
+    (each) => readFacts(each).then(recognizeDatabase).catch(ignoreError(LedgerholdError)),
     1,
   );
   const isOfOtherNode = async (name: string) => {
     try {
-      const found = await recognize({ ...server, url: setUrlDatabase(server.url, name) });
-      if (found?.role !== 'app') return found !== undefined;
+      const facts = await readFacts({ ...server, url: setUrlDatabase(server.url, name) });
+      const found = recognizeDatabase(facts);
+      if (found === undefined) return isUninitializedNode(facts);
+      if (found.role !== 'app') return true;
       return found.readsFrom.length > 0 && !own.some((each) => found.readsFrom.includes(each?.identity ?? ''));
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;

@@ -57,6 +57,10 @@ export const isKnownApp = (name: string, facts: Facts): boolean =>
   GATEWAY_STORE.every((table) => hasTable(facts, table)) ||
   (facts[GATEWAY_KEYS.table] ?? []).some(({ status }) => status !== 'no-such-column');
 
+/** Whether a Canton node has created its tables in a database, but has no data of any role yet. */
+export const isUninitializedNode = (facts: Facts): boolean =>
+  hasTable(facts, NODE_TABLE) && recognizeDatabase(facts) === undefined;
+
 /** Tells a database's role from the answers to Canton's position queries. Undefined if it has no node's data. */
 export function recognizeDatabase(facts: Facts): Recognized | undefined {
   // Only an app has an app's tables, whereas every Canton node has those of all the others.

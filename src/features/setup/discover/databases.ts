@@ -9,14 +9,15 @@ import {
 } from '../../../io/postgres/errors.ts';
 import { isDatabaseRefused } from '../../../io/postgres/failures.ts';
 import { quoteIdentifier } from '../../../io/postgres/quote.ts';
-import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../../../io/postgres/sessions/query-facts.ts';
+import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '../../../io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../io/postgres/sessions/session.ts';
 import type { Session, SqlRow } from '../../../io/postgres/sessions/session-port.ts';
 import { assertNotReplica } from '../../../io/postgres/sessions/snapshot.ts';
 import { listUnreadableObjects } from '../../../io/postgres/sessions/unreadable.ts';
-import { mayNeedBackup, TAKE_OR_IGNORE } from '../../../protocols/canton/other-databases.ts';
+import { mayNeedBackup, SUCCESSOR_ADVICE, TAKE_OR_IGNORE } from '../../../protocols/canton/other-databases.ts';
 import {
   isKnownApp,
+  isUninitializedNode,
   RECOGNITION_QUERIES,
   type Recognized,
   recognizeDatabase,
@@ -71,13 +72,14 @@ export async function findDatabases(
 ): Promise<DiscoveredDatabase[]> {
   const inspected: Inspected[] = [];
   const others: Other[] = [];
+  const uninitialized = new Set<string>();
   let notFound: Error | undefined;
   for (const address of addresses) {
     const server = await inspectServer(ctx, address, via);
-    if (server.notFound && !server.others.some(({ isApp, isWanted }) => isApp && isWanted)) throw server.notFound;
     notFound ??= server.notFound;
     inspected.push(...server.found);
     others.push(...server.others);
+    for (const name of server.uninitialized) uninitialized.add(name);
   }
   const wanted = inspected.filter(({ isWanted }) => isWanted);
   if (notFound && wanted.length === 0) throw notFound;
@@ -107,6 +109,10 @@ export async function findDatabases(
   const omitted = inspected.filter(({ key }) => !chosen.some((each) => each.key === key));
   for (const { name, role } of new Map(omitted.map((each) => [each.key, each])).values())
     ctx.report({ type: 'warning', message: `The ${role} database ${name} is left out: it will not be backed up.` });
+  if (uninitialized.size > 0) {
+    const message = `These Canton databases have no data yet, and will not be backed up: ${[...uninitialized].join(', ')}. ${SUCCESSOR_ADVICE}`;
+    ctx.report({ type: 'warning', message });
+  }
   return [...chosen, ...(await chooseApps(ctx, others, inspected, chosen, via))];
 }
 
@@ -246,13 +252,14 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
   const found: Inspected[] = [];
   const others: Other[] = [];
   const unreadable: string[] = [];
+  const uninitialized: string[] = [];
   for (const [listed, major, inUse, started, comment = null] of rows) {
     const name = String(listed);
     const url = login.replace(/\/[^/?]*(?=\?|$)/, () => `/${encodeURIComponent(name)}`);
     const isWanted = database === 'postgres' || name === database;
     const facts = await withSession(url, async (session) => {
       await beginReadOnlySnapshotTransaction(session);
-      return createFactsQuerier(session)(RECOGNITION_QUERIES);
+      return createLiveFactsQuerier(session)(RECOGNITION_QUERIES);
     }).catch(async (error: unknown) => {
       if (error instanceof DatabaseNotReadable && name === database) await assertReadable(ctx, url, via, Number(major));
       if (!(error instanceof LedgerholdError) || name === database || ctx.signal.aborted) throw error;
@@ -263,21 +270,27 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
     const place = { name, url, key, server, major: Number(major), isWanted, isInUse: inUse === 't' };
     const recognized = facts && recognizeDatabase(facts);
     if (recognized) found.push({ ...recognized, ...place });
-    else if (facts && mayNeedBackup({ name, comment }))
-      others.push({ ...ADDED_APP, ...place, isApp: name === database || isKnownApp(name, facts) });
+    if (recognized || !facts || !mayNeedBackup({ name, comment })) continue;
+
+    if (isUninitializedNode(facts)) uninitialized.push(name);
+    else others.push({ ...ADDED_APP, ...place, isApp: name === database || isKnownApp(name, facts) });
   }
   if (unreadable.length > 0) {
     const message = `Databases that ${user} cannot read will not be backed up: ${unreadable.join(', ')}.`;
     ctx.report({ type: 'warning', message });
   }
-  if (found.some(({ isWanted }) => isWanted)) return { found, others };
+  if (found.some(({ isWanted }) => isWanted)) return { found, others, uninitialized };
   const notFound = new NodeNotFound(
     `${database === 'postgres' ? 'the server' : `the database ${database}`} at ${server} has no data of a Canton or Splice node that ${user} can read`,
     found.length === 0
       ? 'Give the address and user from the node’s own storage settings. A new node must have started once.'
       : `Name one of these, or no database for all: ${found.map(({ name }) => name).join(', ')}.`,
   );
-  return { found, others, notFound };
+  const isNamed = uninitialized.includes(database) || others.some(({ isApp, isWanted }) => isApp && isWanted);
+  if (!isNamed) throw notFound;
+
+  // Another address may have the node to which the named database belongs.
+  return { found, others, uninitialized, notFound };
 }
 
 /** An empty password removes the address's own. */
