@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { findOwnGeneration, isLaterGeneration, parseGeneration } from './generations.ts';
 import {
   formatIsoMicroseconds,
   getReadingIfKnown,
@@ -40,6 +41,7 @@ export function findUncomparedMembersOfRestoredSources(
   return parts.flatMap((source) => {
     const sourceInvariants = listRolledBackInvariants(source, invariants);
     if (source.backTo === undefined || sourceInvariants.length === 0) return [];
+    if (hasEndedBeforeState(source.backTo, parts)) return [];
 
     const canCatchUp = sourceInvariants.every(({ catchesUpFromPeers }) => catchesUpFromPeers === true);
     if (canCatchUp && mayHaveSurvivingPeer(source, parts)) return [];
@@ -74,6 +76,21 @@ export function listRolledBackInvariants(
 ): Invariant[] {
   if (backTo === undefined) return [];
   return invariants.filter(({ upper, withinNode }) => withinNode !== true && upper.role === role);
+}
+
+/** Whether a sequencer's restored state is from after its generation ended, so that it has every event of its members. */
+function hasEndedBeforeState(backTo: NonNullable<ReadPart['backTo']>, parts: readonly ReadPart[]): boolean {
+  const own = findOwnGeneration(backTo.reading);
+  const position = getReadingIfKnown(backTo.reading)?.counters.find(({ scope }) => scope === own?.id);
+  if (own === undefined || position === undefined) return false;
+
+  const participants = parts.filter(({ role }) => role === 'participant');
+  const counters = participants.flatMap(listKnownReadings).flatMap((reading) => reading.counters);
+  const hadMovedOn = counters.some(
+    ({ scope, value }) => isLaterGeneration(parseGeneration(scope), own) && Number(value) / 1000 <= backTo.at,
+  );
+  const lacksEvents = counters.some(({ scope, value }) => scope === own.id && BigInt(value) > BigInt(position.value));
+  return hadMovedOn && !lacksEvents;
 }
 
 /** False if the source's readings show that it has no peers, or that all of them are rolled back too. */

@@ -2,8 +2,10 @@ import { expect, test } from '@jest/globals';
 import { toInstant } from '../../../src/core/names.ts';
 import { listGenerations } from '../../../src/core/sets/generations.ts';
 import { findStandstill } from '../../../src/core/sets/ledger-time.ts';
+import { findUncomparedMembersOfRestoredSources } from '../../../src/core/sets/outside-members.ts';
 import type { Counter, KnownReading } from '../../../src/core/sets/positions.ts';
 import { listDropsAcrossGenerations } from '../../../src/core/sets/rollback.ts';
+import { canton } from '../../../src/protocols/canton/canton.ts';
 
 const NOW = new Date('2026-12-30T12:00:00Z');
 const OLD = 'net::1220::35-9';
@@ -50,4 +52,19 @@ test.each([
   const drops = listDropsAcrossGenerations('part', toPosition(earlier), toPosition(later));
 
   expect(drops.map(({ counter }) => counter)).toEqual(counters);
+});
+
+test.each([
+  ['from after the upgrade', 0, sequencer(OLD, 48), 0],
+  ['from before the upgrade', 1, sequencer(OLD, 48), 47],
+  ['that lacks its last events', 1, sequencer(OLD, 49), 0],
+  ['of the live generation', 1, sequencer(NEW, 0), 0],
+])('restoring a sequencer’s state %s gives %i notices to outside members', (_, count, reading, ageHours) => {
+  const backTo = { at: NOW.getTime() - ageHours * 3_600_000, reading };
+  const parts = [
+    { id: 'node/sequencer', role: 'sequencer', readings: [], backTo },
+    { id: 'node/participant', role: 'participant', readings: [upgraded] },
+  ];
+
+  expect(findUncomparedMembersOfRestoredSources(parts, canton.laws)).toHaveLength(count);
 });
