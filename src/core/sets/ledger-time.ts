@@ -1,4 +1,4 @@
-import { isOutOfService } from './generations.ts';
+import { findOwnGeneration, isOutOfService } from './generations.ts';
 import { getReadingIfKnown } from './positions.ts';
 import { getObservedReading, type ObservedCapture } from './probed.ts';
 
@@ -34,3 +34,22 @@ export function findStandstill(capture: ObservedCapture, ofBackup: Iterable<Obse
 /** The time from which a capture ages: its start, or the newest event of a source that stands still. ISO 8601, UTC. */
 export const getStateTime = (capture: ObservedCapture, ofBackup: Iterable<ObservedCapture>): string =>
   findStandstill(capture, ofBackup)?.toISOString() ?? capture.startedAt;
+
+/** The mediators and sequencers that stand still by their own backup. Another node may serve in their place. */
+export const listStillGenerations = (ofBackup: readonly ObservedCapture[]): ObservedCapture[] =>
+  ofBackup.filter(
+    (each) => findOwnGeneration(getObservedReading(each)) !== undefined && findStandstill(each, ofBackup) !== undefined,
+  );
+
+/** The captures of other nodes that show whether `still` are in service: participants, and those with their identity. */
+export function selectRelatedCaptures(
+  still: readonly ObservedCapture[],
+  ofOtherNodes: readonly ObservedCapture[],
+): ObservedCapture[] {
+  const identities = still.flatMap((each) => getReadingIfKnown(getObservedReading(each))?.identity ?? []);
+
+  return ofOtherNodes.filter((each) => {
+    const reading = getReadingIfKnown(getObservedReading(each));
+    return reading?.role === 'participant' || identities.includes(reading?.identity ?? '');
+  });
+}

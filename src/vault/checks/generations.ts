@@ -1,6 +1,7 @@
 import { advise, DEPLOY } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import type { Recovery } from '../../core/findings.ts';
 import {
   findOwnGeneration,
   type Generation,
@@ -9,13 +10,20 @@ import {
   parseGeneration,
   selectLatestGenerations,
 } from '../../core/sets/generations.ts';
+import { listStillGenerations, selectRelatedCaptures } from '../../core/sets/ledger-time.ts';
 import { getReadingIfKnown, type KnownReading } from '../../core/sets/positions.ts';
-import { getObservedReading } from '../../core/sets/probed.ts';
+import { getObservedReading, type ObservedCapture } from '../../core/sets/probed.ts';
 import { waitAtMost } from '../../io/async/time-limit.ts';
 import { mapNodes } from '../concurrency.ts';
 import type { SetStatus } from '../sets/status.ts';
-import type { Inspector } from './inspect.ts';
-import type { CheckedNode } from './ports.ts';
+import type { CheckedNode, InspectorPorts, NodeBackups, NodeSchedule } from './ports.ts';
+import type { Candidates } from './sets.ts';
+
+interface GenerationPorts extends Pick<InspectorPorts, 'readLivePositions'> {
+  readonly nodes: readonly CheckedNode[];
+  readSchedule(node: CheckedNode): Promise<NodeSchedule | undefined>;
+  readBackups(node: CheckedNode): Promise<NodeBackups>;
+}
 
 interface Database {
   /** `<node>/<component>`. */
@@ -30,7 +38,9 @@ interface Database {
 const CHECKED_ROLES = ['mediator', 'sequencer'];
 
 /** Fails if a node backs up a synchronizer, but not the generation from which the known participants read. */
-export async function checkLiveGenerations(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
+export async function checkLiveGenerations(node: CheckedNode, inspector: GenerationPorts): Promise<CheckFinding[]> {
+  if ((await inspector.readSchedule(node))?.enabled === false) return [];
+
   const { usable } = await inspector.readBackups(node);
   const own = listDatabases(usable?.set);
   if (!own.some(({ reading }) => findOwnGeneration(reading) !== undefined)) return [];
@@ -58,6 +68,29 @@ export async function checkLiveGenerations(node: CheckedNode, inspector: Inspect
   });
 }
 
+/** A backup without the live generation does not bring the synchronizer back. */
+export function addMissingGenerations(recovery: Recovery, missing: readonly CheckFinding[]): Recovery {
+  if (missing.length === 0) return recovery;
+
+  const { backup: _, lossSeconds: __, ...rest } = recovery;
+  const reasons = missing.map(({ text }) => text.replace(`${recovery.node}: `, ''));
+  return { ...rest, restorable: 'no', reason: reasons.join('; ') };
+}
+
+/** Reads the other nodes' newest sound backups only if a mediator or sequencer of `set` stands still. */
+export async function readRelatedCaptures(set: SetStatus, others: readonly Candidates[]): Promise<ObservedCapture[]> {
+  const still = listStillGenerations([...set.receipts.values()]);
+  if (still.length === 0) return [];
+
+  const readCaptures = async (sets: Candidates): Promise<ObservedCapture[]> => {
+    for await (const { status, rejection } of sets) if (rejection === undefined) return [...status.receipts.values()];
+    return [];
+  };
+  const found = await mapNodes(others, (sets) => readCaptures(sets).catch(ignoreError(LedgerholdError)));
+  const captures = found.flatMap((each) => each ?? []);
+  return selectRelatedCaptures(still, captures);
+}
+
 function listDatabases(set: SetStatus | undefined): Database[] {
   return (set?.manifest?.components ?? []).flatMap(({ component, role }) => {
     const end = set?.receipts.get(component);
@@ -68,7 +101,7 @@ function listDatabases(set: SetStatus | undefined): Database[] {
 }
 
 /** A node whose backups cannot be read is left out, because its own checks report that. */
-async function readOtherNodes(node: CheckedNode, inspector: Inspector): Promise<Database[]> {
+async function readOtherNodes(node: CheckedNode, inspector: GenerationPorts): Promise<Database[]> {
   const others = inspector.nodes.filter(({ name, kind }) => name !== node.name && kind === 'sets');
   const backups = await mapNodes(others, (each) => inspector.readBackups(each).catch(ignoreError(LedgerholdError)));
   return backups.flatMap((each) => listDatabases(each?.usable?.set));
@@ -78,7 +111,7 @@ async function readOtherNodes(node: CheckedNode, inspector: Inspector): Promise<
 const LIVE_TIMEOUT_MS = 5000;
 
 /** The databases that answer and name a generation. */
-async function readRunningDatabases({ readLivePositions }: Inspector): Promise<Database[]> {
+async function readRunningDatabases({ readLivePositions }: GenerationPorts): Promise<Database[]> {
   if (readLivePositions === undefined) return [];
 
   const positions = await waitAtMost(readLivePositions(), LIVE_TIMEOUT_MS);

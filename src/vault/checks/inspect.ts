@@ -4,6 +4,7 @@ import type { Recovery } from '../../core/findings.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { findArchivedNode } from '../../core/sets/archive.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
+import type { ObservedCapture } from '../../core/sets/probed.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
@@ -17,11 +18,13 @@ import { type ReadCoverage, readCoverage } from '../read-back/coverage.ts';
 import { readRecordedSchedule } from '../schedules.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
+import type { SetStatus } from '../sets/status.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill } from './confirmations.ts';
 import { countAnswersAfterRecovery } from './counterparties.ts';
 import { createSourceComparison, listReaderInvariants, type SourceSet } from './fit.ts';
+import { addMissingGenerations, checkLiveGenerations, readRelatedCaptures } from './generations.ts';
 import { addFailedRebuild, addLedgerCopies, type JudgedCopy, judgeLedgerCopies } from './ledger-copies.ts';
 import type {
   CheckedNode,
@@ -48,6 +51,10 @@ export interface Inspector extends InspectorPorts {
   readDrill(node: CheckedNode): Promise<StoredDrill | undefined>;
   readCopies(node: CheckedNode): Promise<readonly JudgedCopy[]>;
   readCoverage(node: CheckedNode): Promise<ReadCoverage>;
+  /** A finding for each synchronizer of the node whose live generation is in no backup. */
+  readMissingGenerations(node: CheckedNode): Promise<CheckFinding[]>;
+  /** The captures of other nodes that show whether the generation of this backup is in service. */
+  readRelatedCaptures(node: CheckedNode, set: SetStatus): Promise<ObservedCapture[]>;
   /** Can the node be restored now, and how much would be lost? */
   readRecovery(node: CheckedNode): Promise<Recovery>;
 }
@@ -109,10 +116,23 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       source && findArchivedNode(source.newest.status.manifest ?? { facts: {} }) === undefined ? source : [],
     );
   };
+  const readRelated: Inspector['readRelatedCaptures'] = (node, set) => {
+    const others = nodes.filter(({ name, kind }) => name !== node.name && kind === 'sets');
+    return readRelatedCaptures(
+      set,
+      others.map((each) => getSets(each)),
+    );
+  };
   const readBackups = memoize(async (node: CheckedNode): Promise<NodeBackups> => {
     const backups = await (node.kind === 'chain'
       ? readChainBackups(node.name, ports)
-      : chooseSets(node.name, getSets(node), (invariants) => readSources(node, invariants), ports));
+      : chooseSets(
+          node.name,
+          getSets(node),
+          (invariants) => readSources(node, invariants),
+          (set) => readRelated(node, set),
+          ports,
+        ));
     return (await readGivenTrust()).size > 0 ? backups : { ...backups, doubt: NO_PUBLIC_KEY };
   });
   const inspector: Inspector = {
@@ -120,6 +140,8 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     nodes,
     readSchedule,
     readBackups,
+    readMissingGenerations: memoize((node: CheckedNode) => checkLiveGenerations(node, inspector)),
+    readRelatedCaptures: readRelated,
     readAttempt: memoize(async (node: CheckedNode) => {
       const schedule = await readSchedule(node);
       if (schedule === undefined) return undefined;
@@ -154,10 +176,11 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       if (backup === undefined) return answer;
       const confirmed = addConfirmations(answer, node, backup, await ports.readEvidence(node), now);
       const tested = addFailedRebuild(confirmed, (await readDrill(node.name))?.record);
+      const whole = addMissingGenerations(tested, await inspector.readMissingGenerations(node));
       const counterparties = await countAnswersAfterRecovery(node, ports, () => inspector.readRestoreLog(node));
       const { figures } = await inspector.readCoverage(node);
       return {
-        ...addLedgerCopies(tested, await inspector.readCopies(node)),
+        ...addLedgerCopies(whole, await inspector.readCopies(node)),
         ...(counterparties && { counterparties }),
         ...(figures.length > 0 && { readBack: figures }),
       };
@@ -196,6 +219,7 @@ async function chooseSets(
   node: string,
   sets: Candidates,
   readSources: (invariants: readonly Invariant[]) => Promise<SourceSet[]>,
+  readRelated: (set: SetStatus) => Promise<ObservedCapture[]>,
   ports: VaultCheckPorts,
 ): Promise<NodeBackups> {
   const rejections: Rejection[] = [];
@@ -215,7 +239,7 @@ async function chooseSets(
     // Older sets are older still.
     if (rejection?.cause === 'too-old') break;
     if (rejection !== undefined && rejection.cause !== 'not-fitting') continue;
-    const backup = await toUsableBackup(candidate, sets, ports.now);
+    const backup = await toUsableBackup(candidate, sets, ports.now, await readRelated(status));
     if (found.usable === undefined) found = { ...found, usable: backup, ...(doubt !== undefined && { doubt }) };
     else if (rejection === undefined)
       found = { ...found, fitting: { ...backup, sourceNodes: (sources ?? []).map((source) => source.node) } };

@@ -23,7 +23,6 @@ import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
 import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
-import { checkLiveGenerations } from './generations.ts';
 import { identitiesCheck } from './identities.ts';
 import { getLossSeconds, type Inspector, NOT_SEEN_FROM_AWS, type VaultCheck } from './inspect.ts';
 import { toCopyFindings } from './ledger-copies.ts';
@@ -75,7 +74,8 @@ export const restorableCheck: VaultCheck = {
     const schedule = await inspector.readSchedule(node);
     const { newest, usable, fitting, rejections, doubt, isCatchingUp } = await inspector.readBackups(node);
     const [rejection] = rejections;
-    const remedy = listStandstills(newest).length > 0 ? STANDSTILL_REMEDY : formatRejectionRemedy(node, rejection);
+    const standstills = await listStandstills(node, inspector);
+    const remedy = standstills.length > 0 ? STANDSTILL_REMEDY : formatRejectionRemedy(node, rejection);
     const limit =
       schedule?.enabled === true
         ? getLossLimitSeconds(schedule.everySeconds, usable?.runSeconds)
@@ -111,8 +111,8 @@ export const restorableCheck: VaultCheck = {
     const unfit = fitting === undefined ? rejections.find(({ cause }) => cause === 'not-fitting') : undefined;
     const ofLimit = Number.isFinite(limit) ? [`the limit is ${formatSeconds(limit)}`] : [];
     return [
-      ...(schedule?.enabled === false ? [] : await checkLiveGenerations(node, inspector)),
-      isOverdue ? toProblem([text, ...ofLimit, ...listStandstills(newest)].join('; ')) : toOkFinding(text),
+      ...(await inspector.readMissingGenerations(node)),
+      isOverdue ? toProblem([text, ...ofLimit, ...standstills].join('; ')) : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
       ...(rejection?.cause === 'archived' ? [toWarnFinding(rejection.text, remedy)] : []),
       ...(rejection?.cause === 'discarded' ? [toWarnFinding(rejection.text, remedy)] : []),
@@ -136,6 +136,8 @@ const toDoubtFinding = (text: string, isScheduled: boolean): CheckFinding => ({
 /** The answer names an older backup if the newest does not fit its sources' backups. That one must be recent too. */
 async function checkLossWithSources(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
   const { fitting } = await inspector.readBackups(node);
+  if ((await inspector.readMissingGenerations(node)).length > 0) return [];
+
   const { lossSeconds = Number.POSITIVE_INFINITY, maxLossSeconds } = await inspector.readRecovery(node);
   if (fitting === undefined || maxLossSeconds === undefined || lossSeconds <= maxLossSeconds) return [];
   const text = `${node.name}: ${fitting.id} is its newest backup that fits those of ${fitting.sourceNodes.join(', ')}, and would lose more than ${formatSeconds(maxLossSeconds)}`;

@@ -1,6 +1,8 @@
 import { explainUnchecked, getIfChecked, listFaults } from '../../core/restore/faults.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { listNotStarted } from '../../core/sets/generations.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
+import type { ObservedCapture } from '../../core/sets/probed.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { listUncopiedComponents } from '../copies/usable-copy.ts';
@@ -97,8 +99,10 @@ function judgeSet({ ageLimit }: CheckedNode, backup: Backup, { now, lookupProtoc
   };
 }
 
-const getCaptureTimes = ({ receipts }: SetStatus): Map<string, Date> =>
-  new Map([...receipts].map(([component, end]) => [component, new Date(getStateTime(end, receipts.values()))]));
+function getCaptureTimes({ receipts }: SetStatus, related: readonly ObservedCapture[] = []): Map<string, Date> {
+  const captures = [...receipts.values(), ...related];
+  return new Map([...receipts].map(([component, end]) => [component, new Date(getStateTime(end, captures))]));
+}
 
 function getRunSeconds({ receipts }: SetStatus): number {
   const times = [...receipts.values()].flatMap(({ startedAt, endedAt }) => [startedAt, endedAt].map(Date.parse));
@@ -108,13 +112,26 @@ function getRunSeconds({ receipts }: SetStatus): number {
 export const getOldestTime = (times: ReadonlyMap<string, Date>): Date | undefined =>
   [...times.values()].sort((a, b) => a.getTime() - b.getTime())[0];
 
+/** The watchdog needs an age for every configured component, so one that was left out ages with its backup. */
+function addNotStarted(capturedAt: Map<string, Date>, { manifest }: SetStatus): Map<string, Date> {
+  const oldest = getOldestTime(capturedAt);
+  if (manifest === undefined || oldest === undefined) return capturedAt;
+
+  return new Map([...capturedAt, ...listNotStarted(manifest).map((component) => [component, oldest] as const)]);
+}
+
 /** A set that is dated in the future is at least as new as the last one before it with a credible date. */
-export async function toUsableBackup({ id, status }: JudgedSet, sets: Candidates, now: Date): Promise<UsableBackup> {
+export async function toUsableBackup(
+  { id, status }: JudgedSet,
+  sets: Candidates,
+  now: Date,
+  related: readonly ObservedCapture[],
+): Promise<UsableBackup> {
   for await (const { status: earlier } of sets) {
-    const capturedAt = getCaptureTimes(earlier);
+    const capturedAt = getCaptureTimes(earlier, related);
     const isCredible = capturedAt.size > 0 && ![...capturedAt.values()].some((at) => isInFuture(at, now));
     if (earlier.seq <= status.seq && isCredible)
-      return { id, set: status, capturedAt, runSeconds: getRunSeconds(earlier) };
+      return { id, set: status, capturedAt: addNotStarted(capturedAt, status), runSeconds: getRunSeconds(earlier) };
   }
   return { id, set: status, capturedAt: new Map() };
 }

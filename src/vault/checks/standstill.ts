@@ -1,17 +1,23 @@
 import { toWarnFinding } from '../../core/checks/results.ts';
 import { findStandstill } from '../../core/sets/ledger-time.ts';
-import type { VaultCheck } from './inspect.ts';
-import type { NodeBackups } from './ports.ts';
+import type { Inspector, VaultCheck } from './inspect.ts';
+import type { CheckedNode } from './ports.ts';
 
 export const STANDSTILL_REMEDY =
   'Check that the node runs and is connected, that the config names the databases that it uses, and that this machine’s clock is right. Then back up again.';
 
 /** Describes each source whose newest event was already old at the newest backup. */
-export const listStandstills = (newest: NodeBackups['newest']): string[] =>
-  [...(newest?.set?.receipts.values() ?? [])].flatMap((end, _, all) => {
-    const since = findStandstill(end, all)?.toISOString().replace(/\.\d+/, '');
+export async function listStandstills(node: CheckedNode, inspector: Inspector): Promise<string[]> {
+  const { set } = (await inspector.readBackups(node)).newest ?? {};
+  if (set === undefined) return [];
+
+  const receipts = [...set.receipts.values()];
+  const captures = [...receipts, ...(await inspector.readRelatedCaptures(node, set))];
+  return receipts.flatMap((end) => {
+    const since = findStandstill(end, captures)?.toISOString().replace(/\.\d+/, '');
     return since === undefined ? [] : `${end.node}/${end.component} stands still: its newest event is from ${since}`;
   });
+}
 
 /** For sets only a warning: their backups age from that event, so `restorable` raises the alarm once the limit is passed. */
 export const standstillCheck: VaultCheck = {
@@ -19,8 +25,9 @@ export const standstillCheck: VaultCheck = {
   title: 'newest event',
   needs: 'vault',
   run: async (node, inspector) => {
-    const { newest, standstill } = await inspector.readBackups(node);
-    if (standstill === undefined) return listStandstills(newest).map((text) => toWarnFinding(text, STANDSTILL_REMEDY));
+    const { standstill } = await inspector.readBackups(node);
+    if (standstill === undefined)
+      return (await listStandstills(node, inspector)).map((text) => toWarnFinding(text, STANDSTILL_REMEDY));
     const remedy = `Check the validators and their peers. Once blocks come again, run \`ledgerhold backup --node ${node.name}\`.`;
     const finding = toWarnFinding(`${node.name}: ${standstill.text}`, remedy);
     const isWatched = standstill.isHalted && (await inspector.readSchedule(node))?.enabled !== false;

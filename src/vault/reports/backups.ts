@@ -6,7 +6,7 @@ import type { FormatTime, Period } from '../../core/report/period.ts';
 import { type Basis, buildRow, type Citation, type ReportPolicy, type RowParts } from '../../core/report/report.ts';
 import type { Fact } from '../../core/restore/faults.ts';
 import type { SeenLog } from '../../core/seen.ts';
-import { getStateTime } from '../../core/sets/ledger-time.ts';
+import { getStateTime, listStillGenerations, selectRelatedCaptures } from '../../core/sets/ledger-time.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -149,7 +149,26 @@ export async function readNodeBackups(
       inventory: isChain ? undefined : await readOrAddFinding([], node, () => takeInventoryOf(node)),
     });
   }
-  return nodes;
+  return nodes.map((each) => ({
+    ...each,
+    inPeriod: each.inPeriod.map((backup) => excuseEndedGeneration(backup, nodes)),
+    before: each.before && excuseEndedGeneration(each.before, nodes),
+  }));
+}
+
+/** A generation that gets no events loses nothing, if another node's backup of that time has the live one. */
+function excuseEndedGeneration(backup: ReportedBackup, nodes: readonly ReportedNode[]): ReportedBackup {
+  const receipts = backup.set?.receipts ?? [];
+  const still = listStillGenerations(receipts);
+  if (still.length === 0) return backup;
+
+  const ofThatTime = nodes.flatMap(({ inPeriod, before }) => {
+    const newest = inPeriod.findLast(({ sealedAt, status }) => sealedAt <= backup.sealedAt && status === 'proven');
+    return (newest ?? before)?.set?.receipts ?? [];
+  });
+  const captures = [...receipts, ...selectRelatedCaptures(still, ofThatTime)];
+  const stateTimes = receipts.map((end) => Date.parse(getStateTime(end, captures)));
+  return { ...backup, dataAt: Math.min(backup.sealedAt, ...stateTimes) };
 }
 
 function findMisdated(oldestFirst: readonly Pick<ReportedBackup, 'id' | 'sealedAt'>[]): Set<string> {
