@@ -5,6 +5,21 @@ import { NotASlot, Run, RunRequest } from '../../src/core/sets/run.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
+/** The nodes in RDS that may have a successor synchronizer, and their archives. */
+export const UpgradingNodes = z.array(
+  z.object({
+    node: z.string(),
+    /** The node whose probe reads the databases. */
+    probedNode: z.string(),
+    /** By component: the RDS identifier, and the address that receipts record. */
+    sources: z.record(z.string(), z.object({ id: z.string(), at: z.string() })),
+  }),
+);
+export type UpgradingNodes = z.infer<typeof UpgradingNodes>;
+
+/** The variable with `UpgradingNodes` as JSON. Only a stack that has such nodes sets it. */
+export const UPGRADING_NODES = 'UPGRADING_NODES';
+
 /**
  * Claims a run's slot, or reports that it is already sealed or running, or waits for maintenance.
  * A claim gets the next fence (attempt
@@ -16,7 +31,7 @@ export const claimSlot = defineStep({
   /** `holder`: the execution's id (`$$.Execution.Id`), unique to this run. */
   input: z.strictObject({ run: RunRequest, holder: z.string().min(1) }),
   output: z.strictObject({
-    /** The run with its slot normalized, for the later steps. */
+    /** The run with its slot normalized and without a successor that has not started, for the later steps. */
     run: Run,
     outcome: z.enum(['taken', 'sealed', 'running', 'postponed']),
     /** Attempt number, by `outcome`: this run's (`taken`), the lease holder's (`running`), the set's (`sealed`), or 1. */

@@ -9,10 +9,13 @@ import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
 import { readMaintenanceIfAny } from '../../src/vault/maintenance.ts';
 import { SETS } from '../../src/vault/manifest-log.ts';
 import type { claimSlot } from './contract.ts';
+import { omitNotStarted, type SuccessorPorts } from './successors.ts';
 
 export interface ClaimSlotPorts extends LeasePorts {
   /** The keys that may announce maintenance. Absent for `serve`, which looks before it prepares a run. */
   readonly readKeys?: () => Promise<readonly string[]>;
+  /** Absent on one machine, where a run is prepared without a successor that has not started. */
+  readonly successors?: SuccessorPorts;
 }
 
 export async function run(
@@ -23,8 +26,12 @@ export async function run(
   await initOrAssertVaultNetwork(ports.vault, run.network);
   if (!isDue(run) || (await isPostponed(run, ports)))
     return { run, outcome: 'postponed', fence: Fence.parse(1), set: '' };
+
+  // This comes first, because a failure after the claim would leave the lease held.
+  const started = await omitNotStarted(run, ports.vault, ports.successors);
   const claimed = await claimSlotLease(ports, SETS, holder, run);
-  if (claimed.outcome === 'taken') return { run, outcome: 'taken', fence: Fence.parse(claimed.fence), set: '' };
+  if (claimed.outcome === 'taken')
+    return { run: started, outcome: 'taken', fence: Fence.parse(claimed.fence), set: '' };
   if (claimed.outcome === 'running') return { run, outcome: 'running', fence: claimed.lease.fence, set: '' };
   const { node, seq, fence } = claimed.manifest.value;
   return { run, outcome: 'sealed', fence, set: formatSetId(node, seq) };

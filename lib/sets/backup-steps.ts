@@ -1,11 +1,12 @@
 import { Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { claimSlot } from '../../lambdas/claim-slot/contract.ts';
+import { claimSlot, UPGRADING_NODES } from '../../lambdas/claim-slot/contract.ts';
 import { finishCapture } from '../../lambdas/finish-capture/contract.ts';
 import { planWaves } from '../../lambdas/plan-waves/contract.ts';
 import { pollCapture } from '../../lambdas/poll-capture/contract.ts';
 import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts';
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
+import type { BackupNode } from '../../src/config/backup-nodes.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { allowDescribingSnapshots, buildRdsArns } from '../rds-permissions.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
@@ -14,6 +15,11 @@ import { TASK_RECORDS } from './dump-tasks.ts';
 import { FailRun } from './fail-run.ts';
 import { Preflight } from './preflight.ts';
 import { StartCapture, type StartCaptureProps } from './start-capture.ts';
+import { allowAskingProbes, listUpgradingNodes } from './upgrading-nodes.ts';
+
+interface BackupStepsProps extends StartCaptureProps {
+  readonly nodes: readonly BackupNode[];
+}
 
 /** The Lambdas of the backup workflow, each with its own role. */
 export class BackupSteps extends Construct {
@@ -27,19 +33,32 @@ export class BackupSteps extends Construct {
   readonly promoteIdentities: StepLambda<typeof promoteIdentities>;
   readonly failRun: FailRun;
 
-  constructor(scope: Construct, id: string, storage: Storage, props: StartCaptureProps) {
+  constructor(scope: Construct, id: string, storage: Storage, props: BackupStepsProps) {
     super(scope, id);
     const { captures, secrets, dumps, copiedElsewhere } = props;
+    const upgrading = listUpgradingNodes(storage, props.nodes, captures);
+    const isUpgrading = upgrading.length > 0;
     this.claimSlot = new StepLambda(this, 'ClaimSlot', {
       step: claimSlot,
       timeout: Duration.minutes(1),
-      environment: getSigningEnvironment(storage),
+      environment: {
+        ...getSigningEnvironment(storage),
+        ...(isUpgrading && { [UPGRADING_NODES]: JSON.stringify(upgrading) }),
+      },
       grant: (role) => {
         storage.grant(role, {
-          read: ['format.json', 'leases/*', 'sets/*/manifests/*', 'maintenance/*', 'keys/*'],
+          read: [
+            'format.json',
+            'leases/*',
+            'sets/*/manifests/*',
+            'maintenance/*',
+            'keys/*',
+            ...(isUpgrading ? ['sets/*/receipts/*'] : []),
+          ],
           writeOnce: ['format.json', 'leases/*'],
         });
         allowReadingPublicKey(role, storage, MAINTENANCE_REASON);
+        allowAskingProbes(role, storage, upgrading);
       },
     });
     this.preflight = new Preflight(this, { network: storage.network, captures, copiedElsewhere });

@@ -136,6 +136,7 @@ export class LedgerBackup extends Construct {
     const probes = props.probes?.map((each) => new DatabaseProbe(this, each));
     const stepProps = {
       captures,
+      nodes,
       probes,
       secrets: this.identities,
       vpc,

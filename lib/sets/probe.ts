@@ -36,11 +36,15 @@ export class DatabaseProbe extends StepLambda<typeof probe> {
   }
 }
 
+/** The nodes of a network that have a probe, in all its stacks. */
+export function listProbedNodes({ network, node }: Storage): string[] {
+  const probes = node.root.node.findAll().filter((each) => each instanceof DatabaseProbe);
+  return probes.flatMap(({ deployment: { probed } }) => (probed.network === network ? probed.node : []));
+}
+
 /** Matches a network's probes in all its stacks. Empty if it has none, so that an upgrade alone grants nothing. */
 export function listProbeArnPatterns(storage: Storage): string[] {
-  const { network, node } = storage;
-  const hasProbe = node.root.node
-    .findAll()
-    .some((each) => each instanceof DatabaseProbe && each.deployment.probed.network === network);
+  const { network } = storage;
+  const hasProbe = listProbedNodes(storage).length > 0;
   return hasProbe ? [formatArn(storage, 'lambda', `function:${getProbeName(network, '*', sha256)}`)] : [];
 }

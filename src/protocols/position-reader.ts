@@ -1,4 +1,5 @@
 import type { ReadPositions } from '../core/ports.ts';
+import { GENERATION_ROLES } from '../core/sets/generations.ts';
 import { defineCaptureFailure } from '../core/sets/receipts.ts';
 import type { Protocol } from './protocol.ts';
 
@@ -7,6 +8,10 @@ export const WrongDatabase = defineCaptureFailure('WrongDatabase', 'violation');
 
 /** The database belongs to another participant than the registered one. */
 export const ForeignDatabase = defineCaptureFailure('ForeignDatabase', 'violation');
+
+const NAME_REMEDY = 'Name the database that the node really uses: its own settings say which one that is.';
+const SUCCESSOR_REMEDY =
+  'If it belongs to a successor synchronizer that has not started, add it to the config after the upgrade.';
 
 /**
  * Creates a function that reads a database's positions, and rejects if the database cannot be the component's. For
@@ -20,7 +25,7 @@ export function createValidatingPositionReader(
   return async (query) => {
     const reading = protocol.positions.read(role, await query(protocol.positions.queries));
     if (reading.status === 'refused') {
-      const remedy = 'Name the database that the node really uses: its own settings say which one that is.';
+      const remedy = GENERATION_ROLES.includes(role) ? `${NAME_REMEDY} ${SUCCESSOR_REMEDY}` : NAME_REMEDY;
       throw new WrongDatabase(`the database of ${component} is not that of a ${role}: ${reading.reason}`, remedy);
     }
     if (reading.status === 'unknown' || registeredIdentity === undefined || reading.identity === null) return reading;

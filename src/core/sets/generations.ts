@@ -76,11 +76,15 @@ function getNewestTime(reading: Reading | undefined): number {
   return Math.max(...times.map(({ value }) => Number(value)));
 }
 
-/** The note in which a sequencer's receipt lists the components of a successor that the backup has left out. */
-export const NOT_STARTED_NOTE = 'notStarted';
+/** The fact in which a manifest lists the components of a successor that the backup has left out. */
+export const NOT_STARTED_FACT = 'notStarted';
 
-export const listNotStarted = ({ components, facts }: Pick<Manifest, 'components' | 'facts'>): string[] =>
-  components.flatMap(({ component }) => facts[`${component}.${NOT_STARTED_NOTE}`]?.split(' ') ?? []);
+export const listNotStarted = ({ facts }: Pick<Manifest, 'facts'>): string[] =>
+  facts[NOT_STARTED_FACT]?.split(' ') ?? [];
+
+/** Only a node with several sequencers can have a successor among its components. */
+export const mayHaveSuccessor = (components: readonly { readonly role: string }[]): boolean =>
+  components.filter(({ role }) => role === 'sequencer').length > 1;
 
 /** The configured components that a backup should have, but has not. */
 export function listLackingComponents(

@@ -44,6 +44,8 @@ export const Run = z.strictObject({
   extra: ExtraCause.optional(),
   /** Set if the node has a `retention` of its own. */
   hasOwnRetention: z.literal(true).optional(),
+  /** Configured components that `components` leaves out, because they belong to a successor that has not started. */
+  notStarted: z.array(z.string()).min(1).optional(),
 });
 export type Run = z.infer<typeof Run>;
 

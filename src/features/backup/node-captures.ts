@@ -4,7 +4,6 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { DatabaseReader } from '../../core/probe.ts';
 import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
 import type { ChunkSizes } from '../../core/sets/chunks.ts';
-import { NOT_STARTED_NOTE } from '../../core/sets/generations.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
 import { toByteStream } from '../../io/chunks.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -68,8 +67,7 @@ export function createComponentCaptureFactory(
       };
       if (node.chain !== undefined) return withChainHeadNote(node.chain.name, ports.vault, capture);
       const reader = createDirectReader(database, prepared.protocol, env);
-      const noted = withNotStartedNote(capture, prepared);
-      return ports.dumper === undefined ? withCommitmentsNote(noted, reader, ports) : noted;
+      return ports.dumper === undefined ? withCommitmentsNote(capture, reader, ports) : capture;
     }
     const inRds = listSnapshotSources(node).find((each) => each.component === component);
     if (inRds !== undefined && quiesce !== undefined)
@@ -190,17 +188,6 @@ async function tryReadIdentityFromDatabase(
     if (error instanceof LedgerholdError) return undefined;
     throw error;
   }
-}
-
-function withNotStartedNote(capture: LocalCapture, { notStarted }: PreparedNode): LocalCapture {
-  if (notStarted === undefined) return capture;
-
-  const take: LocalCapture['take'] = async (order, control) => {
-    const captured = await capture.take(order, control);
-    if (order.role !== 'sequencer') return captured;
-    return { ...captured, notes: { ...captured.notes, [NOT_STARTED_NOTE]: notStarted.join(' ') } };
-  };
-  return { ...capture, take };
 }
 
 /** Reads the commitments after the capture, when a node that was stopped for it runs again. */

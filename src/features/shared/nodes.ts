@@ -130,7 +130,7 @@ function getSourceIdentity(source: PostgresSource): SourceIdentity {
 /** The input of the backup workflow. Contains only names. */
 export function buildBackupRunInput(
   { config }: LoadedConfig,
-  { node, components }: PreparedNode,
+  { node, components, notStarted }: PreparedNode,
   slot: Slot,
   reason: Reason,
 ): Run {
@@ -144,6 +144,7 @@ export function buildBackupRunInput(
     // The self-hosted runner needs no pause between polls, because each poll does its own waiting.
     pollSeconds: 0,
     maxSpreadSeconds: node.maxSpread,
+    ...(notStarted && { notStarted }),
     ...(node.retention && { hasOwnRetention: true }),
     schedule: getConfiguredSchedule(config, node),
   });

@@ -1,44 +1,46 @@
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import type { ComponentName } from '../../core/names.ts';
+import { listNotStarted, mayHaveSuccessor } from '../../core/sets/generations.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { formatRdsAddress } from '../../core/snapshots/snapshots.ts';
 import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
 import { IgnoredDatabases } from '../../protocols/canton/other-databases.ts';
-import { type QueriedDatabase, selectWaitingComponents } from '../../protocols/canton/successors.ts';
-import { createDirectReader } from '../../protocols/database-reader.ts';
-import { hadPositions } from '../../vault/sets/earlier-positions.ts';
+import { findNotStarted, type SurveyedDatabase } from '../../vault/sets/not-started.ts';
 import type { Context } from './context.ts';
+import { openDatabase } from './database-readers.ts';
 import { type PreparedNode, prepareSetNode } from './nodes.ts';
 
-/** The components of a successor synchronizer that has not started. Reads nothing for a node with one sequencer. */
-async function findNotStarted(ctx: Context, prepared: PreparedNode): Promise<string[]> {
-  const { node, protocol, components, databases } = prepared;
-  const sequencers = components.filter(({ role }) => role === 'sequencer');
-  // A deployed workflow captures a fixed list of components.
-  if (sequencers.length < 2 || runsOnAws(ctx.config, node)) return [];
+/** One at a time, for servers with few connections. */
+const READ_CONCURRENCY = 1;
 
-  const queried: QueriedDatabase[] = [];
-  for (const { component, role, reads } of components) {
-    const source = databases.get(component);
-    if (source === undefined || role === 'app') continue;
-    const reader = createDirectReader(source, protocol, ctx.childEnv);
-    const facts = await reader.readPositions().catch(ignoreError(LedgerholdError));
-    queried.push({ component, role, reads, facts: facts ?? {} });
-  }
+function findAddress({ node, databases }: PreparedNode, component: string): string | undefined {
+  const source = databases.get(component);
+  if (source !== undefined) return formatSourceWithoutCredentials(source);
 
-  const waiting = selectWaitingComponents(queried);
-  if (waiting.length === 0) return [];
+  const { rds, rdsCluster } = node.components[component as ComponentName] ?? {};
+  if (rds !== undefined) return formatRdsAddress({ kind: 'instance', id: rds });
+  return rdsCluster === undefined ? undefined : formatRdsAddress({ kind: 'cluster', id: rdsCluster });
+}
 
-  const sources = [...databases].filter(([component]) => waiting.includes(component));
-  const addresses = new Map(sources.map(([component, source]) => [component, formatSourceWithoutCredentials(source)]));
-  return (await hadPositions(await ctx.openVault(), node.name, addresses)) ? [] : waiting;
+function listDatabases(ctx: Context, prepared: PreparedNode): SurveyedDatabase[] {
+  return prepared.components.flatMap(({ component, role, reads }) => {
+    const address = findAddress(prepared, component);
+    if (address === undefined) return [];
+    return { component, role, reads, address, readPositions: openDatabase(ctx, prepared, component).readPositions };
+  });
 }
 
 /** Leaves out the databases of a successor that has not started, which have nothing to back up or compare. */
 export async function omitNotStarted(ctx: Context, prepared: PreparedNode): Promise<PreparedNode> {
-  const notStarted = await findNotStarted(ctx, prepared);
+  const { node, components } = prepared;
+  if (!mayHaveSuccessor(components)) return prepared;
+  // A deployed workflow can look into the databases before their captures only through a probe.
+  if (runsOnAws(ctx.config, node) && node.probe === undefined) return prepared;
+
+  const notStarted = await findNotStarted(ctx.openVault, node.name, listDatabases(ctx, prepared), READ_CONCURRENCY);
   if (notStarted.length === 0) return prepared;
 
-  const { node, components } = prepared;
   const kept = Object.entries(node.components).filter(([component]) => !notStarted.includes(component));
   // Otherwise `doctor` would report that the config lacks these databases.
   const names = components.flatMap(({ component, source }) =>
@@ -52,9 +54,18 @@ export async function omitNotStarted(ctx: Context, prepared: PreparedNode): Prom
 export const prepareStartedNode = async (ctx: Context, node: AnyNode): Promise<PreparedNode> =>
   omitNotStarted(ctx, await prepareSetNode(ctx, node));
 
-export const describeNotStarted = ({ node, notStarted }: PreparedNode): string[] =>
-  notStarted === undefined
-    ? []
-    : [
-        `${node.name}: the successor synchronizer has not started, so backups leave out ${notStarted.join(', ')} until it does`,
-      ];
+/** Describes each component that a backup has left out, and that the next one would include. */
+export async function listStartedSince(ctx: Context, node: AnyNode, backup: Manifest): Promise<string[]> {
+  const omitted = listNotStarted(backup);
+  if (omitted.length === 0) return [];
+
+  const { components } = await prepareStartedNode(ctx, node);
+  return components.flatMap(({ component }) => (omitted.includes(component) ? `the started ${component}` : []));
+}
+
+export function describeNotStarted(node: string, components: readonly string[] = []): string[] {
+  if (components.length === 0) return [];
+  return [
+    `${node}: the successor synchronizer has not started, so backups leave out ${components.join(', ')} until it does`,
+  ];
+}

@@ -42,6 +42,12 @@ export function hasNoEvents(role: string, facts: Facts): boolean {
   return isReadable && ![...Object.values(EVENT_TABLES), 'sequencer_watermarks'].some((table) => hasRows(facts, table));
 }
 
+/** Whether a database has answered, but has none of the queried tables. Canton creates them at its first start. */
+function hasNoTables(facts: Facts): boolean {
+  const answers = Object.values(facts);
+  return answers.length > 0 && answers.every((schemas) => schemas.length === 0);
+}
+
 /**
  * The components of a node that look like a successor that has not started. Empty unless the other components serve
  * every generation that the node's participants read from. The caller must rule out that they were emptied.
@@ -68,7 +74,7 @@ function isWaiting(database: ReadDatabase, all: readonly ReadDatabase[]): boolea
   if (!isLiveServed) return false;
 
   const own = readConfiguredGeneration(role, facts);
-  if (own === undefined) return hasNoEvents(role, facts);
+  if (own === undefined) return hasNoTables(facts) || hasNoEvents(role, facts);
   if (!(live.length > 0 ? live : served).some((each) => isLaterGeneration(own, each))) return false;
   if (hasNoEvents(role, facts)) return true;
 

@@ -4,6 +4,7 @@ import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { EXTRA_FACT, IdentityUnread, isExtraBackup, NodeNotContinued } from '../../core/sets/extra-backup.ts';
+import { NOT_STARTED_FACT } from '../../core/sets/generations.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { MEMBERS_NOTE } from '../../core/sets/noted-members.ts';
 import {
@@ -98,6 +99,7 @@ export async function sealManifest(
     facts: {
       ...collectFacts(receipts),
       ...(run.extra && { [EXTRA_FACT]: run.extra }),
+      ...(run.notStarted && { [NOT_STARTED_FACT]: run.notStarted.join(' ') }),
       ...(run.hasOwnRetention && { [OWN_RETENTION_FACT]: 'true' }),
     },
     signer: await storeSignerPublicKey(ports.vault, ports.signer),

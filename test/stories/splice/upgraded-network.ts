@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { loadTestContext } from '../../support/context.ts';
 import { recover } from '../../support/restore/recover.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -67,7 +68,10 @@ export async function startUpgradedNetwork() {
      INSERT INTO store_last_ingested_offsets VALUES (0, lpad('1', 18, '0'));`,
   );
 
-  const databases = ['app', 'participant', ...ROLES.flatMap((role) => [`${role}_0`, `${role}_1`])];
+  const ofGenerations = ROLES.flatMap((role) => [`${role}_0`, `${role}_1`]);
+  for (const database of ofGenerations) await sql('postgres', `CREATE DATABASE ${database}`);
+
+  const databases = ['app', 'participant', ...ofGenerations];
   const env = {
     ...process.env,
     ...Object.fromEntries(databases.map((name) => [name.toUpperCase(), server.url(name)])),
@@ -97,11 +101,12 @@ export async function startUpgradedNetwork() {
     }
   };
 
-  const writeConfig = (protocol: string, components: object) => {
-    const node = { name: 'node', protocol, every: '4 hours', identities: { keptElsewhere: 'KMS' }, components };
+  const writeNodes = (nodes: readonly object[]) => {
     const settings = { vault: { folder: './vault' }, encryption: 'none', signing: { keyFile: './signing-key.pem' } };
-    return writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify({ network: 'acme', ...settings, nodes: [node] }));
+    return writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify({ network: 'acme', ...settings, nodes }));
   };
+  const writeConfig = (protocol: string, components: object) =>
+    writeNodes([{ name: 'node', protocol, every: '4 hours', identities: { keptElsewhere: 'KMS' }, components }]);
   const participant = formatComponent('participant', 'participant');
 
   return {
@@ -110,11 +115,12 @@ export async function startUpgradedNetwork() {
     sql,
     run,
     sequence,
+    load: () => loadTestContext({ cwd: folder, env, clock: { now } }),
     passHours: (hours: number) => {
       shiftMs += hours * 3_600_000;
     },
     deploy: async (serial: number) => {
-      for (const role of ROLES) await create(`${role}_${serial}`, TABLES);
+      for (const role of ROLES) await sql(`${role}_${serial}`, TABLES);
     },
     initialize: async (serial: number) => {
       for (const role of ['mediator', 'sequencer']) {
@@ -137,6 +143,15 @@ export async function startUpgradedNetwork() {
         participant,
         ...Object.fromEntries(entries),
       });
+    },
+    /** A node for each generation, and one for the participant. */
+    configureSeparateNodes: () => {
+      const toNode = (name: string, components: object) => ({ name, protocol: 'canton', every: '4 hours', components });
+      const generations = [0, 1].map((serial) => {
+        const components = ROLES.map((role) => [role, formatComponent(role, `${role}_${serial}`)]);
+        return toNode(`serial-${serial}`, Object.fromEntries(components));
+      });
+      return writeNodes([toNode('member', { participant }), ...generations]);
     },
     /** Drops the participant's database, and recovers the node. Once started, it gets events of the given serial only. */
     recover: async (serial: number, ...args: string[]) => {

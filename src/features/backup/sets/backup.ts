@@ -1,6 +1,7 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
+import { listNotStarted } from '../../../core/sets/generations.ts';
 import { describeRollback } from '../../../core/sets/rollback.ts';
 import { listUnreadDumps } from '../../../io/postgres/dumps/dump.ts';
 import type { Reduced } from '../../../protocols/ledger.ts';
@@ -66,7 +67,8 @@ export async function backUpSetNode(
 ): Promise<SetBackup> {
   if (!runsOnAws(ctx.config, node)) return backUpSetNodeLocally(ctx, node, request, options);
   const result = await runBackupOnAws(ctx, node, request);
-  const risks = [...listSetRisks(node, result), ...(await listRollbackWarnings(result))];
+  const notStarted = describeNotStarted(node.name, listNotStarted(result.manifest.value));
+  const risks = [...notStarted, ...listSetRisks(node, result), ...(await listRollbackWarnings(result))];
   for (const risk of risks) ctx.report({ type: 'warning', message: risk });
   const warnings = [...listMissingFacts(node, result), ...risks];
   return { ...result, status: getSetBackupStatus(result, []), warnings, omitted: [] };
@@ -83,7 +85,8 @@ export async function backUpSetNodeLocally(
   const { node, omitted } = await omitUncapturable(ctx, configured);
   const prepared = await prepareStartedNode(ctx, node);
   assertLocalCaptureSupported(prepared, options.dumper !== undefined);
-  const configWarnings = [...(await listBackupWarnings(ctx, prepared)), ...omitted, ...describeNotStarted(prepared)];
+  const notStarted = describeNotStarted(node.name, prepared.notStarted);
+  const configWarnings = [...(await listBackupWarnings(ctx, prepared)), ...omitted, ...notStarted];
   for (const warning of configWarnings) warn(warning);
   const result = await runBackupWithCaptureObserver(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];

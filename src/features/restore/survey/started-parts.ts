@@ -1,5 +1,5 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import { listNotStarted } from '../../../core/sets/generations.ts';
+import { listNotStarted, mayHaveSuccessor } from '../../../core/sets/generations.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
 import type { ConfiguredPart } from './parts.ts';
@@ -17,7 +17,7 @@ export async function selectStartedParts(
   const omitted = new Set<ConfiguredPart>();
 
   for (const [node, ofNode] of Map.groupBy(parts, (part) => part.node)) {
-    if (ofNode.filter(({ role }) => role === 'sequencer').length < 2) continue;
+    if (!mayHaveSuccessor(ofNode)) continue;
     // `restore check --node` also works without a vault.
     const newest = await ctx
       .openVault()
