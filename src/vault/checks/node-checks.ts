@@ -45,7 +45,8 @@ const formatBackupRemedy = (node: string): string =>
 /** A new run mends neither a chain's history nor a fork. */
 function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection | undefined): string {
   if (kind === 'chain' && rejection?.cause === 'damaged') return VERIFY_REMEDY;
-  if (rejection?.cause === 'archived') return ARCHIVE_REMEDY;
+  if (rejection?.cause === 'archived')
+    return `\`ledgerhold restore plan --node ${name}\` prints the command that thaws it. Change the lifecycle rule, so that the newest backup stays readable.`;
   if (rejection?.cause === 'replaced')
     return `Run \`ledgerhold restore plan --node ${name}\`. If the replacement has all the data, run \`ledgerhold accept-rollback --node ${name}\` instead.`;
   if (rejection?.cause !== 'conflict') return formatBackupRemedy(name);
@@ -153,8 +154,6 @@ const toOtherSourceFinding = (node: string, text: string): CheckFinding => ({
   ),
   code: 'OTHER_SOURCE',
 });
-const ARCHIVE_REMEDY =
-  'Bring it back with `aws s3api restore-object`, and change the lifecycle rule that archives kept backups.';
 const FIT_REMEDY = 'Back up the source now: its backup must be newer than those of its readers.';
 const VERIFY_REMEDY = 'Run `ledgerhold verify --all`, and put back what it names from another copy of the vault.';
 
