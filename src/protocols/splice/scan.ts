@@ -85,7 +85,7 @@ export function describeSynchronizerChange(
   if (serial === undefined) return undefined;
   return (
     `it is from before a logical synchronizer upgrade (serial ${serial}, now ${currentFacts.serial}). It can be restored only ` +
-    'while the nodes of the old synchronizer are running: make a new backup'
+    'while the nodes of the old synchronizer are running. Back up again once the node runs on the new one'
   );
 }
 
