@@ -24,6 +24,7 @@ import { listAllSourceAddresses } from '../backup/source-addresses.ts';
 import { queryLiveInventories } from '../restore/survey/inventories.ts';
 import { logProgress } from '../shared/log.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
+import { listStartedSince } from '../shared/successors.ts';
 import { findIdentitiesError, queryStandstills } from './ask-node.ts';
 import type { ServeContext } from './context.ts';
 import type { ExtraSlot } from './node-schedule.ts';
@@ -56,7 +57,8 @@ export function createExtraSlotFinder(ctx: ServeContext, node: SetNode, sources:
     const maintenance = newest && (await sources.readMaintenance());
     // During maintenance, its databases are left alone.
     if (newest === undefined || (maintenance && isUnderWay(maintenance, clock.now()))) return { needs: [] };
-    const changes = await listOwnChanges(ctx, node, newest.manifest);
+    const started = await listStartedSince(ctx, node, newest.manifest);
+    const changes = [...started, ...(await listOwnChanges(ctx, node, newest.manifest))];
     const readers = await listReaderChanges(ctx, sources.readers, newest.capturedAt);
     return { newest, needs: listBackupNeeds({ ...newest, changes, readers }, maintenance, due, clock.now()) };
   };
