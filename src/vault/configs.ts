@@ -6,6 +6,7 @@ import { createViolation, type Finding } from '../core/proof.ts';
 import { Encoding } from '../core/sets/receipts.ts';
 import type { Vault } from '../core/vault.ts';
 import { sha256 } from '../io/digest.ts';
+import { toColdFindings } from './cold.ts';
 import { putSigned, readDocument } from './documents.ts';
 import { CONFIGS_PREFIX, getConfigKey, parseConfigNumber } from './layout.ts';
 import { listKeys } from './listing.ts';
@@ -107,7 +108,8 @@ async function readTrustedConfig(
     findings.push(createViolation('LINK_FOREIGN', key, `${key} does not match its name: changed, moved or replayed`));
     return undefined;
   }
-  const checked = await checkTrustedSignature(vault, trust, found, value.signer);
+  const checked = await checkTrustedSignature(vault, trust, found, value.signer).catch(toColdFindings);
+  if (Array.isArray(checked)) return void findings.push(...checked);
   if (checked === 'good') return value;
   if (checked !== 'untrusted' || trust.size > 0)
     findings.push(

@@ -1,3 +1,4 @@
+import { ignoreError } from '../core/errors.ts';
 import { formatSetId, Instant, toInstant } from '../core/names.ts';
 import { areAddressesKnownToDiffer } from '../core/restore/backup-guard.ts';
 import { findOrigin } from '../core/restore/rds.ts';
@@ -28,7 +29,7 @@ import {
   SOURCE_COUNTER,
 } from '../core/sets/rollback.ts';
 import { isInFuture } from '../core/time/future.ts';
-import type { Vault, VaultPorts } from '../core/vault.ts';
+import { ColdObject, type Vault, type VaultPorts } from '../core/vault.ts';
 import { readDocument, readIfIntact } from './documents.ts';
 import { getRollbacksPrefix } from './layout.ts';
 import { readManifestIfIntact, readReceipts, type StoredManifest } from './manifests.ts';
@@ -107,7 +108,7 @@ type NewBackup = Pick<Manifest, 'node' | 'reason' | 'components' | 'facts'>;
 async function* readEarlierBackups(vault: Vault, node: string, newestSeq: number): AsyncGenerator<StoredManifest> {
   let budget = BASELINE_SEARCH_BUDGET;
   for (let seq = newestSeq; seq > 0 && budget > 0; seq -= 1) {
-    const earlier = await readManifestIfIntact(vault, node, seq);
+    const earlier = await readManifestIfIntact(vault, node, seq).catch(ignoreError(ColdObject));
     budget -= getBaselineSearchCost(earlier?.value);
     if (earlier !== undefined) yield earlier;
     if (earlier?.value.reason === 'config-change') return;
@@ -319,7 +320,7 @@ async function isBelowRestoredBackup(
 ): Promise<boolean> {
   const seq = Number(set.split('/')[1]);
   if (act !== 'restored' || !(seq > 0)) return false;
-  const restored = await readManifestIfIntact(vault, node, seq);
+  const restored = await readManifestIfIntact(vault, node, seq).catch(ignoreError(ColdObject));
   if (restored === undefined || restored.sha256 !== manifest) return false;
   // A restore to a point in time takes only its settings from the backup.
   const fromBackup = restored.value.components.filter(({ component }) =>

@@ -1,6 +1,7 @@
 import { ChainManifest } from '../core/chain/chain.ts';
+import { ignoreError } from '../core/errors.ts';
 import { formatSetId } from '../core/names.ts';
-import type { Vault } from '../core/vault.ts';
+import { ColdObject, type Vault } from '../core/vault.ts';
 import { readChainManifestsNewestFirst } from './chain/newest-history.ts';
 import { readIfIntact } from './documents.ts';
 import { getChainManifestKey } from './layout.ts';
@@ -26,7 +27,7 @@ export async function listBackupSigners(vault: Vault): Promise<ReadonlyMap<strin
       add(value);
       if (++searched === NEWEST_RUNS_SEARCHED) break;
     }
-    const first = await readIfIntact(vault, getChainManifestKey(node, 1), ChainManifest);
+    const first = await readIfIntact(vault, getChainManifestKey(node, 1), ChainManifest).catch(ignoreError(ColdObject));
     if (first !== undefined) add(first.value);
   }
   return signers;

@@ -1,7 +1,9 @@
+import { ignoreError } from '../../core/errors.ts';
 import { listHistoryGaps } from '../../core/history/gaps.ts';
 import { hasPruned } from '../../core/history/range.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
 import type { SeenLog } from '../../core/seen.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { mapNodes } from '../../vault/concurrency.ts';
 import { readManifestIfIntact } from '../../vault/manifests.ts';
 import { listFoundDamage } from '../../vault/verify/recorded-damage.ts';
@@ -25,7 +27,10 @@ async function listGapNotes(ctx: VaultContext, report: VerifyReport, { node, sea
   // This reads the manifest of every kept backup, which a checkpoint is there to avoid.
   if (findHistoryPeriod(ctx, node) === undefined) {
     const seq = seals.at(-1)?.seq ?? 0;
-    const newest = checkpoint === undefined ? await readManifestIfIntact(vault, node, seq) : undefined;
+    const newest =
+      checkpoint === undefined
+        ? await readManifestIfIntact(vault, node, seq).catch(ignoreError(ColdObject))
+        : undefined;
     if (newest === undefined || !hasPruned(newest.value)) return [];
   }
 

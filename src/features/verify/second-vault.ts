@@ -1,6 +1,7 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import { COLD } from '../../core/cold.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import type { SecondVaultReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
@@ -63,6 +64,8 @@ export async function verifySecondVault(
     const bytes = [...sets, ...chains].reduce((sum, each) => sum + each.bytes, 0);
     return { vault: about, status: getWorstFindingStatus(all), bytes, findings: all };
   } catch (error) {
+    if (error instanceof ColdObject)
+      return skip('unknown', COLD, `the second vault was not verified: ${error.message}. ${error.remedy}`);
     if (!(error instanceof VaultUnavailable)) throw error;
     // On AWS it usually belongs to another account, which this user is not meant to reach.
     const level = isSecondVaultCopiedOnAws(loaded.config) ? 'note' : 'unknown';

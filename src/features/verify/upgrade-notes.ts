@@ -1,7 +1,8 @@
 import { isChainNode } from '../../config/order.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createNote, type Finding } from '../../core/proof.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapNodes } from '../../vault/concurrency.ts';
 import { readManifestIfIntact } from '../../vault/manifests.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
@@ -20,7 +21,7 @@ export async function listNetworkUpgradesSinceNewestSets(
     const seq = newestManifestPerNode.find((each) => each.node === node.name)?.seq;
     if (seq === undefined || isChainNode(node)) return [];
     // The main verification has already reported an unreadable manifest.
-    const manifest = await readManifestIfIntact(vault, node.name, seq);
+    const manifest = await readManifestIfIntact(vault, node.name, seq).catch(ignoreError(ColdObject));
     const upgrade = manifest && (await describeUpgradeSinceSet(node, manifest.value, ctx.signal));
     if (upgrade === undefined) return [];
     const set = formatSetId(node.name, seq);

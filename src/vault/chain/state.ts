@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { ChainManifest, type ChainRecord } from '../../core/chain/chain.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { Seq, Sha256 } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import { ColdObject, type StoredObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, putSigned, readIfIntact } from '../documents.ts';
@@ -26,8 +27,8 @@ export interface ChainState {
   readonly files: number;
   readonly bytes: number;
   readonly orphaned: number;
-  /** The first and the last record that are part of the chain. */
-  readonly first: Document<ChainRecord> | undefined;
+  /** The first and the last record that are part of the chain. A cold first record has no `value`. */
+  readonly first: (Partial<Document<ChainRecord>> & z.infer<typeof RecordRef>) | undefined;
   readonly last: Document<ChainRecord> | undefined;
   /** The manifests that took records out of the chain, oldest first. */
   readonly reorganisations: readonly ChainManifest[];
@@ -79,7 +80,7 @@ export async function putChainSummary(vault: Vault, signer: Signer, node: string
   const listing = await listHistoryDocuments(vault, node);
   const { head, first, last, reorganisations, ...totals } = await readListedState(vault, node, listing);
   if (head === undefined) return;
-  const toRef = (record: ChainState['last']) => (record ? { key: record.key, sha256: record.sha256 } : null);
+  const toRef = (record: ChainState['first']) => (record ? { key: record.key, sha256: record.sha256 } : null);
   const summary = ChainSummary.parse({
     format: 'ledgerhold/chain-summary/1',
     manifest: head.sha256,
@@ -162,7 +163,9 @@ async function readSummarizedState(
     files,
     bytes,
     orphaned,
-    first: first ? await readCitedRecord(vault, first.key, first.sha256) : undefined,
+    first: first
+      ? ((await readCitedRecord(vault, first.key, first.sha256).catch(ignoreError(ColdObject))) ?? first)
+      : undefined,
     last: last ? await readCitedRecord(vault, last.key, last.sha256) : undefined,
     reorganisations: manifests.flatMap((manifest) => manifest?.value ?? []),
   };

@@ -12,6 +12,7 @@ import { readRecoveryPoint } from '../chain/observations.ts';
 import { findChainStandstill } from '../chain/standstill.ts';
 import { type ChainState, readChainState } from '../chain/state.ts';
 import { verifyAgreement } from '../chain/verify-evidence.ts';
+import { toColdFindings } from '../cold.ts';
 import { readDocument } from '../documents.ts';
 import {
   getChainFileKey,
@@ -47,7 +48,8 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
     findings.push(createViolation('SIGNATURE_WRONG', key, `${key} is damaged, or not signed by a trusted key`));
   }
   const archived: string[] = [];
-  const damage = signed === undefined ? findings : await findChainDamage(ports, signed.value, archived);
+  const damage =
+    signed === undefined ? findings : await findChainDamage(ports, signed.value, archived).catch(toColdFindings);
   const id = formatSetId(node, signed?.value.seq ?? newestSeq);
   const newest = {
     id: formatSetId(node, newestSeq),

@@ -1,11 +1,11 @@
 import { isSameJson, toCanonicalBytes } from '../../core/canonical.ts';
-import type { LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, type LedgerholdError } from '../../core/errors.ts';
 import type { MemberDestination } from '../../core/members/destination.ts';
 import { applyMemberAction, Member, type MemberAction, MemberId, TooManyActs } from '../../core/members/members.ts';
 import { type NetworkName, type Sha256, toInstant } from '../../core/names.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import { isInFuture } from '../../core/time/future.ts';
-import type { Vault, VaultPorts } from '../../core/vault.ts';
+import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
@@ -28,14 +28,15 @@ interface Registry {
 /** Each member takes two small reads. One after the other, 10,000 members would take minutes. */
 const READ_CONCURRENCY = 32;
 
-/** Reads the newest version of every member. Damaged ones go to `unreadable`. */
+/** Reads the newest version of every member. Damaged and cold ones go to `unreadable`. */
 export async function readMembers(vault: Vault): Promise<Registry> {
   const newest = new Map<string, string>();
   for (const key of await listNumberedKeys(vault, getMembersPrefix())) newest.set(key.split('/')[1] ?? '', key);
   const unreadable: UnreadableMember[] = [];
   const tryRead = (id: string, key: string) =>
     requireMemberVersion(vault, id, key).catch((error: unknown) => {
-      if (!(error instanceof NotADocument || error instanceof UnknownFormat)) throw error;
+      if (!(error instanceof NotADocument || error instanceof UnknownFormat || error instanceof ColdObject))
+        throw error;
       unreadable.push({ id, fault: error });
       return undefined;
     });
@@ -67,8 +68,13 @@ async function requireMemberVersion(vault: Vault, id: string, key: string): Prom
     throw new NotADocument(`${key} holds version ${n} of ${member}: it was moved or copied there`, remedy);
   }
   if (computeSelfDigest(found.value) !== found.value.self) throw new NotADocument(`${key} was edited`, remedy);
-  const before = n === 1 ? undefined : await vault.get(getMemberKey(id, n - 1));
-  if ((before === undefined ? null : sha256(before)) === previous) return found;
+  const readDigestBefore = async (): Promise<string | null> => {
+    const before = n === 1 ? undefined : await vault.get(getMemberKey(id, n - 1));
+    return before === undefined ? null : sha256(before);
+  };
+  // A cold earlier version must not end the deliveries.
+  const digest = await readDigestBefore().catch(ignoreError(ColdObject));
+  if (digest === undefined || digest === previous) return found;
   throw new NotADocument(`${key} does not follow the version before it`, remedy);
 }
 

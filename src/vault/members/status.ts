@@ -8,7 +8,7 @@ import {
 } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { allowsReadBack, type ReadBack } from '../../core/members/read-back.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
@@ -122,7 +122,7 @@ const inspectEach =
     const damaged: UnreadableMember[] = [];
     const tryInspect = (member: Member): Promise<S | undefined> =>
       inspect(vault, member, heads).catch((error: unknown) => {
-        if (!isDamageError(error)) throw error;
+        if (!isDamageError(error) && !(error instanceof ColdObject)) throw error;
         damaged.push({ id: member.member, fault: error });
         return undefined;
       });

@@ -1,3 +1,4 @@
+import { createColdFinding, isDocument } from '../../core/cold.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
@@ -20,7 +21,9 @@ import {
 import type { Vault } from '../../core/vault.ts';
 import type { MemberReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
+import { toColdFindings } from '../cold.ts';
 import type { Document } from '../documents.ts';
 import { FORMAT_KEY, getDeliveryReceiptKey, getDestinationMarkerKey, getReadBackKey } from '../layout.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
@@ -66,11 +69,35 @@ export async function verifyMemberDeliveries(
   units: readonly ManifestUnit[],
 ): Promise<MemberReport[]> {
   if (heads.length === 0) return [];
-  const shared = await buildDeliverableObjectIndex(context.vault, units);
+
+  // Receipts cannot be compared with documents that are cold.
+  const shared = await buildDeliverableObjectIndex(context.vault, units).catch(toColdFindings);
+  if (Array.isArray(shared)) return heads.map((each) => toUncheckedReport(each, shared));
+
+  const findColdDocuments = memoizeFirstCall(() => findColdChainDocuments(context.vault));
   return Array.fromAsync(heads, async (each) => {
     const registry = await verifyMemberVersions(context, each.member);
-    return verifyMemberRecords({ ...context, shared, registry }, each);
+    const report = await verifyMemberRecords({ ...context, shared, registry }, each);
+
+    const cold = report.status === 'violated' ? await findColdDocuments() : [];
+    return cold.length === 0 ? report : toUncheckedReport(each, cold);
   });
+}
+
+const toUncheckedReport = (heads: MemberHeads, findings: Finding[]): MemberReport => ({
+  ...heads,
+  status: 'unknown',
+  totals: null,
+  head: null,
+  findings,
+});
+
+/** The first cold document of a chain or of the registry, if there is one. */
+async function findColdChainDocuments(vault: Vault): Promise<Finding[]> {
+  for (const prefix of ['chain/', 'members/'])
+    for await (const { key, isArchived } of vault.list(prefix))
+      if (isArchived === true && isDocument(key)) return [createColdFinding(key)];
+  return [];
 }
 
 /** Verifies the registry versions of members that have no deliveries yet. */

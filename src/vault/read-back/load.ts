@@ -8,6 +8,7 @@ import { keepsAll, type RetentionPolicy } from '../../core/sets/retention-policy
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { readChainState } from '../chain/state.ts';
 import { readIfIntact } from '../documents.ts';
 import { getChainManifestKey } from '../layout.ts';
@@ -36,7 +37,8 @@ export async function measureSets(source: SurveySource, surveys: Surveys, outloo
   const { vault, node, now } = source;
   const backups = { first: surveys.first.backups, second: surveys.second?.backups ?? [] };
   const newest = backups.first.at(-1);
-  const manifest = newest && (await readManifestIfIntact(vault, node, newest.from))?.value;
+  const manifest =
+    newest && (await readManifestIfIntact(vault, node, newest.from).catch(ignoreError(ColdObject)))?.value;
   const policies = getPolicies(source, outlook);
 
   // Retention reports a hold that cannot be read. Restores and their tests hold a backup only briefly.

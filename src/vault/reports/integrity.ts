@@ -1,4 +1,5 @@
 import { type AuditRecord, type AuditRole, type Loss, listOpenLosses } from '../../core/audit.ts';
+import { isColdFinding } from '../../core/cold.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { getDataReadAt, getReadAt } from '../../core/evidence/queries.ts';
 import type { Evidence } from '../../core/evidence/record.ts';
@@ -15,6 +16,14 @@ import { listGivenUpSince } from '../history/given-up.ts';
 import { toDamageFinding } from '../verify/recorded-damage.ts';
 import { citeEnds, listKeptRows, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 import { listReadRows } from './reads.ts';
+
+function describeOutcome(findings: readonly Finding[]): string {
+  if (findings.length === 0) return 'All passed verification.';
+
+  const cold = findings.filter(isColdFinding).length;
+  const problems = `${formatCount(findings.length - cold, 'problem')}.`;
+  return cold === 0 ? problems : `${problems} Not checked: ${formatCount(cold, 'file')} in cold storage.`;
+}
 
 const HEADING = {
   id: 'integrity',
@@ -72,13 +81,17 @@ async function buildNodeRow(facts: ReportFacts, backups: ReportedNode, evidence:
   const losses = isChain ? [] : await describeAcceptedLosses(facts, backups);
   const accepted = losses.length === 0 ? '' : ` ${formatCount(losses.length, 'loss was', 'losses were')} accepted.`;
   const counts = `${formatCount(inPeriod.length, isChain ? 'run' : 'backup')} in the period, ${manifests.length} in all.`;
-  const outcome = findings.length === 0 ? 'All passed verification.' : `${formatCount(findings.length, 'problem')}.`;
+  const outcome = describeOutcome(findings);
   const damaged = isChain ? [] : inPeriod.filter(({ status }) => status === 'violated');
   return buildRow(node, {
     ...judged,
     details: [...(judged.details ?? []), ...losses],
     text: `${counts} ${outcome}${accepted} ${describeReads(facts, backups, evidence)}`,
-    figures: { inPeriod: inPeriod.length, total: manifests.length, problems: findings.length },
+    figures: {
+      inPeriod: inPeriod.length,
+      total: manifests.length,
+      problems: findings.filter((each) => !isColdFinding(each)).length,
+    },
     evidence: [manifests.at(-1), ...damaged, ...citeEnds(inPeriod)],
   });
 }

@@ -1,3 +1,4 @@
+import { ignoreError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/report/report.ts';
@@ -10,6 +11,7 @@ import {
   type RetentionPolicy,
 } from '../../core/sets/retention-policy.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { isGivenUp, listGivenUpSince, tryReadTombstone } from '../history/given-up.ts';
 import { readManifestIfIntact } from '../manifests.ts';
@@ -102,7 +104,7 @@ async function chooseBackups(facts: ReportFacts, node: ReportedNode, keep: Reten
   );
   if (keep.monthly === undefined && keep.yearly === undefined) return chosen;
   const givenUp = await mapConcurrent(await listGivenUpSince(vault, node.node, period.from), ({ seq }) =>
-    readManifestIfIntact(vault, node.node, seq),
+    readManifestIfIntact(vault, node.node, seq).catch(ignoreError(ColdObject)),
   );
   const newestFirst = [
     ...listKeptRows(node).map((row) => ({ manifest: row.manifest, isSound: isIntact(row) !== false })),
@@ -129,7 +131,7 @@ async function explainAbsence(
     return [
       { isBreach: true, text: `${id}, ${reason}, ${row.opens === false ? 'opens with no known key' : 'is damaged'}` },
     ];
-  const manifest = await readManifestIfIntact(vault, node, parseSetSeq(id));
+  const manifest = await readManifestIfIntact(vault, node, parseSetSeq(id)).catch(ignoreError(ColdObject));
   // No rule counts the backups that the scheduler has added.
   if (manifest !== undefined && isExtraBackup(manifest.value)) return [];
   const tombstone = await tryReadTombstone(vault, node, parseSetSeq(id));

@@ -2,7 +2,7 @@ import { formatCount } from '../../core/format-count.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import { buildControl, type Control, type RowParts } from '../../core/report/report.ts';
-import { type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { verifyHistory } from '../chain/verify-history.ts';
@@ -40,6 +40,13 @@ export async function assessSecondCopy(facts: ReportFacts): Promise<Control> {
     try {
       return await judgeCopies(facts, second, node);
     } catch (error) {
+      if (error instanceof ColdObject)
+        return {
+          result: 'unknown',
+          text: 'A copy is in cold storage, and was not checked.',
+          details: [error.message],
+          evidence,
+        };
       if (!(error instanceof VaultUnavailable)) throw error;
       return { result: 'unknown', text: 'The second vault is unreachable.', details: [error.message], evidence };
     }

@@ -1,8 +1,9 @@
+import { ignoreError } from '../../core/errors.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { listComponentRestores, type RestoreEntry } from '../../core/restore/restore-log.ts';
 import { hasStartedNode } from '../../core/restore/step-states.ts';
 import { buildTimeline, type Timeline } from '../../core/restore/timeline.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readManifestIfIntact } from '../manifests.ts';
 import { readRestoreLog } from './backup-guard.ts';
@@ -15,7 +16,7 @@ export async function readTimelines(vault: Vault, node: string, log?: readonly R
   const restores = entries.filter(({ act }) => act === 'restored');
   const sealed = new Map(
     await mapConcurrent(new Set(restores.flatMap(({ set }) => set ?? [])), async (set) => {
-      const manifest = await readManifestIfIntact(vault, node, parseSetSeq(set));
+      const manifest = await readManifestIfIntact(vault, node, parseSetSeq(set)).catch(ignoreError(ColdObject));
       return [set, manifest && Date.parse(manifest.value.sealedAt)] as const;
     }),
   );

@@ -1,7 +1,8 @@
+import { ignoreError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { filterConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
@@ -70,7 +71,7 @@ async function listTombstoneSeqs(vault: Vault, node: string, group: readonly num
 export async function* readKeptSetsNewestFirst(vault: Vault, node: string): AsyncGenerator<StoredSet> {
   const readIfKept = async (seq: number): Promise<StoredSet | undefined> => {
     if (!(await isKept(vault, node, seq))) return undefined;
-    const manifest = await readManifestIfIntact(vault, node, seq);
+    const manifest = await readManifestIfIntact(vault, node, seq).catch(ignoreError(ColdObject));
     return manifest && { id: formatSetId(node, seq), manifest, tombstone: undefined };
   };
   const seqs = await listOpenSeqs(vault, node, await readRetentionSummary(vault, node));

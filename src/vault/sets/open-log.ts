@@ -1,5 +1,6 @@
+import { ignoreError } from '../../core/errors.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getAttemptPrefix, getChunksPrefix, getLeaseKey } from '../layout.ts';
 import { readLease } from '../leases.ts';
@@ -49,7 +50,7 @@ async function addLinkFindings({ vault, node }: VerifyContext, entries: readonly
   const predecessors = await mapConcurrent(entries.entries(), async ([index, { seq }]) => {
     const before = entries[index - 1];
     if (before?.seq === seq - 1) return before.manifest;
-    return seq === 1 ? undefined : readManifestIfIntact(vault, node, seq - 1);
+    return seq === 1 ? undefined : readManifestIfIntact(vault, node, seq - 1).catch(ignoreError(ColdObject));
   });
   const slots = new Map<string, number>();
   return entries.map((entry, index) => {

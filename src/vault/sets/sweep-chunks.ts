@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { classifyLeftoverRuns } from '../../core/sets/leftovers.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
-import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import { ColdObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
 import { readChunkList } from '../artifact.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
 import { readLatestLease } from '../leases.ts';
@@ -57,6 +57,7 @@ async function listChunksInUse(
       }
     }
   } catch (error) {
+    if (error instanceof ColdObject) return undefined;
     if (error instanceof LedgerholdError && error.kind !== 'external') return undefined;
     throw error;
   }

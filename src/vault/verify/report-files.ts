@@ -7,6 +7,7 @@ import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../../io/signatures.ts';
+import { toColdFindings } from '../cold.ts';
 import { parseCanonicalDocument } from '../documents.ts';
 import { REPORTS_PREFIX } from '../layout.ts';
 import { listKeys } from '../listing.ts';
@@ -114,7 +115,7 @@ export async function verifyStoredReports(
       createViolation('REPORT_FOREIGN', path, `${path} was written under another key, or in another network`),
     ];
   };
-  return (await mapConcurrent(paths, verifyOne, REPORT_CONCURRENCY)).flat();
+  return (await mapConcurrent(paths, (path) => verifyOne(path).catch(toColdFindings), REPORT_CONCURRENCY)).flat();
 }
 
 /** An object that is too large is read as empty, which fails verification. */

@@ -1,15 +1,19 @@
 import type * as z from 'zod';
+import { createColdFinding } from '../../core/cold.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { getManifestLog } from '../chain/history.ts';
+import { toColdFindings } from '../cold.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
 import { type Document, readDocument } from '../documents.ts';
+import { forwardVault } from '../forward.ts';
 import {
   getChainManifestKey,
   getDrillsPrefix,
@@ -37,7 +41,13 @@ import { readLogEntries, readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-lo
 export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {
   const found: Finding[] = [];
   const missing = new Set(Array.from(signers, getPublicKeyObjectKey));
-  for await (const { key } of vault.list('keys/')) {
+  for await (const { key, isArchived } of vault.list('keys/')) {
+    if (isArchived === true) {
+      found.push(createColdFinding(key));
+      missing.delete(key);
+      continue;
+    }
+
     const bytes = (await vault.get(key)) ?? new Uint8Array();
     const endorsement = parseEndorsementKey(key);
     if (endorsement === undefined) {
@@ -50,7 +60,8 @@ export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: Read
       continue;
     }
     const endorser = trust.get(endorsement.by);
-    const pem = await vault.get(getPublicKeyObjectKey(endorsement.fingerprint));
+    const pem = await vault.get(getPublicKeyObjectKey(endorsement.fingerprint)).catch(toColdFindings);
+    if (Array.isArray(pem)) continue;
     if (endorser !== undefined && (pem === undefined || !verifySignature(endorser, pem, bytes))) {
       found.push(
         createViolation('ENDORSEMENT_WRONG', key, `${key} is not a signature of ${endorsement.by} over that key`),
@@ -143,8 +154,8 @@ export async function verifyDrills(
       const drill = await readOrAddFinding(found, key, () => readDocument(vault, key, DrillRecord));
       if (drill === undefined) return found;
       return [
-        ...(await verifyTrustedSignature(vault, trust, drill)),
-        ...(await verifySetNamedByDrillRecord(vault, network, drill)),
+        ...(await verifyTrustedSignature(vault, trust, drill).catch(toColdFindings)),
+        ...(await verifySetNamedByDrillRecord(vault, network, drill).catch(toColdFindings)),
         ...(await findEarlierCopy(drill)),
       ];
     },
@@ -191,9 +202,11 @@ function createDrillCopyCheck(vault: Vault, keys: readonly string[]) {
  * Checkpoints do not cover this log.
  */
 export async function verifyRestoreLog(vault: Vault, trust: Trust): Promise<Finding[]> {
-  const results = await mapConcurrent(await readLog(vault, 'restores/', RestoreEntry), async (entry) => [
-    ...(await verifyTrustedSignature(vault, trust, entry)),
-    ...(await verifySetNamedByRestoreEntry(vault, entry)),
+  // `verifyUnsignedRecords` reports the cold entries.
+  const warm: Vault = { ...forwardVault(vault), get: (...args) => vault.get(...args).catch(ignoreError(ColdObject)) };
+  const results = await mapConcurrent(await readLog(warm, 'restores/', RestoreEntry), async (entry) => [
+    ...(await verifyTrustedSignature(vault, trust, entry).catch(toColdFindings)),
+    ...(await verifySetNamedByRestoreEntry(vault, entry).catch(toColdFindings)),
   ]);
   return results.flat();
 }

@@ -124,11 +124,12 @@ function bringBackArchivedFiles({ vault }: Simulation): void {
   }
 }
 
-/** `verify --all` stops at an archived file, and says to bring it back. */
+/** `verify --all` does not check a cold file, so the operator thaws it. */
 async function verifyAll(sim: Simulation): Promise<void> {
   const verify = () =>
     runCheckedCommand(sim, 'verify --all', (ctx) => verifyBackups(ctx, { sets: 'all', mode: 'bytes' }));
-  if ((await verify()) !== undefined) return;
+  const hasColdFile = sim.vault.listKeys('').some((key) => sim.vault.get(key)?.isArchived);
+  if ((await verify()) !== undefined && !hasColdFile) return;
   bringBackArchivedFiles(sim);
   await verify();
 }
@@ -184,7 +185,7 @@ async function catchUpAndFollowRefusals(sim: Simulation): Promise<void> {
 /** What the operator does on reading these words in a remedy, most urgent first. The operator knows nothing else. */
 const ACTIONS: readonly [RegExp, (sim: Simulation, match: readonly string[]) => unknown][] = [
   [/put back|another copy|original file|repair/i, putBackDeletedFiles],
-  [/restore-object/, bringBackArchivedFiles],
+  [/restore-object|thaws it/, bringBackArchivedFiles],
   [/ledgerhold catch-up/, catchUpAndFollowRefusals],
   [/--accept-loss/, (sim) => runCheckedCommand(sim, 'catch-up --accept-loss', (ctx) => acceptVaultLoss(ctx, {}))],
   [/--set (\w+\/\d+).*accept-rollback/, (sim, [, id = '']) => endRollback(sim, id)],

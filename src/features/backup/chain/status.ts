@@ -6,6 +6,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { type ChainState, readChainState } from '../../../vault/chain/state.ts';
+import { toColdFindings } from '../../../vault/cold.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { getChainPrefix } from '../../../vault/layout.ts';
 import { readOrAddFinding } from '../../../vault/verify-log.ts';
@@ -64,8 +65,9 @@ async function awaitStateOrAddFinding(
   try {
     return await state;
   } catch (error) {
-    if (!(error instanceof HistoryDamaged || error instanceof ChainDamaged)) throw error;
-    damaged.push(createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), error.message));
+    if (error instanceof HistoryDamaged || error instanceof ChainDamaged)
+      damaged.push(createViolation('DOCUMENT_DAMAGED', getChainPrefix(node), error.message));
+    else damaged.push(...toColdFindings(error));
     return { files: 0, bytes: 0, orphaned: 0, head: undefined, reorganisations: [] };
   }
 }

@@ -3,8 +3,10 @@ import type { EthereumNode } from '../../../config/nodes.ts';
 import { hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import type { RecoveryTime } from '../../../core/chain/recovery-time.ts';
 import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
+import { ignoreError } from '../../../core/errors.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
+import { ColdObject } from '../../../core/vault.ts';
 import { findNewestGenesisKey } from '../../../vault/chain/genesis.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
 import type { ChainBackupStatus } from '../../backup/chain/status.ts';
@@ -43,7 +45,9 @@ export async function readChainStatus(
     ...stored,
     ...schedule,
     ...getNodeAnswer(assessment, stored),
-    recoveryTime: await readCurrentRecoveryTime(ctx, node, reads.readChainState(node.name)),
+    recoveryTime: await readCurrentRecoveryTime(ctx, node, reads.readChainState(node.name)).catch(
+      ignoreError(ColdObject),
+    ),
     storesState: node.restore?.storeState === true,
     lacksGenesis: (await findNewestGenesisKey(vault, node.name)) === undefined,
     unfinished: last !== undefined && hasReachedFilesPerRunLimit(last.value),

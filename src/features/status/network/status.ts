@@ -1,4 +1,5 @@
 import { isChainNode } from '../../../config/order.ts';
+import { isColdFinding } from '../../../core/cold.ts';
 import type { Assessment } from '../../../core/findings.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
@@ -67,7 +68,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
 }
 
 function computeOverallBackupStatus(backups: readonly (NodeStatus | ChainStatus)[]): NetworkStatus['status'] {
-  if (backups.some(({ damaged }) => damaged.length > 0)) return 'DAMAGED';
+  if (backups.some(({ damaged }) => !damaged.every(isColdFinding))) return 'DAMAGED';
   if (backups.every(({ last }) => last === undefined)) return 'NO_SETS';
   return backups.some(({ overdue }) => overdue) ? 'OVERDUE' : 'ON_TIME';
 }

@@ -133,7 +133,7 @@ async function readSets({ request: { vault, node }, rows }: Inventory, seqs: rea
   );
 }
 
-/** A list needs no keys, so the vault's own are trusted. RDS is asked only with a config. */
+/** A list needs no keys, so the vault's own are trusted, unless they are cold. RDS is asked only with a config. */
 export async function takeListedInventory(
   ctx: VaultContext,
   node: string,
@@ -141,7 +141,8 @@ export async function takeListedInventory(
 ): Promise<Inventory> {
   // The preview of retention reads the same documents.
   const vault = withReadCache(withResolvedTiers(await ctx.openVault()));
-  const trust = await resolveTrustedKeys(vault, await listKeyFingerprints(vault));
+  const ownKeys = await resolveTrustedKeys(vault, await listKeyFingerprints(vault)).catch(ignoreError(ColdObject));
+  const trust = ownKeys ?? (await resolveTrustedKeys(vault, await ctx.readTrustedKeys()));
   const hasConfig = findValidConfig(ctx) !== undefined;
   const take = (firstVault: Vault | undefined) =>
     takeNodeInventory(ctx, node, { vault, firstVault, trust, scope, ...(!hasConfig && { listAvailable: undefined }) });

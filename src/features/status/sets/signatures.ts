@@ -1,3 +1,5 @@
+import { ignoreError } from '../../../core/errors.ts';
+import { ColdObject } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Document } from '../../../vault/documents.ts';
 import { MAX_OPEN_REQUESTS } from '../../../vault/request-limit.ts';
@@ -18,10 +20,12 @@ export async function checkSignaturesIfKeysGiven(
   const signatures = await mapConcurrent(
     sets,
     async ({ id, manifest }) => {
-      const status = await checkTrustedSignature(vault, trust, manifest, manifest.value.signer);
-      return [id, status] as const;
+      const status = await checkTrustedSignature(vault, trust, manifest, manifest.value.signer).catch(
+        ignoreError(ColdObject),
+      );
+      return status === undefined ? [] : [[id, status] as const];
     },
     MAX_OPEN_REQUESTS,
   );
-  return new Map(signatures);
+  return new Map(signatures.flat());
 }

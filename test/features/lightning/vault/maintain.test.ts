@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
+import { ColdObject, type StoredObject } from '../../../../src/core/vault.ts';
 import type { EntryLink } from '../../../../src/features/lightning/vault/entry.ts';
 import { readNewestEntry } from '../../../../src/features/lightning/vault/log.ts';
 import { maintainVault, type VaultMaintenanceOptions } from '../../../../src/features/lightning/vault/maintain.ts';
@@ -32,12 +33,21 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
+const toThaw = (name: string) => ({ command: 'thaw', name, isUnderWay: false });
+
 /** Says which entries were read. */
 class WatchedVault extends MemoryVault {
   reads: string[] = [];
+  cold: string[] = [];
+
+  override async *list(prefix: string, startAfter?: string): AsyncGenerator<StoredObject> {
+    for await (const each of super.list(prefix, startAfter))
+      yield this.cold.includes(each.key) ? { ...each, isArchived: true, thaw: toThaw(each.key) } : each;
+  }
 
   override get(key: string, limit?: number): Promise<Uint8Array | undefined> {
     this.reads.push(key);
+    if (this.cold.includes(key)) return Promise.reject(new ColdObject(this.url, key, toThaw(key)));
     return super.get(key, limit);
   }
 }
@@ -107,6 +117,19 @@ async function versionIn(vault: MemoryVault, base: number): Promise<number> {
 }
 
 describe('the entries in a vault', () => {
+  test('a restore names all cold entries, and the next check ships a state that needs no thaw', async () => {
+    using shipped = new Shipped();
+    await shipped.write(1, 4);
+    const keys = [1, 2].map((n) => getLightningKey('alice', n));
+    shipped.vault.cold = keys;
+    await expect(versionIn(shipped.vault, 1)).rejects.toMatchObject({ objects: keys.map((key) => ({ key })) });
+
+    await shipped.checkLater();
+    expect(await versionIn(shipped.vault, 5)).toBe(4);
+    expect(shipped.warnings).toEqual([expect.stringContaining('cold storage')]);
+    expect(readLastVaultCheckResult(shipped.here.folder, shipped.vault.url)?.damage).toBeUndefined();
+  });
+
   test('scheduled checks verify new Lightning backup files at once, and all older ones within 30 runs', async () => {
     using shipped = new Shipped();
     await shipped.write(1, 40);
