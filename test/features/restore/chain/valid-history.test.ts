@@ -74,14 +74,14 @@ test('a chain’s plan names the archived files that it needs, and no orphaned o
   const warnings: string[] = [];
   const warn = (message: string) => warnings.push(message);
   const { records } = await readValidHistory(node, { vault, publicKeys: [keys.publicKey], warn });
-  const keys = records.map(({ file }) => `chain/${node}/${file.name}`);
-  expect(warnings).toEqual([expect.stringContaining(`for name in ${keys.join(' ')}; do thaw "$name"; done`)]);
+  const files = records.map(({ file }) => `chain/${node}/${file.name}`);
+  expect(warnings).toEqual([expect.stringContaining(`for name in ${files.join(' ')}; do thaw "$name"; done`)]);
 
   // An import needs only the files after a stored state.
   const check = (block?: number) =>
     assertChainFilesThawed(records, { vault, publicKeys: [], findStateBlock: async () => block });
-  await expect(check()).rejects.toMatchObject({ objects: keys.map((key) => ({ key })) });
-  await expect(check(records[0]?.end.number)).rejects.toMatchObject({ key: keys[1] });
+  await expect(check()).rejects.toMatchObject({ objects: files.map((key) => ({ key })) });
+  await expect(check(records[0]?.end.number)).rejects.toMatchObject({ key: files[1] });
   await expect(check(records.at(-1)?.end.number)).resolves.toBeUndefined();
 });
 
