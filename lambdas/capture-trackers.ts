@@ -3,7 +3,7 @@ import { type CaptureTrackers, combineCaptureTrackers } from '../src/aws/sets/de
 import { createDumpTracker } from '../src/aws/sets/dump-tracker.ts';
 import { createFinishedCaptureTracker } from '../src/aws/sets/lambda-captures.ts';
 import { createRdsTracker } from '../src/aws/snapshots/captures.ts';
-import { createRdsClient } from '../src/aws/snapshots/client.ts';
+import { createWorkflowRdsClient } from '../src/aws/snapshots/client.ts';
 import type { RdsDeps } from '../src/aws/snapshots/source.ts';
 import { createVaultPorts } from './vault-ports.ts';
 
@@ -16,7 +16,7 @@ export const createCaptureTrackers = (deps: Pick<RdsDeps, 'rds' | 'vault' | 'clo
 /** The ports of the steps that follow `start-capture`, for each kind of source. */
 export function createTrackingPorts(env: Parameters<typeof createVaultPorts>[0]) {
   const ports = createVaultPorts(env);
-  const trackers = createCaptureTrackers({ ...ports, rds: createRdsClient() });
+  const trackers = createCaptureTrackers({ ...ports, rds: createWorkflowRdsClient() });
   const dump = createDumpTracker({ ...ports, ecs: new ECSClient() });
   return { ...ports, captures: combineCaptureTrackers({ ...trackers, dump }) };
 }

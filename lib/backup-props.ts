@@ -1,6 +1,7 @@
 import type { RetainPolicy } from '../lambdas/retain-node/contract.ts';
 import { findAwsProblems } from '../src/config/aws/problems.ts';
-import { getOwnRetentions, getSnapshotRetention, listRdsNodes } from '../src/config/aws/snapshots.ts';
+import { listSharedServers } from '../src/config/aws/shared-servers.ts';
+import { getDeclaredQuotas, getOwnRetentions, getSnapshotRetention, listRdsNodes } from '../src/config/aws/snapshots.ts';
 import { hasRdsSnapshotSources } from '../src/config/aws/watched-nodes.ts';
 import { getRegionIfUsedInNames } from '../src/config/named-region.ts';
 import { groupNodesIntoStacks } from '../src/config/node-groups.ts';
@@ -61,6 +62,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const networkProps = {
     firstChain: config.nodes.find(isChainNode)?.name,
     snapshots,
+    snapshotQuotas: getDeclaredQuotas(config),
     secondVault,
     ...(config.aws?.recoveryWorkflow === true && { recovery: buildRecoveryScope(config) }),
     retained: config.aws?.retained,
@@ -99,6 +101,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       members,
       recipients,
       snapshotTags: config.aws?.tags,
+      sharedServers: listSharedServers(config, Object.keys(nodes.captures)),
     };
     const remarks = [...(problemsByGroup.get(index) ?? []).map(toRemark), ...(index === 0 ? networkRemarks : [])];
     return { ...shared, ...(lock && { lock }), ...nodes, remarks, ...(index === 0 && networkProps) };

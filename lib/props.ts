@@ -49,9 +49,14 @@ export interface LedgerholdProps extends ResourceProps {
   readonly recipients?: readonly string[];
   /**
    * How many backups of each node to keep.
-   * @default - as many as the quota of RDS snapshots allows; all, without RDS
+   * @default - as many as AWS's default quota of RDS snapshots allows; all, without RDS
    */
   readonly retention?: RetentionProps;
+  /**
+   * The account's quota of manual RDS snapshots, if AWS has raised it. It changes no retention.
+   * @default 100
+   */
+  readonly snapshotQuota?: number;
   /**
    * How often the newest backup of each node in RDS is restored as a test, in whole days.
    * @default - never
@@ -361,6 +366,11 @@ export interface SecondVaultProps {
    * @default - all
    */
   readonly retention?: RetentionProps;
+  /**
+   * The quota of manual RDS snapshots in its account and Region.
+   * @default 100
+   */
+  readonly snapshotQuota?: number;
   /**
    * Restore tests of the copies, in Fargate.
    * @default - none

@@ -2,12 +2,15 @@ import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { describeMissingProbe, lacksProbe } from '../src/config/aws/probes.ts';
 import type { AwsProblem } from '../src/config/aws/problems.ts';
+import { toSnapshotLimits } from '../src/config/aws/snapshots.ts';
 import { isSetNode } from '../src/config/order.ts';
 import type { Config } from '../src/config/schema.ts';
 import {
   computeSnapshotBudgets,
   describeBudgetOverrun,
+  describeQuotaRequest,
   describeSnapshotBudget,
+  findQuotaRequest,
   type SnapshotNode,
 } from '../src/core/retention/snapshot-budget.ts';
 import { formatRetention, type RetentionPolicy } from '../src/core/sets/retention-policy.ts';
@@ -56,22 +59,24 @@ export function listMissingProbeRemarks({ nodes }: Config): Remark[] {
 
 /** Reports the expected number of snapshots, as a warning if it exceeds the account's quota. */
 export const listSnapshotQuotaRemarks = (
-  { retention }: Pick<Config, 'retention'>,
+  { retention, aws }: Pick<Config, 'retention' | 'aws'>,
   nodes: readonly SnapshotNode[],
   effectiveRetention: RetentionPolicy | undefined,
 ): Remark[] =>
-  computeSnapshotBudgets(nodes, effectiveRetention).map((budget) => {
+  computeSnapshotBudgets(nodes, effectiveRetention, toSnapshotLimits(aws?.snapshotQuota)).map((budget) => {
     const usesDefault = retention === undefined && effectiveRetention !== undefined;
     const by = usesDefault
       ? `. The config has no \`retention\`, so it is { ${formatRetention(effectiveRetention)} }`
       : '';
     if (budget.failsOnDay === undefined) {
+      const request = findQuotaRequest(budget, aws?.region);
+      const advice = request === undefined ? '' : `. ${describeQuotaRequest(request)}`;
       return {
         id: `ledgerhold:${budget.kind}-snapshots`,
-        text: `${describeSnapshotBudget(budget)}${by}`,
+        text: `${describeSnapshotBudget(budget)}${by}${advice}`,
         warns: false,
       };
     }
-    const { text, remedy } = describeBudgetOverrun(budget, nodes);
+    const { text, remedy } = describeBudgetOverrun(budget, nodes, aws?.region);
     return { id: `ledgerhold:${budget.kind}-snapshot-quota`, text: `${text}. ${remedy}`, warns: true };
   });

@@ -1,6 +1,6 @@
 import { createAssumedRoleProvider, createStsClient } from '../../src/aws/assumed-role.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createRdsCopier } from '../../src/aws/snapshots/copier.ts';
 import { serve } from '../serve.ts';
 import { buildSecondVaultOptions, createVaultPorts } from '../vault-ports.ts';
@@ -12,8 +12,8 @@ export const handler = serve(copySnapshots, run, (env, journal) => {
   const second = createS3Vault(buildSecondVaultOptions(env));
   const credentials = createAssumedRoleProvider(createStsClient(), env.SECOND_ROLE, 'ledgerhold-second-vault');
   const copier = createRdsCopier({
-    here: createRdsClient(),
-    there: createRdsClient(env.SECOND_REGION, credentials),
+    here: createWorkflowRdsClient(),
+    there: createWorkflowRdsClient(env.SECOND_REGION, credentials),
     key: env.SECOND_KEY,
     shareWith: env.SECOND_ACCOUNT === env.VAULT_ACCOUNT ? undefined : env.SECOND_ACCOUNT,
   });

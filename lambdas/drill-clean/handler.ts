@@ -1,9 +1,9 @@
 import { createDrillJanitor } from '../../src/aws/drills/janitor.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
 import { serve } from '../serve.ts';
 import { drillClean } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(drillClean, run, ({ NETWORK }) => ({
-  janitor: createDrillJanitor(createRdsClient(), NETWORK, { now: () => new Date() }),
+  janitor: createDrillJanitor(createWorkflowRdsClient(), NETWORK, { now: () => new Date() }),
 }));

@@ -1,4 +1,4 @@
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -7,6 +7,6 @@ import { run } from './run.ts';
 
 export const handler = serve(drillRestore, run, (env) => ({
   ...createVaultPorts(env),
-  copies: createSnapshotRestorer(createRdsClient()),
+  copies: createSnapshotRestorer(createWorkflowRdsClient()),
   place: { subnetGroup: env.SUBNET_GROUP, securityGroup: env.SECURITY_GROUP },
 }));

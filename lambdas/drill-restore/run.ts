@@ -7,6 +7,7 @@ import {
   type RdsTarget,
   type SnapshotCopies,
 } from '../../src/core/restore/rds.ts';
+import { COPYING, isOriginalComplete } from '../../src/core/snapshots/rds.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { loadDrillTargets } from '../drill-targets.ts';
@@ -52,7 +53,8 @@ async function runNextSnapshotRestoreStep(
     case 'failed':
       throw new DrillCopyFailed(target.beside, `its status is ${step.status}`);
     case 'restore':
-      await assertSnapshotAvailableWithSealedTags(target, copies);
+      // RDS restores a snapshot only after it has been copied.
+      if ((await requireSealedSnapshotStatus(target, copies)) === COPYING) return false;
       await copies.restore(target, { ...tags, [DRILL_TAG.asked]: now.toISOString() });
       return false;
     case 'add-instance':
@@ -68,11 +70,12 @@ async function runNextSnapshotRestoreStep(
   }
 }
 
-async function assertSnapshotAvailableWithSealedTags(target: RdsTarget, copies: SnapshotCopies): Promise<void> {
+async function requireSealedSnapshotStatus(target: RdsTarget, copies: SnapshotCopies): Promise<string> {
   const { id } = target.snapshot;
   const found = await copies.snapshot(target);
   if (found === undefined) throw new DrillSnapshotGone(id, 'RDS does not have it');
-  if (found.status !== 'available') throw new DrillSnapshotGone(id, `its status is ${found.status}`);
+  if (!isOriginalComplete(found.status)) throw new DrillSnapshotGone(id, `its status is ${found.status}`);
   if (!matchesSnapshotReferenceTags(target, found.tags))
     throw new DrillSnapshotGone(id, 'its tags have changed since it was stored');
+  return found.status;
 }

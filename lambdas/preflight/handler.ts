@@ -1,6 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { createAwsManagedKeyCheck } from '../../src/aws/key-states.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchSnapshotQuotas } from '../../src/aws/snapshots/quotas.ts';
 import { requireUsableSource } from '../../src/aws/snapshots/source.ts';
 import { serve } from '../serve.ts';
@@ -9,7 +9,7 @@ import { run } from './run.ts';
 
 export const handler = serve(preflight, run, ({ SNAPSHOTS, COPIED_ELSEWHERE }) => {
   const sources = new Map(Object.entries(SnapshotsByNode.parse(JSON.parse(SNAPSHOTS))));
-  const rds = createRdsClient();
+  const rds = createWorkflowRdsClient();
   const reach = { rds, ...(COPIED_ELSEWHERE === 'yes' && { isDefaultKey: createAwsManagedKeyCheck(new KMSClient()) }) };
   return {
     getSources: (node) => sources.get(node) ?? [],

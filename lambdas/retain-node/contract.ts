@@ -3,6 +3,7 @@ import { KmsUnavailable } from '../../src/core/kms.ts';
 import { NodeName, Sha256 } from '../../src/core/names.ts';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
@@ -46,5 +47,5 @@ export const retainNode = defineStep({
     /** Sets that no rule retains, but that are not deleted because part of them is missing. */
     damaged: TruncatedNames,
   }),
-  errors: [KmsUnavailable, VaultUnavailable],
+  errors: [KmsUnavailable, SnapshotsUnavailable, VaultUnavailable],
 });

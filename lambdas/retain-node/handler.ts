@@ -1,6 +1,6 @@
-import { RDSClient } from '@aws-sdk/client-rds';
 import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { createS3Janitor } from '../../src/aws/s3/vault.ts';
+import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createSnapshotJanitor } from '../../src/aws/snapshots/janitor.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { createEmfGauges } from '../emf-gauges.ts';
@@ -10,13 +10,16 @@ import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { RetainPolicy, retainNode } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(retainNode, run, (env) => ({
-  ...createVersionedVaultPorts(env),
-  network: env.NETWORK,
-  janitor: createS3Janitor(buildVaultOptions(env)),
-  signer: createLambdaSigner(env.SIGNING_KEY),
-  snapshots: createSnapshotJanitor(new RDSClient(), env.NETWORK),
-  policy: RetainPolicy.parse(JSON.parse(env.RETENTION)),
-  lookupProtocol: getProtocol,
-  gauges: createEmfGauges(),
-}));
+export const handler = serve(retainNode, run, (env) => {
+  const ports = createVersionedVaultPorts(env);
+  return {
+    ...ports,
+    network: env.NETWORK,
+    janitor: createS3Janitor(buildVaultOptions(env)),
+    signer: createLambdaSigner(env.SIGNING_KEY),
+    snapshots: createSnapshotJanitor(createRdsClient(), env.NETWORK, ports.vault),
+    policy: RetainPolicy.parse(JSON.parse(env.RETENTION)),
+    lookupProtocol: getProtocol,
+    gauges: createEmfGauges(),
+  };
+});

@@ -11,6 +11,7 @@ import { listUnwantedBackups, recordReadBackWait } from '../../src/vault/retenti
 import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
+import { addFailedRunsIfQuotaTight } from './failed-runs.ts';
 
 export interface RetainNodePorts extends ExpirePorts {
   readonly network: string;
@@ -54,7 +55,13 @@ export async function run(
   // The watchdog reports this too, but not for a node that is disabled or has left the config.
   const waits = (await log.read()).first.earlier.length;
   if (waits > 0) ports.gauges?.set('PolicyWaits', waits, { network });
-  const plan = await planRetention({ ...request, keep: applied });
+
+  let plan = await planRetention({ ...request, keep: applied });
+  // A backup that has finished since the listing would seem to have lost its snapshots.
+  if (plan.damaged.length > 0)
+    plan = await planRetention({ ...request, keep: applied, snapshots: await snapshots.list(node) });
+  plan = await addFailedRunsIfQuotaTight(plan, snapshots, now);
+
   const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);
   await recordReadBackWait(log, 'first', plan, now);
   await recordResults({ vault, network, trust, signer, clock, by: 'retention' }, node, toRetentionResults(plan));

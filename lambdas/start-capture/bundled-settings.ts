@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { LIST_FILE } from '../../src/core/members/list.ts';
+import { SharedServers } from '../../src/core/snapshots/turns.ts';
 
 const Settings = z.object({
   /** `aws.tags` of the config. */
@@ -10,6 +11,7 @@ const Settings = z.object({
   recipients: z.array(z.string()).default([]),
   /** The nodes that have a probe, with their registered identities. */
   probed: z.array(z.object({ node: z.string(), identity: z.string().nullable() })).default([]),
+  sharedServers: SharedServers.default([]),
 });
 
 /** These settings lie beside the code, because the sources may fill the environment. */

@@ -12,8 +12,12 @@ import { CaptureFailed, PredecessorNotEnded } from '../../src/core/sets/receipts
 import { Components, Ticket } from '../../src/core/sets/run.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import { Turn } from '../../src/core/snapshots/turns.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
+
+/** While the capture waits for its server, `handle` is empty, and `turn` says when to call again. */
+const Output = z.strictObject({ handle: z.string(), turn: Turn.optional() });
 
 /**
  * In one call: checks that no restore blocks the run and that the preceding captures have ended, writes the start
@@ -24,8 +28,13 @@ export const startCapture = defineStep({
   /** `COPIED_ELSEWHERE`: `yes` if snapshots are copied to another account, else `no`. */
   env: [...LOCKING_VAULT_ENV, 'CAPTURES', 'DUMP_PLACES', 'ENVELOPE_KEY', 'COPIED_ELSEWHERE'],
   /** `components`: all components of the run. With the protocol, they determine which captures must have ended. */
-  input: z.strictObject({ ticket: Ticket, components: Components }),
-  output: z.strictObject({ handle: z.string() }),
+  input: z.strictObject({
+    ticket: Ticket,
+    components: Components,
+    /** The capture's state, with the last call's output. Absent in executions whose workflow cannot wait for a turn. */
+    state: z.object({ startCapture: Output.optional() }).optional(),
+  }),
+  output: Output,
   errors: [
     PredecessorNotEnded,
     RestoreUnfinished,

@@ -5,7 +5,7 @@ import { createAwsManagedKeyCheck } from '../../src/aws/key-states.ts';
 import { createDeployedEncryption } from '../../src/aws/kms-age.ts';
 import { openProbe } from '../../src/aws/probe.ts';
 import { createCaptureDispatcher } from '../../src/aws/sets/deployed-captures.ts';
-import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchRdsSourceFacts } from '../../src/aws/snapshots/describe.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
@@ -29,7 +29,7 @@ export const handler = serve(startCapture, run, (env): StartCapturePorts => {
   const placements = DumpPlacements.parse(JSON.parse(env.DUMP_PLACES));
   const kms = new KMSClient();
   const ecs = new ECSClient();
-  const { tags, recipients, probed } = readBundledSettings(import.meta.dirname);
+  const { tags, recipients, probed, sharedServers } = readBundledSettings(import.meta.dirname);
   const findProbe = ({ network, node }: CaptureOrder) =>
     probed.some((each) => each.node === node)
       ? openProbe({ network, node, timeoutSeconds: PROBE_TIMEOUT_SECONDS })
@@ -37,7 +37,7 @@ export const handler = serve(startCapture, run, (env): StartCapturePorts => {
   const deps = {
     ...ports,
     findProbe,
-    rds: createRdsClient(),
+    rds: createWorkflowRdsClient(),
     ownerTags: tags,
     ecs,
     encryption: createDeployedEncryption(kms, env.ENVELOPE_KEY, recipients),
@@ -47,6 +47,7 @@ export const handler = serve(startCapture, run, (env): StartCapturePorts => {
   };
   return {
     ...ports,
+    sharedServers,
     lookupProtocol: getProtocol,
     inspect: async (order) => {
       const { node, component, protocol } = order;

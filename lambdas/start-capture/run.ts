@@ -5,6 +5,8 @@ import type { ProbeResult } from '../../src/core/sets/probed.ts';
 import { EndReceipt, PredecessorNotEnded, StartReceipt } from '../../src/core/sets/receipts.ts';
 import type { Run, Ticket } from '../../src/core/sets/run.ts';
 import { findSharedSnapshot, sortIntoWaves } from '../../src/core/sets/waves.ts';
+import { SnapshotInProgress } from '../../src/core/snapshots/rds.ts';
+import type { QueuedCapture } from '../../src/core/snapshots/turns.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ProtocolOrdering } from '../../src/protocols/protocol.ts';
 import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
@@ -12,8 +14,9 @@ import { getAttemptPrefix, getReceiptKey } from '../../src/vault/layout.ts';
 import { confirmLease, type LeasePorts } from '../../src/vault/leases.ts';
 import { buildBackupGuardFromRestoreLog } from '../../src/vault/sets/backup-guard.ts';
 import type { startCapture } from './contract.ts';
+import { buildNextTurn, findCapturesAhead, type TurnPorts } from './turns.ts';
 
-export interface StartCapturePorts extends LeasePorts {
+export interface StartCapturePorts extends LeasePorts, TurnPorts {
   readonly captures: Captures;
   readonly lookupProtocol: (name: string) => ProtocolOrdering;
   /** Asks the node's probe. Resolves to undefined if the component has none. */
@@ -21,10 +24,34 @@ export interface StartCapturePorts extends LeasePorts {
 }
 
 export async function run(
-  { ticket, components }: InputOf<typeof startCapture>,
+  { ticket, components, state }: InputOf<typeof startCapture>,
   ports: StartCapturePorts,
 ): Promise<OutputOf<typeof startCapture>> {
   await confirmLease(ports, ticket);
+  const turn = state?.startCapture?.turn;
+  const waitBehind = (ahead: QueuedCapture[]) => ({
+    handle: '',
+    turn: buildNextTurn(ticket, ahead, turn, ports.clock.now()),
+  });
+
+  // Only the first in the queue asks RDS and the probe.
+  const ahead = turn === undefined ? [] : await findCapturesAhead(ticket, turn.ahead, ports);
+  if (ahead.length > 0) return waitBehind(ahead);
+
+  try {
+    return { handle: await startComponent(ticket, components, ports) };
+  } catch (error) {
+    if (state === undefined || !(error instanceof SnapshotInProgress)) throw error;
+    return waitBehind([]);
+  }
+}
+
+/** Resolves to the capture's handle. */
+async function startComponent(
+  ticket: Ticket,
+  components: Run['components'],
+  ports: StartCapturePorts,
+): Promise<string> {
   const predecessors = await requireFinishedPredecessors(ticket, components, ports);
   const order = { ...ticket, predecessors, prefix: getAttemptPrefix(ticket.node, ticket.slot, ticket.fence) };
   const { network, node, slot, fence, component } = ticket;
@@ -51,7 +78,7 @@ export async function run(
   );
   const selected = await selectCaptureOrder(order, ticket, components, ports);
   const probed = await ports.inspect?.(order);
-  return { handle: await ports.captures.start({ ...selected, ...(probed && { probed }) }) };
+  return ports.captures.start({ ...selected, ...(probed && { probed }) });
 }
 
 /**

@@ -6,10 +6,17 @@ import { isUnderWay, type Maintenance } from '../../src/core/maintenance.ts';
 import type { Journal } from '../../src/core/ports.ts';
 import { getSourceIds } from '../../src/core/restore/source-ids.ts';
 import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
-import { chooseBackupNeed, listBackupNeeds } from '../../src/core/sets/extra-backup.ts';
+import {
+  type BackupAttempts,
+  type BackupNeed,
+  chooseBackupNeed,
+  listBackupNeeds,
+} from '../../src/core/sets/extra-backup.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { isUnanswered } from '../../src/core/sets/unanswered.ts';
 import { listCaptureAddresses, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
+import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
+import { isQuotaTight } from '../../src/core/snapshots/quota.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { findLastCronStart } from '../../src/core/time/cron.ts';
@@ -17,6 +24,7 @@ import { toSlot } from '../../src/core/time/schedule.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { findNewestChainManifest } from '../../src/vault/chain/newest-history.ts';
 import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
+import { getSlotRunsPrefix } from '../../src/vault/layout.ts';
 import type { LeasePorts } from '../../src/vault/leases.ts';
 import { readMaintenanceIfAny } from '../../src/vault/maintenance.ts';
 import { compareBackup, readBackupAttempts } from '../../src/vault/sets/extra-backup.ts';
@@ -95,15 +103,28 @@ async function startIfNeeded(
   // The first attempt starts even if the database is not ready, because its lease records when the node was added.
   const isFirstAttempt = newest === undefined && attempts.failed === undefined;
   if (!isFirstAttempt && (await hasReplacedSource(newest, captures, ports))) return false;
-  // The scheduled backup needs its room in any case, but each failure may have left snapshots.
-  const addsSnapshots =
-    listRdsSources(captures).length > 0 && (cause !== 'missed' || (attempts.failed?.count ?? 0) > 1);
-  if (addsSnapshots && (await ports.fetchQuotaPercent()) >= ALARMS.SNAPSHOT_QUOTA.aws.threshold) return false;
+  if (listRdsSources(captures).length > 0 && !(await hasRoomForAttempt(node, cause, attempts, ports))) return false;
   const slot = toSlot(cause === 'missed' ? due : now);
   const input = { run: { ...request, slot, reason: 'schedule', ...(cause !== 'missed' && { extra: cause }) } };
   await ports.machine.start(buildExecutionName(node, slot, now), input);
   journal.note('backup started', { node, slot, cause, text });
   return true;
+}
+
+/** Neither an extra backup nor a repeated attempt may take the room that other nodes' scheduled backups need. */
+async function hasRoomForAttempt(
+  node: string,
+  cause: BackupNeed['cause'],
+  { failed }: BackupAttempts,
+  { vault, fetchQuotaPercent }: StartMissingBackupsPorts,
+): Promise<boolean> {
+  const files = failed === undefined ? [] : await Array.fromAsync(vault.list(getSlotRunsPrefix(node, failed.slot)));
+  // Retention then removes the failed attempt's snapshots within an hour.
+  if (files.some(isSnapshotReferenceKey)) return !isQuotaTight(await fetchQuotaPercent());
+
+  // A snapshot that has not finished has no reference, so each failure may still have left one.
+  const isScheduledAttempt = cause === 'missed' && (failed?.count ?? 0) <= 1;
+  return isScheduledAttempt || (await fetchQuotaPercent()) < ALARMS.SNAPSHOT_QUOTA.aws.threshold;
 }
 
 /** A chain's run only adds blocks that continue its history, so it can hide no loss. */

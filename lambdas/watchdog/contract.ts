@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../src/core/names.ts';
+import { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
 /** Measures in the vault whether every node could be restored now, and writes metrics. */
@@ -14,6 +15,8 @@ export const watchdog = defineStep({
     stack: z.string().optional(),
     /** Whether a component of any node is captured as a snapshot. */
     snapshots: z.boolean(),
+    /** From `aws.snapshotQuota`. */
+    snapshotQuotas: DeclaredQuotas.optional(),
     /** Whether this call also takes the network-wide measurements: keys and the snapshot quota. */
     ofNetwork: z.boolean(),
     /** ARNs of the keys of the identities' secrets. The vault's keys are in the environment. */

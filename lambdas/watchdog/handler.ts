@@ -7,7 +7,7 @@ import { fetchSecretVersionOrFault } from '../../src/aws/secret-states.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchRestoreNeeds } from '../../src/aws/snapshots/groups.ts';
 import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
-import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
+import { fetchSnapshotQuotas } from '../../src/aws/snapshots/quotas.ts';
 import { describeSecurityGroup } from '../../src/aws/snapshots/security-group.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { withRequestLimit } from '../../src/vault/request-limit.ts';
@@ -44,12 +44,12 @@ export const handler = serve(watchdog, run, (env, journal) => {
     inspectKey: createKeyInspector(LIMITS),
     listRetainedSets: createCachedRetainedSetsReader(vault, ports.clock, { account, region }),
     secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
-    fetchSnapshotInventory: (network) => readSnapshotInventory(rds, network),
+    fetchSnapshotInventory: (network, servers) => readSnapshotInventory(rds, network, servers),
     openRestoreNeeds: async (region, ...database) =>
       region === (await rds.config.region())
         ? fetchRestoreNeeds(describeSecurityGroup, region, ...database)
         : undefined,
-    snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rds),
+    fetchSnapshotQuotas: () => fetchSnapshotQuotas(rds),
     fetchRdsReplicationInfo: createTopologyReader(rds),
   };
 });

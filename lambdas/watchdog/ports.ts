@@ -1,5 +1,7 @@
 import type { Clock } from '../../src/core/ports.ts';
 import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
+import type { SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
+import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { KeyPorts } from '../../src/vault/checks/keys.ts';
 import type { VaultCheckPorts } from '../../src/vault/checks/ports.ts';
@@ -22,8 +24,7 @@ export interface WatchdogPorts
   /** Like `inspectKey` for the deployment's own keys, but rejects if access is denied. */
   readonly findKeyProblem: (arn: string) => Promise<string | undefined>;
   readonly secretState: (arn: string) => Promise<{ readonly fault?: string; readonly current?: string }>;
-  /** Lists the network's completed snapshots and the KMS keys they need. */
-  readonly fetchSnapshotInventory: (network: string) => Promise<SnapshotInventory>;
-  /** Percentage of the RDS snapshot quota in use. */
-  readonly snapshotQuotaUsed: () => Promise<number>;
+  /** Lists the network's completed snapshots and the KMS keys they need: of these servers, or else of all. */
+  readonly fetchSnapshotInventory: (network: string, servers?: readonly RdsRef[]) => Promise<SnapshotInventory>;
+  readonly fetchSnapshotQuotas: () => Promise<SnapshotQuotas>;
 }

@@ -7,7 +7,6 @@ import { LedgerholdError } from '../../src/core/errors.ts';
 import type { Assessment } from '../../src/core/findings.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import type { Journal, LogFields } from '../../src/core/ports.ts';
-import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
@@ -20,9 +19,7 @@ import type { CheckedNode } from '../../src/vault/checks/ports.ts';
 import { createRetiredNodeJobs } from '../../src/vault/checks/retired.ts';
 import { runCheckJob } from '../../src/vault/checks/run.ts';
 import { addWaits, createWaitPorts, type WaitPorts } from '../../src/vault/checks/waits.ts';
-import { hasAllCopies } from '../../src/vault/copies/usable-copy.ts';
 import { listExistingNodes } from '../../src/vault/nodes.ts';
-import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
 import { resolveTrustedKeys, type Trust } from '../../src/vault/trust.ts';
 import type { watchdog } from './contract.ts';
 import {
@@ -35,6 +32,7 @@ import {
 } from './node-gauges.ts';
 import type { WatchdogPorts } from './ports.ts';
 import { emitRdsReplicationFaultCount } from './watch-replication.ts';
+import { createSnapshotWatch, emitSnapshotQuota } from './watch-snapshots.ts';
 
 /** Nodes checked at once. 100 nodes of about 20 S3 reads each then take seconds, far below S3's 5,500 reads/s. */
 const NODE_CONCURRENCY = 10;
@@ -52,14 +50,13 @@ const RETENTION_GAUGES = {
 const CHECK_TIMEOUT_SECONDS = 120;
 
 /** Runs the checks that need only the vault and AWS, and emits their gauges. What cannot be measured has no value. */
-export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
+export async function run(input: InputOf<typeof watchdog>, given: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
+  const rds = createSnapshotWatch(input, given);
+  const ports: WatchdogPorts = { ...given, gauges: rds.gauges };
   const { network, snapshots, ofNetwork, nodes } = input;
   const { vault, clock, gauges, journal } = ports;
   const measurer = createMeasurer(ports);
   const setup = createStackSetup(input.stack ?? getStackName(network, { group: 1 }), network);
-  const getInventory = memoizeFirstCall<SnapshotInventory>(async () =>
-    snapshots ? ports.fetchSnapshotInventory(network) : { available: new Set(), keys: new Set() },
-  );
   const checked = new Map(nodes.map((watched) => [watched, toCheckedNode(watched)]));
   const readTrust = memoizeFirstCall<Trust>(async () =>
     resolveTrustedKeys(vault, [await ports.publicKeyPem(), ...(input.earlierKeys ?? [])]),
@@ -70,9 +67,7 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
     now: clock.now(),
     readTrust,
     verifySnapshots: async (manifest) => [
-      ...(listData(manifest, 'aws').length > 0 && !(await hasAllCopies(vault, manifest, (await getInventory()).copies))
-        ? findMissingRdsSnapshots(manifest, (await getInventory()).available)
-        : []),
+      ...(await rds.verify(manifest)),
       ...listData(manifest, 'janitor').map(
         ({ id: about }) => ({ level: 'unknown', code: 'SNAPSHOT_UNSEEN', about, text: NOT_SEEN_FROM_AWS }) as const,
       ),
@@ -90,12 +85,10 @@ export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts)
     mapConcurrent(input.earlierKeys?.length ? checked.values() : [], (node) =>
       measurer.tryMeasure('DrillAge', { node: node.name }, () => emitWaitForFirstDrill(node, inspector, gauges)),
     ),
-    ofNetwork && measurer.tryMeasure('KeysEndangered', {}, async () => watchKeys(input, await getInventory(), ports)),
+    ofNetwork && measurer.tryMeasure('KeysEndangered', {}, async () => watchKeys(input, await rds.listKeys(), ports)),
     ofNetwork &&
       snapshots &&
-      measurer.tryMeasure('SnapshotQuotaUsed', {}, async () =>
-        gauges.set('SnapshotQuotaUsed', await ports.snapshotQuotaUsed(), { network }),
-      ),
+      measurer.tryMeasure('SnapshotQuotaUsed', {}, () => emitSnapshotQuota(network, input.snapshotQuotas ?? {}, ports)),
   ]);
   const assessments = seen.flatMap((assessment) => assessment ?? []);
   const watched = assessments.length;
@@ -248,10 +241,10 @@ function logAssessment(journal: Journal, { recovery, findings, notChecked }: Ass
 
 async function watchKeys(
   { network, keys }: InputOf<typeof watchdog>,
-  inventory: SnapshotInventory,
+  snapshotKeys: readonly string[],
   ports: WatchdogPorts,
 ): Promise<void> {
-  const all = [...ports.keys, ...ports.vaultKeys, ...keys, ...inventory.keys];
+  const all = [...ports.keys, ...ports.vaultKeys, ...keys, ...snapshotKeys];
   const inspectKey = async (key: string) =>
     all.includes(key) ? { fault: await ports.findKeyProblem(key) } : ports.inspectKey(key);
   const findings = await checkKmsKeys({ ...ports, inspectKey }, { all, ofVault: ports.vaultKeys });

@@ -3,6 +3,7 @@ import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
+import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { readBundledListFile } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
@@ -13,6 +14,7 @@ import { run } from './run.ts';
 export const handler = serve(writeReport, run, (env) => {
   const { vault, clock } = createVersionedVaultPorts(env);
   const { policy, second } = readBundledListFile(import.meta.dirname, ReportSettings);
+  const rds = createRdsClient();
   return {
     vault,
     clock,
@@ -20,6 +22,7 @@ export const handler = serve(writeReport, run, (env) => {
     second: second && createS3Vault({ ...second, client: createS3Client({ region: second.region }) }),
     signer: createLambdaSigner(env.SIGNING_KEY),
     lookupProtocol: getProtocol,
-    listSnapshots: async () => (await readSnapshotInventory(createRdsClient(), policy.network)).available,
+    listSnapshots: async (servers?: readonly RdsRef[]) =>
+      (await readSnapshotInventory(rds, policy.network, servers)).available,
   };
 });

@@ -3,9 +3,9 @@ import { getLastCompletePeriod } from '../../src/core/report/period.ts';
 import type { ReportPolicy } from '../../src/core/report/report.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { buildVaultReport } from '../../src/vault/reports/build.ts';
+import { createSnapshotLookup, type ListSnapshotIds } from '../../src/vault/sets/snapshot-scope.ts';
 import { sealReport, storeReport } from '../../src/vault/verify/report-files.ts';
 import type { writeReport } from './contract.ts';
 
@@ -17,7 +17,7 @@ export interface ReportPorts {
   readonly policy: ReportPolicy;
   readonly lookupProtocol: (name: string) => Protocol;
   /** The ids of the network's available snapshots in RDS. */
-  readonly listSnapshots: () => Promise<ReadonlySet<string>>;
+  readonly listSnapshots: ListSnapshotIds;
 }
 
 export async function run(
@@ -25,7 +25,7 @@ export async function run(
   { clock, signer, listSnapshots, ...ports }: ReportPorts,
 ): Promise<OutputOf<typeof writeReport>> {
   const now = clock.now();
-  const listAvailable = memoizeFirstCall(listSnapshots);
+  const listAvailable = createSnapshotLookup(ports.vault, listSnapshots);
   const report = await buildVaultReport({
     ...ports,
     openListings: () => ({ listAvailable }),

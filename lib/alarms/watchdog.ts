@@ -4,6 +4,7 @@ import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { watchdog } from '../../lambdas/watchdog/contract.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
+import type { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -18,6 +19,7 @@ export interface WatchedGroup {
   readonly nodes: readonly WatchedNode[];
   /** Whether to check RDS snapshots. */
   readonly snapshots: boolean;
+  readonly snapshotQuotas?: DeclaredQuotas | undefined;
   /** Whether this schedule's invocation also publishes the network-wide metrics. */
   readonly ofNetwork: boolean;
   /** ARNs, in the watchdog's stack, of the KMS keys that encrypt these nodes' identity secrets. Default: none. */
@@ -60,7 +62,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 
   /** Adds a schedule with a group's nodes as input. An input may have 256 KB, a Lambda's environment only 4 KB. */
-  expect({ group, nodes, snapshots, ofNetwork, keys = [], earlierKeys }: WatchedGroup): CfnSchedule {
+  expect({ group, nodes, snapshots, snapshotQuotas, ofNetwork, keys = [], earlierKeys }: WatchedGroup): CfnSchedule {
     this.#earlierKeys ??= earlierKeys;
     addRolePermission(this.role, {
       because: 'It checks whether a secret is scheduled for deletion. It cannot read the value.',
@@ -83,6 +85,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
           network: this.#network,
           stack: Stack.of(this).stackName,
           snapshots,
+          snapshotQuotas,
           ofNetwork,
           nodes,
           earlierKeys: this.#earlierKeys,
@@ -123,7 +126,7 @@ function allowWatchdogReads(role: Role, storage: Storage): void {
 
 function allowDescribingSnapshots(role: Role): void {
   addRolePermission(role, {
-    because: 'It lists all snapshots of this account and Region, because RDS cannot list fewer.',
+    because: 'It lists the snapshots of the nodes’ databases, or all manual ones if a database was renamed.',
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
     resources: ['db:*', 'cluster:*', 'snapshot:*', 'cluster-snapshot:*'].map((each) => formatArn(role, 'rds', each)),
   });

@@ -93,6 +93,7 @@ export function toConfigDocument(
     aws: {
       drills: testRestoreEvery && { every: testRestoreEvery, fargate: props.testRestoreInFargate },
       recoveryWorkflow: props.recoveryWorkflow,
+      snapshotQuota: props.snapshotQuota,
       retained,
       rolePath,
       serverSideEncryption: parseEncryption(props.serverSideEncryption),
@@ -235,10 +236,11 @@ function formatDuration(duration: Duration, path: string): string {
 }
 
 const toSecondVault = (
-  { retention, testRestore, ...s3 }: NonNullable<LedgerholdProps['secondVault']>,
+  { retention, testRestore, snapshotQuota, ...s3 }: NonNullable<LedgerholdProps['secondVault']>,
   prefix: string,
 ) => ({
   s3: { ...s3, prefix, serverSideEncryption: parseEncryption(s3.serverSideEncryption) },
   drills: testRestore,
+  snapshotQuota,
   retention: toRetention(retention),
 });

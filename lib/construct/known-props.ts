@@ -20,6 +20,7 @@ export function assertKnownProps(props: LedgerholdProps): void {
     nodes: 0,
     notify: 0,
     rolePath: 0,
+    snapshotQuota: 0,
     serverSideEncryption: 0,
     settings: 0,
   });
@@ -29,6 +30,7 @@ export function assertKnownProps(props: LedgerholdProps): void {
       account: 0,
       region: 0,
       retention: 0,
+      snapshotQuota: 0,
       testRestore: 0,
       serverSideEncryption: 0,
     });

@@ -6,6 +6,7 @@ import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
 import type { Run, RunRequest, Ticket } from '../../src/core/sets/run.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
+import type { Turn } from '../../src/core/snapshots/turns.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../state-ref.ts';
 import {
@@ -38,6 +39,7 @@ interface CaptureState extends OutputsOf<Steps['startCapture' | 'pollCapture' | 
 const runState = createStateRefs<RunState>();
 const waveState = createStateRefs<WaveState>();
 const captureState = createStateRefs<CaptureState>();
+const waitingState = createStateRefs<{ readonly startCapture: { readonly turn: Turn } }>();
 
 /** The backoff of `KMS_RETRY`, for Secrets Manager errors. */
 const SECRETS_RETRY = { ...KMS_RETRY, on: [SecretsUnavailable] } as const;
@@ -45,8 +47,8 @@ const SECRETS_RETRY = { ...KMS_RETRY, on: [SecretsUnavailable] } as const;
 /** The backoff of `RDS_RETRY`, for ECS errors. Retrying a start is safe: it finds the first call's task. */
 const ECS_RETRY = { ...RDS_RETRY, on: [EcsUnavailable] } as const;
 
-/** Every minute for 30 minutes, which is how long RDS's backup windows are. */
-const BACKUP_WINDOW_RETRY = {
+/** Every minute for 30 minutes, which is how long RDS's maintenance windows are. */
+const MAINTENANCE_RETRY = {
   on: [DatabaseBusy],
   interval: Duration.seconds(60),
   backoffRate: 1,
@@ -102,8 +104,8 @@ function buildCaptureFlow(scope: Construct, steps: BackupSteps): IChainable {
   const { ticket, components, startCapture, pollCapture } = captureState;
   const { handle } = startCapture;
   const start = steps.startCapture.task('StartComponentBackup', {
-    input: { ticket, components },
-    retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY, BACKUP_WINDOW_RETRY, KMS_RETRY, SECRETS_RETRY],
+    input: { ticket, components, state: captureState },
+    retries: [VAULT_RETRY, RDS_RETRY, ECS_RETRY, MAINTENANCE_RETRY, KMS_RETRY, SECRETS_RETRY],
   });
   const poll = steps.pollCapture.task('CheckComponentBackup', {
     input: { ticket, handle },
@@ -116,7 +118,11 @@ function buildCaptureFlow(scope: Construct, steps: BackupSteps): IChainable {
   const hasEnded = new Choice(scope, 'HasComponentEnded')
     .when(buildIsTrueCondition(pollCapture.ended), finish)
     .otherwise(createWait(scope, 'Wait', pollCapture.waitSeconds).next(poll));
-  return start.next(poll).next(hasEnded);
+  const waitForTurn = createWait(scope, 'WaitForTurn', waitingState.startCapture.turn.waitSeconds);
+  const isServerBusy = new Choice(scope, 'IsServerBusy')
+    .when(buildEqualsCondition(handle, ''), waitForTurn.next(start))
+    .otherwise(poll.next(hasEnded));
+  return start.next(isServerBusy);
 }
 
 function buildWavesMap(scope: Construct, capture: IChainable): MapState {

@@ -12,6 +12,8 @@ import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../src/core/evidence/due.ts'
 import type { NetworkName } from '../../src/core/names.ts';
 import type { LockPolicy } from '../../src/core/object-lock.ts';
 import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
+import type { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
+import type { SharedServers } from '../../src/core/snapshots/turns.ts';
 import { createAgeEncryption } from '../../src/io/age.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
@@ -90,6 +92,10 @@ export interface LedgerBackupProps {
   readonly copiedElsewhere?: boolean;
   /** Tags for the RDS snapshots, which also get their database's tags. Default: none. */
   readonly snapshotTags?: Readonly<Record<string, string>> | undefined;
+  /** The servers on which these nodes take turns with others. */
+  readonly sharedServers?: SharedServers | undefined;
+  /** The watchdog compares them with the account's. */
+  readonly snapshotQuotas?: DeclaredQuotas | undefined;
   /** age recipients (`age1…`) that can decrypt dumps and identities without AWS. Default: only the KMS key can. */
   readonly recipients?: readonly string[] | undefined;
   /** Whether `Delivery` delivers files to members, so that the dashboard shows them. Default: false. */
@@ -143,6 +149,7 @@ export class LedgerBackup extends Construct {
       dumps: this.dumps,
       copiedElsewhere,
       recipients,
+      sharedServers: props.sharedServers,
     };
     this.#createRunner = () => {
       const steps = new BackupSteps(this, 'Steps', this.storage, { ...stepProps, snapshotTags: props.snapshotTags });
@@ -166,6 +173,7 @@ export class LedgerBackup extends Construct {
       group,
       nodes: watched,
       snapshots,
+      snapshotQuotas: props.snapshotQuotas,
       ofNetwork: first,
       keys,
       earlierKeys: props.earlierKeys,

@@ -4,6 +4,7 @@ import { listNodes } from '../../lambdas/list-nodes/contract.ts';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
 import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
+import { addRolePermission } from '../grants.ts';
 import { allowDeletingSnapshots, allowListingSnapshots } from '../rds-permissions.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
 import { getSigningEnvironment, type Storage } from '../storage.ts';
@@ -44,8 +45,13 @@ export class RetentionSteps extends Construct {
         );
         allowListingSnapshots(
           role,
-          'It finds the network’s snapshots among all manual ones, because RDS cannot filter by tag or prefix.',
+          'It lists the snapshots of a node’s databases, or all manual ones if a database was renamed.',
         );
+        addRolePermission(role, {
+          because: 'It deletes the snapshots of failed runs early if the quota is tight. The quota has no ARN.',
+          actions: ['rds:DescribeAccountAttributes'],
+          resources: ['*'],
+        });
         const because = 'It deletes snapshots of expired sets, only those with our name and this network’s tag.';
         allowDeletingSnapshots(role, storage.network, `${getSnapshotPrefix(storage.network)}*`, because);
       },

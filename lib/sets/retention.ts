@@ -3,6 +3,7 @@ import { type Chain, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
 import type { NodeName } from '../../src/core/names.ts';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import { createStateRefs } from '../state-ref.ts';
@@ -12,6 +13,7 @@ import {
   createMapState,
   type Failure,
   KMS_RETRY,
+  RDS_RETRY,
   VAULT_RETRY,
   Workflow,
 } from '../workflow-parts.ts';
@@ -49,7 +51,7 @@ interface NodeState {
 const runState = createStateRefs<OutputsOf<ListNodesStep>>();
 const nodeState = createStateRefs<NodeState>();
 
-/** Retention lists all of the account's snapshots for each node, and RDS allows only a few such calls a second. */
+/** Few, because the whole account shares the rate limit of RDS. */
 const NODE_CONCURRENCY = 4;
 
 /** The workflow starts hourly and is safe to interrupt, so it times out when the next run begins. */
@@ -63,7 +65,7 @@ function buildPerNodeRetentionFlow(scope: Construct, steps: RetentionSteps): Cha
   const list = steps.listNodes.task('ListNodes', { input: {}, retries: [VAULT_RETRY] });
   const retain = steps.retainNode.task('Retain', {
     input: { node: nodeState.node },
-    retries: [VAULT_RETRY, KMS_RETRY],
+    retries: [VAULT_RETRY, KMS_RETRY, { ...RDS_RETRY, on: [SnapshotsUnavailable] }],
   });
   // One node's failure is caught so that the others continue. An alarm on this Lambda's errors still reports it.
   retain.addCatch(new Succeed(scope, 'RetryNextHour'), buildCatchAllProps(nodeState.failure));

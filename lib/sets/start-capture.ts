@@ -9,6 +9,7 @@ import {
   type DumpPlacements,
   listCaptureSecretArns,
 } from '../../src/core/snapshots/capture-sources.ts';
+import type { SharedServers } from '../../src/core/snapshots/turns.ts';
 import { listRecordPatterns } from '../../src/core/vault-folders.ts';
 import { requireApiRoutes } from '../api-routes.ts';
 import { addRolePermission, allowInvoking, allowReadingSecrets } from '../grants.ts';
@@ -30,6 +31,8 @@ export interface StartCaptureProps {
   readonly dumps?: DumpTasks | undefined;
   /** The probes that look into databases before their snapshots. */
   readonly probes?: readonly DatabaseProbe[] | undefined;
+  /** The servers on which these nodes take turns with others. */
+  readonly sharedServers?: SharedServers | undefined;
   /** Tags for each RDS snapshot. */
   readonly snapshotTags?: Readonly<Record<string, string>> | undefined;
   /** The age recipients that can decrypt what this step stores. */
@@ -40,13 +43,28 @@ export class StartCapture extends StepLambda<typeof startCapture> {
   constructor(
     scope: Construct,
     storage: Storage,
-    { captures, secrets, copiedElsewhere, vpc, dumps, snapshotTags: tags, recipients, probes = [] }: StartCaptureProps,
+    {
+      captures,
+      secrets,
+      copiedElsewhere,
+      vpc,
+      dumps,
+      snapshotTags: tags,
+      recipients,
+      probes = [],
+      sharedServers = [],
+    }: StartCaptureProps,
   ) {
     const probed = probes.map(({ deployment }) => ({
       node: deployment.probed.node,
       identity: deployment.identity ?? null,
     }));
-    const list = { ...(tags && { tags }), ...(recipients && { recipients }), ...(probed.length > 0 && { probed }) };
+    const list = {
+      ...(tags && { tags }),
+      ...(recipients && { recipients }),
+      ...(probed.length > 0 && { probed }),
+      ...(sharedServers.length > 0 && { sharedServers }),
+    };
     super(scope, 'StartCapture', {
       step: startCapture,
       // One invocation fetches and stores identities, with three requests of at most 30 s each: for a token, the

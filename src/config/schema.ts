@@ -165,6 +165,14 @@ const Retained = z
   );
 export type Retained = z.infer<typeof Retained>;
 
+const QuotaValue = z.int().min(1).max(1_000_000);
+
+/** RDS has one quota for the manual snapshots of instances, and one for those of clusters. A number stands for both. */
+const SnapshotQuota = z.union([QuotaValue, z.strictObject({ instances: QuotaValue, clusters: QuotaValue }).partial()], {
+  error: 'write a whole number of snapshots, such as 300, or { instances: 300, clusters: 100 }',
+});
+export type SnapshotQuota = z.infer<typeof SnapshotQuota>;
+
 const Aws = z.strictObject({
   account: AwsAccount.describe('The account for `cdk deploy`'),
   region: Region,
@@ -193,6 +201,9 @@ const Aws = z.strictObject({
     .optional()
     .describe('Tags for everything that is deployed'),
   objectLock: ObjectLockSettings,
+  snapshotQuota: SnapshotQuota.optional().describe(
+    'The account’s quota of manual RDS snapshots, if AWS has raised it. It changes no retention. Default: 100',
+  ),
   serverSideEncryption: EncryptionSetting,
   drills: z
     .strictObject({
@@ -256,6 +267,9 @@ const Parts = z.strictObject({
   secondVault: defineExactlyOneSchema(LOCATION_SCHEMAS, {
     retention: Retention.describe(
       'Which backups the second vault keeps, also of nodes with their own `retention`. Default: a bucket all, a folder as `retention`',
+    ),
+    snapshotQuota: SnapshotQuota.describe(
+      'On AWS: the quota of manual RDS snapshots in its account and Region. Default: 100',
     ),
     drills: CopyDrills.describe('On AWS: the second account tests restores of its copies, in Fargate'),
   })

@@ -11,6 +11,7 @@ import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts'
 import {
   assertSnapshotProgresses,
   getPollIntervalSeconds,
+  isOriginalComplete,
   isSnapshotAvailableOrThrow,
   SnapshotFailed,
   STALL_WARNING_SECONDS,
@@ -253,7 +254,7 @@ async function verifyPredecessorSnapshots(predecessor: EndReceipt, { rds, vault 
     const found = await fetchSnapshotFacts(rds, kind, id);
     if (found === undefined || found.arn !== arn)
       throw createPredecessorNotEndedError(predecessor, `its snapshot ${id} is gone`);
-    if (found.status !== 'available')
+    if (!isOriginalComplete(found.status))
       throw createPredecessorNotEndedError(predecessor, `its snapshot ${id} is ${found.status}`);
     assertSnapshotMatches({ id, source, tags }, found);
   }

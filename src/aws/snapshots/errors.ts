@@ -10,12 +10,11 @@ const TRANSIENT_CODES = [
   'TooManyRequests',
 ];
 
-/**
- * Returns RDS's error code without the `Fault` suffix. The SDK's error classes are named like
- * `DBSnapshotNotFoundFault`, but Lambda bundles omit those classes and see `DBSnapshotNotFound`.
- */
+/** Returns RDS's error code without the `Fault` suffix, which the SDK's classes have and only some of RDS's codes. */
 export const getRdsErrorCode = (error: unknown): string =>
   error instanceof Error ? error.name.replace(/Fault$/, '') : '';
+
+export const isThrottled = (error: unknown): boolean => TRANSIENT_CODES.includes(getRdsErrorCode(error));
 
 /** Calls RDS, and throws `RdsUnavailable` or `RdsRefused` on failure, with the resource's name in the message. */
 export async function callRds<Output>(resourceName: string, call: () => Promise<Output>): Promise<Output> {
@@ -46,7 +45,7 @@ function translateRdsError(resourceName: string, error: unknown): unknown {
   const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
   const code = getRdsErrorCode(error);
   const why = status === undefined ? code : `${error.message} (${code}, HTTP ${status})`;
-  if (status === undefined || status >= 500 || TRANSIENT_CODES.includes(code))
+  if (status === undefined || status >= 500 || isThrottled(error))
     return new RdsUnavailable(resourceName, why, { cause: error });
   return new RdsRefused(resourceName, code, why, { cause: error });
 }

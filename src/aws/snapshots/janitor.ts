@@ -24,27 +24,40 @@ import {
   type SnapshotRemoval,
   SnapshotsUnavailable,
 } from '../../core/snapshots/janitor.ts';
-import { type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
+import { type RdsRef, type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
+import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
+import { readSnapshotScope } from '../../vault/sets/snapshot-scope.ts';
 import { toTagRecord } from './describe.ts';
 import { getRdsErrorCode } from './errors.ts';
+import { fetchSnapshotQuotas } from './quotas.ts';
 
 /** Error codes without the `Fault` suffix, as `getRdsErrorCode` returns them. */
 const NOT_FOUND_CODES = ['DBSnapshotNotFound', 'DBClusterSnapshotNotFound'];
 /** RDS is still working on the snapshot. A later retention run deletes it. */
 const BUSY_CODES = ['InvalidDBSnapshotState', 'InvalidDBClusterSnapshotState'];
 
-/** Lists and deletes one network's snapshots in this account and Region. Both name and tags must match. */
-export function createSnapshotJanitor(client: RDSClient, network: string): SnapshotJanitor {
+/**
+ * Lists and deletes one network's snapshots in this account and Region. Both name and tags must match. With `vault`,
+ * a listing is filtered by the node's servers.
+ */
+export function createSnapshotJanitor(client: RDSClient, network: string, vault?: Vault): SnapshotJanitor {
+  const listOwned = async (node: string, servers?: readonly RdsRef[]): Promise<ManagedSnapshot[]> => {
+    const listed = await Array.fromAsync(listManualSnapshots(client, servers));
+    return listed.flatMap((each) => toManagedSnapshotIfOwned(each, network, node) ?? []);
+  };
+
   return {
     list: async (node) => {
-      const found: ManagedSnapshot[] = [];
-      for await (const each of listManualSnapshots(client)) {
-        const own = toManagedSnapshotIfOwned(each, network, node);
-        if (own !== undefined) found.push(own);
-      }
-      return found;
+      const scope = vault && (await readSnapshotScope(vault, node));
+      if (scope === undefined) return listOwned(node);
+
+      // A renamed server takes its snapshots along, so only the whole listing can show that one is gone.
+      const found = await listOwned(node, scope.servers);
+      const ids = new Set(found.map(({ id }) => id));
+      return scope.expectedIds.every((id) => ids.has(id)) ? found : listOwned(node);
     },
+    fetchQuotas: () => fetchSnapshotQuotas(client),
     remove: async ({ kind, id, name = id }) => {
       // IAM also denies deleting other snapshots. This check catches a wrong call earlier.
       if (!name.startsWith(getSnapshotPrefix(network))) {
@@ -78,15 +91,36 @@ interface ManualSnapshot {
   readonly originalCreatedAt?: Date | undefined;
 }
 
-/** All manual snapshots of the account, 100 a call: RDS cannot filter by tag or prefix. Throws `SnapshotsUnavailable`. */
-export async function* listManualSnapshots(client: RDSClient): AsyncGenerator<ManualSnapshot> {
-  const filter = { SnapshotType: 'manual', MaxRecords: 100 };
+/** RDS does not document how many values a filter may have. */
+const SERVERS_PER_FILTER = 20;
+
+/** One request for each batch of servers of this kind. Without `servers`, one for the whole account. */
+function buildListingRequests(kind: SnapshotKind, servers: readonly RdsRef[] | undefined) {
+  const request = { SnapshotType: 'manual', MaxRecords: 100 };
+  if (servers === undefined) return [request];
+
+  const ids = new Set(servers.filter((server) => server.kind === kind).map(({ id }) => id));
+  const batches = Map.groupBy(ids, (_, index) => Math.floor(index / SERVERS_PER_FILTER));
+  return [...batches.values()].map((Values) => ({ ...request, Filters: [{ Name: `db-${kind}-id`, Values }] }));
+}
+
+/**
+ * The manual snapshots of these servers, or else of the account, 100 a call. RDS cannot filter by tag or prefix.
+ * Throws `SnapshotsUnavailable`.
+ */
+export async function* listManualSnapshots(
+  client: RDSClient,
+  servers?: readonly RdsRef[],
+): AsyncGenerator<ManualSnapshot> {
   try {
-    for await (const { DBSnapshots = [] } of paginateDescribeDBSnapshots({ client }, filter)) {
-      for (const each of DBSnapshots) yield toManualSnapshot('instance', each);
+    for (const request of buildListingRequests('instance', servers)) {
+      for await (const { DBSnapshots = [] } of paginateDescribeDBSnapshots({ client }, request))
+        yield* DBSnapshots.map((each) => toManualSnapshot('instance', each));
     }
-    for await (const { DBClusterSnapshots = [] } of paginateDescribeDBClusterSnapshots({ client }, filter)) {
-      for (const each of DBClusterSnapshots) yield toManualSnapshot('cluster', each);
+
+    for (const request of buildListingRequests('cluster', servers)) {
+      for await (const { DBClusterSnapshots = [] } of paginateDescribeDBClusterSnapshots({ client }, request))
+        yield* DBClusterSnapshots.map((each) => toManualSnapshot('cluster', each));
     }
   } catch (error) {
     throw createUnavailableError('list the snapshots (rds:DescribeDBSnapshots, rds:DescribeDBClusterSnapshots)', error);

@@ -61,8 +61,12 @@ export function createRdsSnapshotCapturer(vault: Vault, clock: Clock) {
 export async function listAvailableSnapshots(
   network: string,
   { region, account }: RdsLocation,
+  servers?: readonly RdsSource[],
 ): Promise<ReadonlySet<string>> {
-  const { available } = await readSnapshotInventory(createRdsClient(region), network);
+  const { available } = await readSnapshotInventory(createRdsClient(region), network, servers);
+  // A filtered listing proves no loss, so its account does not matter.
+  if (servers !== undefined) return available;
+
   if (available.size > 0 || (await (await import('../retained.ts')).tryFetchCallerAccount(region)) === account)
     return available;
   throw new SnapshotsUnavailable(`the credentials are not of account ${account}`, 'Use credentials of that account.');

@@ -1,6 +1,11 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
 import type { Clock } from '../../core/ports.ts';
-import { assertReadyForSnapshot, DatabaseBusy, RECOVER_DELETED, SourceUnusable } from '../../core/snapshots/rds.ts';
+import {
+  assertReadyForSnapshot,
+  RECOVER_DELETED,
+  SnapshotInProgress,
+  SourceUnusable,
+} from '../../core/snapshots/rds.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { fetchRdsSourceFacts, type RdsSourceFacts } from './describe.ts';
@@ -62,7 +67,8 @@ const createMissingSourceError = (kind: SnapshotKind, id: string) =>
 export function translateSnapshotRefusal(sourceId: string, error: RdsRefused): Error {
   const { code } = error;
   if (/^InvalidDB(Instance|Cluster|ClusterSnapshot)State$/.test(code)) {
-    return new DatabaseBusy(sourceId, 'in a state in which RDS takes no snapshot', { cause: error });
+    // The server was ready a moment ago, so another snapshot has come first.
+    return new SnapshotInProgress(sourceId, 'in a state in which RDS takes no snapshot', { cause: error });
   }
   if (code === 'SnapshotQuotaExceeded') {
     return new SourceUnusable(

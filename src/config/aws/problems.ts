@@ -10,7 +10,8 @@ import { listNodesWithReorderedVpc } from '../node-groups.ts';
 import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
-import { computeCopyBudgets, getSnapshotRetention, listRdsNodes } from './snapshots.ts';
+import { describeCrowdedServers } from './shared-servers.ts';
+import { computeCopyBudgets, getSnapshotRetention, listRdsNodes, toSnapshotLimits } from './snapshots.ts';
 
 /** A problem of a deployment that the config alone shows. */
 export interface AwsProblem {
@@ -39,6 +40,7 @@ export function findAwsProblems(config: Config, { isDeploying = false } = {}): A
       ),
     ...findMisspelledRegions(config, isDeploying),
     ...findShortHistory(config),
+    ...findCrowdedServers(config),
     ...findCopyQuotaOverruns(config),
     ...findMissingRecipients(config, captures),
     ...(isDeploying
@@ -193,12 +195,21 @@ const VPC_REMEDY =
 
 /** With many databases, the default retention shrinks to fit the quota of snapshots. */
 function findShortHistory(config: Config): AwsProblem[] {
-  const short = config.retention === undefined ? describeShortHistory(listRdsNodes(config)) : undefined;
+  const limits = toSnapshotLimits(config.aws?.snapshotQuota);
+  const short = config.retention === undefined ? describeShortHistory(listRdsNodes(config), limits) : undefined;
   if (short === undefined) return [];
   return [
     { id: 'short-history', subject: config.network, severity: 'warn', message: short.text, remedy: short.remedy },
   ];
 }
+
+const findCrowdedServers = (config: Config): AwsProblem[] =>
+  describeCrowdedServers(config).map((texts) => ({
+    id: 'shared-server',
+    subject: config.network,
+    severity: 'warn',
+    ...texts,
+  }));
 
 const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
   computeCopyBudgets(config)
@@ -207,11 +218,11 @@ const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
       id: `${kind}-copy-quota`,
       subject: config.network,
       severity: 'warn',
-      message: `from day ${failsOnDay} on no snapshot reaches the second vault: it needs ${most ?? 'ever more'} copies of snapshots of ${kind}s, and the default quota there has room for ${limit}`,
+      message: `from day ${failsOnDay} on no snapshot reaches the second vault: it needs ${most ?? 'ever more'} copies of snapshots of ${kind}s, and the quota there has room for ${limit}`,
       remedy:
         most === null
           ? `Write \`retention: { ${formatRetention(getSnapshotRetention(config) ?? { keepLast: 6, daily: 7 })} }\` into \`secondVault\`, and deploy its stack. Until then no copy is deleted.`
-          : 'Lower `secondVault.retention`, or ask Service Quotas for more manual snapshots in the second account and Region.',
+          : 'Lower `secondVault.retention`, or ask Service Quotas for more manual snapshots in the second account and Region, and set `secondVault.snapshotQuota`.',
     }));
 
 /** Snapshots are copied under a key of the second account, and a chain's files are not encrypted to any key. */

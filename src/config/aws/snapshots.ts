@@ -5,25 +5,31 @@ import {
   LIMITS,
   listSnapshotNodes,
   type SnapshotBudget,
+  type SnapshotLimits,
   type SnapshotNode,
 } from '../../core/retention/snapshot-budget.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import { MIN_COPY_AGE_SECONDS } from '../../core/snapshots/copy-retention.ts';
+import type { DeclaredQuotas } from '../../core/snapshots/quota.ts';
 import { getBackupNodes } from '../backup-nodes.ts';
 import { getCaptureSources } from '../capture-sources.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import { isSetNode } from '../order.ts';
 import { getPruningWindows } from '../restore-policy.ts';
-import type { Config } from '../schema.ts';
+import type { Config, SnapshotQuota } from '../schema.ts';
+import { estimateQueueSeconds } from './shared-servers.ts';
 
 /** The enabled nodes with databases in RDS. */
 export function listRdsNodes(config: Config): SnapshotNode[] {
   const windows = getPruningWindows(config.nodes);
   const own = getOwnRetentions(config);
+  const queues = estimateQueueSeconds(config);
   const nodes = getBackupNodes(config).map((each) => ({
     ...each,
     keep: own.get(each.run.node),
     maxGapHours: windows[each.run.node],
+    testEveryDays: config.aws?.drills?.every,
+    queueSeconds: queues.get(each.run.node),
   }));
   return listSnapshotNodes(nodes, getCaptureSources(config));
 }
@@ -38,15 +44,36 @@ export const getOwnRetentions = ({ nodes }: Config): ReadonlyMap<string, Retenti
 export const getSnapshotRetention = (config: Config): RetentionPolicy | undefined =>
   config.retention ?? chooseDefaultRetention(listRdsNodes(config));
 
-/** Holds the copies of snapshots against the default quota of the second vault's account. Empty if none are made. */
+/** The quotas by a `snapshotQuota`, or else AWS's defaults. */
+export function toSnapshotLimits(quota: SnapshotQuota = {}): SnapshotLimits {
+  if (typeof quota === 'number') return { instance: quota, cluster: quota };
+  return { instance: quota.instances ?? LIMITS.instance, cluster: quota.clusters ?? LIMITS.cluster };
+}
+
+/** Undefined if the config has no `aws.snapshotQuota`. */
+export function getDeclaredQuotas(config: Config): DeclaredQuotas | undefined {
+  if (config.aws?.snapshotQuota === undefined) return undefined;
+
+  const { instance, cluster } = toSnapshotLimits(config.aws.snapshotQuota);
+  const nodes = listRdsNodes(config);
+  return {
+    ...(nodes.some((node) => node.instance > 0) && { instance }),
+    ...(nodes.some((node) => node.cluster > 0) && { cluster }),
+  };
+}
+
+/** Holds the copies of snapshots against the quota of the second vault's account. Empty if none are made. */
 export function computeCopyBudgets(config: Config): SnapshotBudget[] {
   const nodes = listRdsNodes(config);
   const keep = getSnapshotRetention(config) ?? {};
   if (!isSecondVaultCopiedOnAws(config) || nodes.length === 0) return [];
   const { account, region } = config.secondVault?.s3 ?? {};
   const sharesQuota = account === config.aws?.account && region === config.aws?.region;
+  const limits = toSnapshotLimits(
+    config.secondVault?.snapshotQuota ?? (sharesQuota ? config.aws?.snapshotQuota : undefined),
+  );
   const getLimit = (kind: SnapshotBudget['kind']) =>
-    Math.max(0, LIMITS[kind] - (sharesQuota ? countMaxSnapshots(nodes, keep, kind) : 0));
+    Math.max(0, limits[kind] - (sharesQuota ? countMaxSnapshots(nodes, keep, kind) : 0));
   const own = config.secondVault?.retention;
   const tooYoung = Math.ceil(MIN_COPY_AGE_SECONDS / Math.min(...nodes.map(({ everySeconds }) => everySeconds)));
   // A node's own policy does not apply in the second account, and `history` keeps no snapshots.

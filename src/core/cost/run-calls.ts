@@ -45,7 +45,11 @@ export interface BackupShape {
 export const listStatesEnteredByBackup = (definition: AllowedMachine, { waves, polls }: BackupShape): AslState[] => [
   ...simulateEnteredStates(definition, {
     countItems: (map, outerItemIndex) => (map === 'ForEachStage' ? waves.length : (waves[outerItemIndex] ?? 0)),
-    matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
+    matchesRule: ({ Variable }, visit) => {
+      // No capture waits for its server.
+      if (Variable === '$.startCapture.handle') return false;
+      return Variable !== '$.pollCapture.ended' || visit >= polls;
+    },
   }),
 ];
 

@@ -2,12 +2,20 @@ import { getCloudWatchAlarmRule } from '../alarms/alarms.ts';
 import { formatCount } from '../format-count.ts';
 import { formatRetention, type RetentionPolicy } from '../sets/retention-policy.ts';
 import { type CaptureSources, listRdsSources } from '../snapshots/capture-sources.ts';
+import { formatQuotaRequest, getQuotaWithRoom } from '../snapshots/quota.ts';
 import { type SnapshotKind, toRdsRef } from '../snapshots/snapshots.ts';
+import { ASSUMED_TURN_SECONDS } from '../snapshots/turns.ts';
 import { countMaxSets, countSetsAfterDays, type RetainedSchedule } from './retention-estimate.ts';
+import {
+  countLateSets,
+  countSetsPerHour,
+  countTestedSets,
+  getHeldShareOfDay,
+  type TimedNode,
+} from './snapshot-peak.ts';
 
 /** A scheduled node, with the number of snapshots that each run takes. */
-export interface SnapshotNode extends Readonly<Record<SnapshotKind, number>> {
-  readonly everySeconds: number;
+export interface SnapshotNode extends Readonly<Record<SnapshotKind, number>>, Omit<TimedNode, 'keep'> {
   /** Its own policy, which replaces the network's. */
   readonly keep?: RetentionPolicy | undefined;
   readonly maxGapHours?: number | undefined;
@@ -36,22 +44,34 @@ const DEFAULTS: readonly RetentionPolicy[] = [
 interface Scheduled extends Omit<SnapshotNode, SnapshotKind> {
   readonly run: { readonly node: string };
   readonly enabled: boolean;
+  /** How long it may wait for a shared server. */
+  readonly queueSeconds?: number | undefined;
 }
 
 /** The enabled nodes with databases in RDS. */
 export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: CaptureSources): SnapshotNode[] =>
   nodes
     .filter(({ enabled }) => enabled)
-    .map(({ run, everySeconds, keep, maxGapHours }) => {
+    .map(({ run, everySeconds, keep, maxGapHours, testEveryDays, queueSeconds = 0 }) => {
       const kinds = listRdsSources(captures[run.node] ?? {}).map((rds) => toRdsRef(rds).kind);
       const { instance = [], cluster = [] } = Object.groupBy(kinds, (kind) => kind);
-      return { everySeconds, keep, maxGapHours, instance: instance.length, cluster: cluster.length };
+      const runSeconds = queueSeconds + kinds.length * ASSUMED_TURN_SECONDS;
+      return {
+        everySeconds,
+        keep,
+        maxGapHours,
+        testEveryDays,
+        runSeconds,
+        instance: instance.length,
+        cluster: cluster.length,
+      };
     })
     .filter(({ instance, cluster }) => instance + cluster > 0);
 
 /**
  * Chooses the default retention: the most generous one that stays below the alarm threshold of AWS's default quota.
  * Undefined if no node with snapshots needs one. Then all sets are kept.
+ * It counts only what the policy keeps, and ignores `snapshotQuota`: adding restore tests or that key must delete nothing.
  */
 export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): RetentionPolicy | undefined {
   if (nodes.every(({ keep }) => keep !== undefined)) return undefined;
@@ -63,9 +83,25 @@ export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): Retentio
   return DEFAULTS.find(staysBelowQuotaAlarm) ?? DEFAULTS.at(-1);
 }
 
-/** Counts the peak number of snapshots: those that retention keeps, plus those taken between its hourly runs. */
+/** Counts the snapshots that the policy keeps, plus those taken between retention's hourly runs. */
 export const countMaxSnapshots = (nodes: readonly SnapshotNode[], keep: RetentionPolicy, kind: SnapshotKind): number =>
   sumSnapshots(nodes, keep, kind, (schedule) => countMaxSets(schedule) + countSetsPerHour(schedule));
+
+/** Counts the snapshots that will exist at one time, however fast runs and restore tests are. */
+const countCertainSnapshots = (nodes: readonly SnapshotNode[], keep: RetentionPolicy, kind: SnapshotKind): number =>
+  countMaxSnapshots(nodes, keep, kind) + sumSnapshots(nodes, keep, kind, countTestedSets);
+
+/** Counts the snapshots that may exist at one time, if restore tests are slow and retention comes at the worst moment. */
+function countPeakSnapshots(nodes: readonly SnapshotNode[], keep: RetentionPolicy, kind: SnapshotKind): number {
+  const holding = nodes
+    .map((node) => ({ snapshots: node[kind], share: getHeldShareOfDay({ ...node, keep: node.keep ?? keep }) }))
+    .filter(({ share }) => share > 0)
+    .sort((a, b) => b.snapshots - a.snapshots);
+  const atOnce = Math.ceil(nodes.length * Math.max(0, ...holding.map(({ share }) => share)));
+  const held = holding.slice(0, atOnce).reduce((sum, { snapshots }) => sum + snapshots, 0);
+
+  return countCertainSnapshots(nodes, keep, kind) + sumSnapshots(nodes, keep, kind, countLateSets) + held;
+}
 
 const countSnapshotsAfterDays = (
   days: number,
@@ -76,17 +112,15 @@ const countSnapshotsAfterDays = (
   sumSnapshots(nodes, keep, kind, (schedule) =>
     Math.min(
       countSetsAfterDays(days, { ...schedule, keep: {} }),
-      countSetsAfterDays(days, schedule) + countSetsPerHour(schedule),
+      countSetsAfterDays(days, schedule) + countSetsPerHour(schedule) + countTestedSets(schedule),
     ),
   );
-
-const countSetsPerHour = ({ everySeconds }: RetainedSchedule): number => Math.ceil(HOUR / everySeconds);
 
 const sumSnapshots = (
   nodes: readonly SnapshotNode[],
   keep: RetentionPolicy,
   kind: SnapshotKind,
-  countSets: (schedule: RetainedSchedule) => number,
+  countSets: (schedule: RetainedSchedule & TimedNode) => number,
 ): number =>
   nodes
     .filter((node) => node[kind] > 0)
@@ -111,7 +145,7 @@ export interface SnapshotBudget {
   /** The peak number of snapshots. Null if it is unbounded, because none is ever removed. */
   readonly most: number | null;
   readonly limit: number;
-  /** The first day on which runs fail, from 1. Absent if all snapshots fit. */
+  /** The first day on which runs fail, from 1. Absent if all snapshots fit, or all but those of slow runs and tests. */
   readonly failsOnDay?: number;
 }
 
@@ -122,10 +156,10 @@ export const computeSnapshotBudgets = (
   limits: SnapshotLimits = LIMITS,
 ): SnapshotBudget[] =>
   KINDS.filter((kind) => nodes.some((node) => node[kind] > 0)).map((kind) => {
-    const peak = countMaxSnapshots(nodes, keep, kind);
+    const peak = countPeakSnapshots(nodes, keep, kind);
     const limit = limits[kind];
     const found = { kind, most: Number.isFinite(peak) ? peak : null, limit };
-    if (peak <= limit) return found;
+    if (countCertainSnapshots(nodes, keep, kind) <= limit) return found;
     return { ...found, failsOnDay: findFirstDay((day) => countSnapshotsAfterDays(day, nodes, keep, kind) > limit) };
   });
 
@@ -135,33 +169,58 @@ export const describeSnapshotBudget = ({ kind, most: peak, limit }: SnapshotBudg
     : `at most ${peak} manual snapshots of ${kind}s at a time; the quota is ${limit}`;
 
 /** The warning for a default retention that the quota has cut to a day or less. Undefined if it keeps more. */
-export function describeShortHistory(nodes: readonly SnapshotNode[]) {
+export function describeShortHistory(nodes: readonly SnapshotNode[], limits: SnapshotLimits = LIMITS) {
   const keep = chooseDefaultRetention(nodes);
   if (keep === undefined || keep.daily !== undefined) return undefined;
   const intervals = nodes.filter((node) => node.keep === undefined).map(({ everySeconds }) => everySeconds);
   const hours = ((keep.keepLast ?? 1) * Math.min(...intervals)) / HOUR;
   if (hours > 24) return undefined;
   const wanted = { keepLast: 6, daily: 7 };
-  const needed = Math.max(...KINDS.map((kind) => countMaxSnapshots(nodes, wanted, kind)));
-  const quota = Math.ceil((100 * needed) / Number(getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold));
+  const quotas = computeSnapshotBudgets(nodes, wanted, limits).flatMap(
+    (budget) => findQuotaRequest(budget)?.quota ?? [],
+  );
+  const request =
+    quotas.length === 0
+      ? ''
+      : `ask Service Quotas for ${Math.max(...quotas)} manual snapshots, set \`aws.snapshotQuota\` to that, and `;
   return {
     text: `to fit the default quota of RDS snapshots, the default retention { ${formatRetention(keep)} } keeps at most ${formatCount(Math.ceil(hours), 'hour')} of history: damage that is noticed later cannot be undone`,
-    remedy: `For a week, ask Service Quotas for ${quota} manual snapshots, and write \`retention: { ${formatRetention(wanted)} }\`.`,
+    remedy: `For a week, ${request}write \`retention: { ${formatRetention(wanted)} }\`.`,
   };
 }
 
+/** The quota to ask AWS for, and the command that does so. */
+export interface QuotaRequest {
+  readonly quota: number;
+  readonly command: string;
+}
+
+/** Undefined if the peak stays below the quota's alarm, or if no quota would suffice. */
+export function findQuotaRequest({ kind, most, limit }: SnapshotBudget, region?: string): QuotaRequest | undefined {
+  if (most === null || 100 * most <= limit * Number(getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold))
+    return undefined;
+
+  const quota = getQuotaWithRoom(most);
+  return { quota, command: formatQuotaRequest(kind, quota, region) };
+}
+
+export const describeQuotaRequest = ({ quota, command }: QuotaRequest): string =>
+  `Ask Service Quotas for a quota of ${quota}, which leaves room below its alarm: \`${command}\`. Once it is granted, write \`snapshotQuota: ${quota}\` under \`aws\`, or in the construct’s props.`;
+
 /** The warning for a budget that is exceeded, and what to change. */
-export function describeBudgetOverrun(
-  { kind, most: peak, limit, failsOnDay }: SnapshotBudget,
-  nodes: readonly SnapshotNode[],
-) {
-  const fitting = chooseDefaultRetention(nodes);
-  const staysBelowQuotaAlarm = fitting !== undefined && countMaxSnapshots(nodes, fitting, kind) <= limit;
-  const higher = peak === null ? 'a higher quota' : `a quota of ${peak}`;
+export function describeBudgetOverrun(budget: SnapshotBudget, nodes: readonly SnapshotNode[], region?: string) {
+  const { kind, most: peak, limit, failsOnDay } = budget;
+  const request = findQuotaRequest(budget, region);
+
+  const fitting = DEFAULTS.find((keep) => getQuotaWithRoom(countPeakSnapshots(nodes, keep, kind)) <= limit);
+  const fewer =
+    fitting === undefined
+      ? 'run the nodes less often and keep fewer backups'
+      : `write \`retention: { ${formatRetention(fitting)} }\``;
+
   return {
     text: `from day ${failsOnDay} on every run fails: the backups need ${peak ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,
-    remedy: staysBelowQuotaAlarm
-      ? `Write \`retention: { ${formatRetention(fitting)} }\`, or ask Service Quotas for ${higher}.`
-      : `Ask Service Quotas for ${higher}, or run the nodes less often and keep fewer backups.`,
+    remedy:
+      request === undefined ? `No quota is high enough, so ${fewer}.` : `${describeQuotaRequest(request)} Or ${fewer}.`,
   };
 }

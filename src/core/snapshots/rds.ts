@@ -27,6 +27,9 @@ export const DatabaseBusy = defineCaptureFailure(
   ],
 );
 
+/** RDS takes one snapshot of a server at a time. For workflows and leases, this is a `DatabaseBusy`. */
+export class SnapshotInProgress extends DatabaseBusy {}
+
 /** The database cannot be captured, and waiting does not help. */
 export const SourceUnusable = defineCaptureFailure('SourceUnusable', 'usage');
 
@@ -96,6 +99,7 @@ const UNUSABLE = [
  */
 export function assertReadyForSnapshot(kind: 'instance' | 'cluster', source: string, status: string): void {
   if (READY_STATUSES.includes(status)) return;
+  if (status === BACKING_UP) throw new SnapshotInProgress(source, status);
   if (BUSY_STATUSES.includes(status)) throw new DatabaseBusy(source, status);
   if (!UNUSABLE.includes(status)) throw new UnknownStatus(source, status);
   const start = `Run \`aws rds start-db-${kind} --db-${kind}-identifier ${source}\`, and wait until it is available.`;
@@ -120,9 +124,15 @@ export const FAILED_STATUSES = [
   'inaccessible-encryption-credentials',
 ];
 
+/** The status of a snapshot while it is copied, and of the unfinished copy. */
+export const COPYING = 'copying';
+
+/** Whether a snapshot that a backup took has all its data. A copy of it is complete only when `available`. */
+export const isOriginalComplete = (status: string | undefined): boolean => status === 'available' || status === COPYING;
+
 /** True if a snapshot is complete, false while it is being made. Throws `SnapshotFailed` or `UnknownStatus`. */
 export function isSnapshotAvailableOrThrow(snapshot: string, status: string): boolean {
-  if (status === 'available') return true;
+  if (isOriginalComplete(status)) return true;
   if (status === 'creating') return false;
   if (!FAILED_STATUSES.includes(status)) throw new UnknownStatus(`snapshot ${snapshot}`, status);
   throw new SnapshotFailed(

@@ -24,11 +24,23 @@ export const RdsAddress = z.union([
 export type RdsAddress = z.infer<typeof RdsAddress>;
 
 /** Converts an `RdsAddress` to an object with an explicit `kind` and `id`. */
-export const toRdsRef = (rds: RdsAddress): { readonly kind: SnapshotKind; readonly id: string } =>
+export const toRdsRef = (rds: RdsAddress): RdsRef =>
   'cluster' in rds ? { kind: 'cluster', id: rds.cluster } : { kind: 'instance', id: rds.instance };
 
 /** An instance or cluster as receipts name it, such as `rds:instance:ledger`. */
-export const formatRdsAddress = ({ kind, id }: ReturnType<typeof toRdsRef>): string => `rds:${kind}:${id}`;
+export const formatRdsAddress = ({ kind, id }: RdsRef): string => `rds:${kind}:${id}`;
+
+/** Undefined for the address of a source that is not in RDS. */
+export function parseRdsAddress(address: string): RdsRef | undefined {
+  const [, kind, id] = /^rds:(instance|cluster):(.+)$/.exec(address) ?? [];
+  return id === undefined ? undefined : { kind: SnapshotKind.parse(kind), id };
+}
+
+/** An instance or cluster, by its name. */
+export interface RdsRef {
+  readonly kind: SnapshotKind;
+  readonly id: string;
+}
 
 /** Settings of the source that a restored copy must have too. */
 export const SourceSettings = z.strictObject({

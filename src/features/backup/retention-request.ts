@@ -20,7 +20,7 @@ export async function buildRetentionRequest(ctx: Context, subject: RetentionSubj
   const { config } = ctx;
   const { node } = subject;
   const isFirst = subject.firstVault === undefined;
-  const snapshots = isFirst ? await openRdsJanitor(config, node) : undefined;
+  const snapshots = isFirst ? await openRdsJanitor(config, node, subject.vault) : undefined;
   const volumes = isFirst ? await openPhysicalBackupJanitor(ctx, config, node) : undefined;
   const request: RetentionRequest = {
     ...subject,

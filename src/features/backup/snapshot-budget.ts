@@ -1,4 +1,4 @@
-import { getSnapshotRetention, listRdsNodes } from '../../config/aws/snapshots.ts';
+import { getSnapshotRetention, listRdsNodes, toSnapshotLimits } from '../../config/aws/snapshots.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
@@ -6,7 +6,8 @@ import type { Config } from '../../config/schema.ts';
 import {
   computeSnapshotBudgets,
   describeBudgetOverrun,
-  LIMITS,
+  findQuotaRequest,
+  type QuotaRequest,
   type SnapshotBudget,
   type SnapshotLimits,
 } from '../../core/retention/snapshot-budget.ts';
@@ -16,6 +17,7 @@ import { listSnapshotSources } from './snapshot-sources.ts';
 /** A snapshot budget, with the problem and remedy if it will be exceeded. */
 export interface CheckedBudget extends SnapshotBudget {
   readonly overrun?: { readonly text: string; readonly remedy: string };
+  readonly request?: QuotaRequest;
 }
 
 /**
@@ -40,9 +42,18 @@ export function findRetentionPolicy(config: Config, name: string): RetentionPoli
 }
 
 /** Computes how many RDS snapshots the deployed network needs. Empty if no node has a database in RDS. */
-export function computeRdsSnapshotBudgets(config: Config, limits: SnapshotLimits = LIMITS): CheckedBudget[] {
+export function computeRdsSnapshotBudgets(
+  config: Config,
+  limits: SnapshotLimits = toSnapshotLimits(config.aws?.snapshotQuota),
+): CheckedBudget[] {
   const nodes = listRdsNodes(config);
-  return computeSnapshotBudgets(nodes, getSnapshotRetention(config), limits).map((budget) =>
-    budget.failsOnDay === undefined ? budget : { ...budget, overrun: describeBudgetOverrun(budget, nodes) },
-  );
+  const region = config.aws?.region;
+
+  return computeSnapshotBudgets(nodes, getSnapshotRetention(config), limits).map((budget) => {
+    const request = findQuotaRequest(budget, region);
+    const checked = request === undefined ? budget : { ...budget, request };
+    return budget.failsOnDay === undefined
+      ? checked
+      : { ...checked, overrun: describeBudgetOverrun(budget, nodes, region) };
+  });
 }

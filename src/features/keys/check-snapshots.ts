@@ -7,6 +7,7 @@ import { listSnapshotReferences } from '../../core/kinds/rds.ts';
 import { formatSetId } from '../../core/names.ts';
 import { matchesSnapshotReferenceTags, type RdsTarget } from '../../core/restore/rds.ts';
 import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
+import { isOriginalComplete } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
 import type { StoredManifest } from '../../vault/manifests.ts';
@@ -51,7 +52,7 @@ async function findSnapshotProblem(target: RdsTarget): Promise<string | undefine
   const { openSnapshotRestorer } = await import('../../aws/snapshots/open.ts');
   const found = await openSnapshotRestorer(arn.split(':')[3]).snapshot(target);
   if (found === undefined) return `is gone: RDS has no ${id}`;
-  if (found.status !== 'available') return `cannot be restored: ${id} is ${found.status}`;
+  if (!isOriginalComplete(found.status)) return `cannot be restored: ${id} is ${found.status}`;
   return matchesSnapshotReferenceTags(target, found.tags)
     ? undefined
     : `is another one now: the tags of ${id} have changed`;

@@ -6,6 +6,7 @@ import { readVaultFormat } from '../../vault/format.ts';
 import { type Inventory, type InventoryRequest, takeInventory } from '../../vault/sets/inventory.ts';
 import { getReason, type OutsideListings, type PlaceListing } from '../../vault/sets/outside.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
+import { createSnapshotLookup } from '../../vault/sets/snapshot-scope.ts';
 import { resolveGivenOrOwnKeys } from '../../vault/trust.ts';
 import type { VaultContext } from './context.ts';
 import { openPhysicalBackupJanitors } from './janitors.ts';
@@ -35,15 +36,19 @@ export const openListings = (ctx: VaultContext, vault: Vault, node: string): Out
 
 /** Creates a function that asks the account and Region of a backup's RDS snapshots, with this machine's credentials. */
 export function createSnapshotLister(openVault: () => Promise<Vault>) {
-  const listAvailable = memoize(async (place: string) => {
+  const openLookup = memoize(async (place: string) => {
     const [network = '', region = '', account = ''] = place.split(' ');
-    return (await import('../../aws/snapshots/open.ts')).listAvailableSnapshots(network, { region, account });
+    const { listAvailableSnapshots } = await import('../../aws/snapshots/open.ts');
+    return createSnapshotLookup(await openVault(), (servers) =>
+      listAvailableSnapshots(network, { region, account }, servers),
+    );
   });
   return async (manifest: Manifest): Promise<ReadonlySet<string>> => {
     const [reference] = listSnapshotReferences(manifest);
     if (reference === undefined) return new Set();
     const [, , , region, account] = (await readSnapshotReference(await openVault(), reference.artifact)).arn.split(':');
-    return listAvailable(`${manifest.network} ${region} ${account}`);
+    const lookUp = await openLookup(`${manifest.network} ${region} ${account}`);
+    return lookUp(manifest);
   };
 }
 

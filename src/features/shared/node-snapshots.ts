@@ -5,6 +5,7 @@ import { omitSecretVariables } from '../../config/secrets.ts';
 import { getLocation, type VolumeJanitor } from '../../core/sets/volumes.ts';
 import { parseEbsSnapshotId } from '../../core/sets/volumes-ebs.ts';
 import type { SnapshotJanitor } from '../../core/snapshots/janitor.ts';
+import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { createVolumeJanitor } from '../../io/volumes/janitor.ts';
 import { type Cluster, createKubectl } from '../../io/volumes/kubectl.ts';
@@ -23,12 +24,13 @@ export function getMaxRestorableAgeHours(protocol: string): number | undefined {
 export async function openRdsJanitor(
   { network, nodes, aws }: Config,
   nodeName: string,
+  vault?: Vault,
 ): Promise<SnapshotJanitor | undefined> {
   const node = nodes.find((each) => each.name === nodeName);
   const sources: object[] = node !== undefined && isSetNode(node) ? Object.values(node.components) : [];
   if (!sources.some((source) => 'rds' in source || 'rdsCluster' in source)) return undefined;
   const { openSnapshotJanitor } = await import('../../aws/snapshots/open-janitor.ts');
-  return openSnapshotJanitor(network, aws?.region);
+  return openSnapshotJanitor(network, aws?.region, vault);
 }
 
 /** By component: the volumes of databases that are not dumped. */

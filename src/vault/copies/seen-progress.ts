@@ -15,6 +15,10 @@ interface CaptureRef extends Attempt {
 const getProgressPrefix = ({ node, slot, fence, component }: CaptureRef): string =>
   `${getLeasesPrefix(node, slot)}seen/${fence}-${component}/`;
 
+/** Whether a poll has seen the capture's snapshot under way. */
+export const hasSeenProgress = async (vault: Vault, capture: CaptureRef): Promise<boolean> =>
+  (await listKeys(vault, getProgressPrefix(capture))).length > 0;
+
 /** Records the percentage now. Resolves to the seconds since this percentage was first seen. */
 export async function trackStallSeconds(
   vault: Vault,

@@ -21,7 +21,7 @@ function eventsOf(definition: AllowedMachine, items: number, course: RunScenario
 describe('the transitions of a backup', () => {
   test('the cost estimate counts a backup’s Step Functions transitions from its databases and status polls', () => {
     const outside = transitions([], 1);
-    expect(transitions([1], 1) - outside).toBe(1 + 4);
+    expect(transitions([1], 1) - outside).toBe(1 + 5);
     expect(transitions([1], 5) - transitions([1], 1)).toBe(4 * 3);
     expect(outside).toBe(8);
   });
@@ -39,7 +39,8 @@ describe('the transitions of a backup', () => {
     const polls = countPolls(hours * 3600);
     const events = eventsOf(backup, 1 + components, {
       countItems: (map) => (map === 'ForEachStage' ? 1 : components),
-      matchesRule: ({ Variable }, visit) => Variable !== '$.pollCapture.ended' || visit >= polls,
+      matchesRule: ({ Variable }, visit) =>
+        Variable === '$.pollCapture.ended' ? visit >= polls : Variable !== '$.startCapture.handle',
     });
     expect(events).toBeGreaterThan(components * polls);
     expect(events).toBeLessThan(limit);

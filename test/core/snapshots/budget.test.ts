@@ -6,6 +6,7 @@ import {
   computeSnapshotBudgets,
   countMaxSnapshots,
   describeBudgetOverrun,
+  findQuotaRequest,
 } from '../../../src/core/retention/snapshot-budget.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 
@@ -71,9 +72,37 @@ describe('the RDS snapshot quota', () => {
     expect(budget).toEqual({ kind: 'instance', most: 150, limit: 100, failsOnDay: 6 });
     const warning = budget && describeBudgetOverrun(budget, nodes);
     expect(warning?.text).toContain('from day 6 on every run fails');
-    expect(warning?.remedy).toBe(
-      'Write `retention: { keepLast: 6, daily: 3 }`, or ask Service Quotas for a quota of 150.',
-    );
+    expect(warning?.remedy).toMatch(/--quota-code L-272F1212 --desired-value 215`.*`snapshotQuota: 215`/);
+    expect(warning?.remedy).toContain('`retention: { keepLast: 6, daily: 3 }`');
+  });
+
+  test.each([
+    ['the newest backup and the next', {}, { keepLast: 1 }, 2],
+    ['a tested backup, and one under test', { testEveryDays: 30 }, { keepLast: 1 }, 4],
+    ['no backup under test that the policy keeps', { testEveryDays: 30 }, { keepLast: 3 }, 5],
+    ['no tested backup that the policy keeps', { testEveryDays: 1 }, { keepLast: 12 }, 13],
+    ['a run that overlaps with retention', { everySeconds: HOUR, runSeconds: 600 }, { keepLast: 3 }, 5],
+    ['a backup whose successor is not read back yet', { everySeconds: 2 * HOUR, runSeconds: 600 }, { keepLast: 1 }, 3],
+  ])('the budget counts %s', (_, more, keep, most) => {
+    expect(computeSnapshotBudgets([{ ...validator, instance: 1, ...more }], keep)).toMatchObject([{ most }]);
+  });
+
+  test('backups are said to fail only if they do so however fast the restore tests are', () => {
+    const compute = (count: number) =>
+      computeSnapshotBudgets(Array(count).fill({ ...validator, testEveryDays: 30 }), { keepLast: 1 });
+
+    expect(compute(16)).toEqual([{ kind: 'instance', most: 104, limit: 100 }]);
+    expect(compute(20)).toEqual([{ kind: 'instance', most: 130, limit: 100, failsOnDay: 1 }]);
+  });
+
+  test('the requested quota keeps the peak below the alarm, and ends the request', () => {
+    const budget = { kind: 'cluster', most: 140, limit: 100 } as const;
+
+    expect(findQuotaRequest(budget, 'eu-west-1')).toEqual({
+      quota: 201,
+      command: expect.stringContaining('L-9B510759 --desired-value 201 --region eu-west-1'),
+    });
+    expect(findQuotaRequest({ ...budget, limit: 201 })).toBeUndefined();
   });
 
   test('the RDS snapshot quota counts instances and clusters separately', () => {

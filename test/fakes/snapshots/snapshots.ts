@@ -64,16 +64,16 @@ export const snapshotCalls: Handlers = {
   },
   DescribeDBSnapshots: (params, state) => {
     const all = 'DBSnapshotIdentifier' in params ? [getSnapshot(params, state)] : [...state.snapshots.values()];
-    const wanted = getOptionalId(params, 'DBInstanceIdentifier');
-    const some = all.filter(({ shape }) => wanted === undefined || shape.DBInstanceIdentifier === wanted);
+    const wanted = listWantedSources(params, 'DBInstanceIdentifier', 'db-instance-id');
+    const some = all.filter(({ shape }) => wanted === undefined || wanted.includes(shape.DBInstanceIdentifier ?? ''));
     const { some: records, ...more } = paginate(some, params);
     return { DBSnapshots: records.map((each) => describeSnapshot(state, each)), ...more };
   },
   DescribeDBClusterSnapshots: (params, state) => {
     const one = 'DBClusterSnapshotIdentifier' in params;
     const all = one ? [getClusterSnapshot(params, state)] : [...state.clusterSnapshots.values()];
-    const wanted = getOptionalId(params, 'DBClusterIdentifier');
-    const some = all.filter(({ shape }) => wanted === undefined || shape.DBClusterIdentifier === wanted);
+    const wanted = listWantedSources(params, 'DBClusterIdentifier', 'db-cluster-id');
+    const some = all.filter(({ shape }) => wanted === undefined || wanted.includes(shape.DBClusterIdentifier ?? ''));
     const { some: records, ...more } = paginate(some, params);
     return { DBClusterSnapshots: records.map((each) => describeClusterSnapshot(state, each)), ...more };
   },
@@ -171,7 +171,15 @@ export const describeClusterSnapshot = (state: RdsState, snapshot: ClusterSnapsh
   return { ...snapshot.shape, Status: status, PercentProgress: percent };
 };
 
-const getOptionalId = (params: Params, name: string) => (name in params ? parseIdParam(params, name) : undefined);
+/** The sources that a listing names by a parameter or a filter. Undefined if it asks for all. */
+function listWantedSources(params: Params, parameter: string, filterName: string): readonly string[] | undefined {
+  if (parameter in params) return [parseIdParam(params, parameter)];
+
+  const [filter] = (params['Filters'] ?? []) as unknown as { Name: string; Values: string[] }[];
+  if (filter === undefined || filter.Name === filterName) return filter?.Values;
+  throw new Refusal('InvalidParameterValue', `Unrecognized filter name: ${filter.Name}`);
+}
+
 export const getSnapshot = (params: Params, state: RdsState) =>
   requireResource(state.snapshots, parseIdParam(params, 'DBSnapshotIdentifier'), 'DBSnapshotNotFound', 'DBSnapshot');
 export const getClusterSnapshot = (params: Params, state: RdsState) => {

@@ -33,7 +33,7 @@ test('`doctor` confirms that the RDS snapshot quota is enough for the default re
 test('`doctor` warns on which day the configured retention will exceed the RDS snapshot quota, with a fix', async () => {
   const [finding] = await found('{ rdsCluster: ledger-1 }', 'retention: { keepLast: 150 }');
   expect(finding).toMatchObject({ level: 'warn', text: expect.stringContaining('from day 17 on every run fails') });
-  expect(finding?.remedy).toContain('a quota of 151');
+  expect(finding?.remedy).toContain('a quota of 216');
 });
 
 test('the default retention of ten nodes is reported as short, with the quota that a week needs', () => {
@@ -60,4 +60,15 @@ test('`doctor` reports that every backup will fail if the RDS snapshot quota is 
     { level: 'fail', text: expect.stringMatching(/^from day 1 on every run fails: .* the quota is 0$/) },
     { alarm: 'SNAPSHOT_QUOTA' },
   ]);
+});
+
+test('`doctor` reports a `snapshotQuota` that the account does not have, for the kinds of snapshots in use', async () => {
+  const check = (quota: string) =>
+    found('{ rds: ledger-1 }', `aws: { account: '111111111111', region: eu-central-1, snapshotQuota: ${quota} }`);
+
+  expect(await check('300')).toMatchObject([
+    { level: 'ok', text: expect.stringContaining('the quota is 100') },
+    { level: 'warn', alarm: 'SNAPSHOT_QUOTA', remedy: expect.stringContaining('L-272F1212 --desired-value 300') },
+  ]);
+  expect(await check('{ clusters: 300 }')).toMatchObject([{ level: 'ok' }]);
 });

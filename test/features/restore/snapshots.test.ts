@@ -178,7 +178,7 @@ describe('a restore of snapshots', () => {
 
   test.each([
     ['gone', async () => undefined, 'RDS does not have it'],
-    ['being copied', async () => ({ status: 'copying', tags: {} }), 'its status is copying'],
+    ['being deleted', async () => ({ status: 'deleting', tags: {} }), 'its status is deleting'],
     ['another run’s', async () => ({ status: 'available', tags: { 'ledgerhold:fence': '2' } }), 'its tags'],
   ])('a snapshot restore creates nothing if a snapshot is %s', async (_, snapshot, why) => {
     options = { ...options, copies: { ...rds.copies, snapshot } };
@@ -187,6 +187,19 @@ describe('a restore of snapshots', () => {
       message: expect.stringContaining(why),
     });
     expect(rds.calls).toEqual([]);
+  });
+
+  test('a snapshot restore waits while its snapshots are being copied', async () => {
+    rds.snapshots.status = 'copying';
+    const callsAtPauses: number[] = [];
+    const pause = async () => {
+      callsAtPauses.push(rds.calls.length);
+      rds.snapshots.status = 'available';
+    };
+
+    const { copies } = await restoreSnapshots(plan, { ...options, pause });
+    expect(callsAtPauses[0]).toBe(0);
+    expect(copies).toHaveLength(2);
   });
 
   test('a snapshot restore never touches an instance that it did not create', async () => {

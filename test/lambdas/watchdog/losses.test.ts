@@ -2,13 +2,15 @@ import { expect, test } from '@jest/globals';
 import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
 import { run } from '../../../lambdas/watchdog/run.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { NetworkName } from '../../../src/core/names.ts';
+import { NetworkName, NodeName } from '../../../src/core/names.ts';
+import { recordAudit } from '../../../src/vault/audit/schedule.ts';
+import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { VersionedVault } from '../../fakes/versioned-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
 const SLOT = '2026-11-01T08:00:00Z';
 
-test('the watchdog counts an emptied bucket as a failed check, although a new backup has followed', async () => {
+function createFixture() {
   const vault = new VersionedVault();
   const keys = generateKeys();
   const backUp = (time: string) => runToyBackup({ vault, keys, now: () => new Date(time) }, SLOT);
@@ -28,11 +30,16 @@ test('the watchdog counts an emptied bucket as a failed check, although a new ba
     listRetainedSets: async () => ({ all: [], byKey: new Map() }),
     secretState: async () => ({}),
     fetchSnapshotInventory: async () => ({ available: new Set(), keys: new Set() }),
-    snapshotQuotaUsed: async () => 0,
+    fetchSnapshotQuotas: async () => ({ instance: { used: 0, max: 100 }, cluster: { used: 0, max: 100 } }),
   };
   const node = { node: 'toy-1', everySeconds: 14_400, timeZone: 'UTC', components: ['app', 'ledger'], credentials: [] };
   const input = { network: NetworkName.parse('toy-net'), snapshots: false, ofNetwork: true, keys: [] };
-  const watch = () => run({ ...input, nodes: [WatchedNode.parse(node)] }, ports);
+  const watch = (watched?: string[]) => run({ ...input, watched, nodes: [WatchedNode.parse(node)] }, ports);
+  return { vault, keys, clock: ports.clock, backUp, watch, failedChecks, log };
+}
+
+test('the watchdog counts an emptied bucket as a failed check, although a new backup has followed', async () => {
+  const { vault, backUp, watch, failedChecks, log } = createFixture();
   await backUp('2026-11-01T08:01:00Z');
   await watch();
   await vault.removeAll();
@@ -40,4 +47,19 @@ test('the watchdog counts an emptied bucket as a failed check, although a new ba
   await watch();
   expect(failedChecks).toEqual([0, 1]);
   expect(log).toContainEqual(expect.stringMatching(/VAULT_BEHIND.*asOf=.*catch-up --accept-loss --stack/));
+});
+
+test('the watchdog reports the damage of a node that no group watches, but not its age', async () => {
+  const { vault, keys, clock, backUp, watch, failedChecks, log } = createFixture();
+  await backUp('2026-11-01T08:01:00Z');
+  await runToyBackup({ vault, keys, now: () => new Date('2026-01-01') }, 'last', { node: NodeName.parse('old') });
+  await watch(['toy-1']);
+
+  await vault.remove('sets/old/runs/last/1/app.bin');
+  await recordAudit({ vault, clock, role: 'first', trust: await resolveTrustedKeys(vault, [keys.publicKey]) }, keys);
+  await watch(['toy-1', 'old']);
+  await watch(['toy-1']);
+
+  expect(failedChecks).toEqual([0, 0, 1]);
+  expect(log).toContainEqual(expect.stringMatching(/SET_DAMAGED.*prune --forget old\/1 --stack/));
 });

@@ -8,6 +8,7 @@ import type { Gauges, Journal } from '../../../src/core/ports.ts';
 import { buildCopyNotes } from '../../../src/core/sets/ledger-copies.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
 import { VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
+import { SnapshotsUnavailable } from '../../../src/core/snapshots/janitor.ts';
 import { SNAPSHOT_CONTENT } from '../../../src/core/snapshots/snapshots.ts';
 import type { StoredObject } from '../../../src/core/vault.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
@@ -83,7 +84,7 @@ function fixture(vault: WatchedVault) {
     listRetainedSets: async () => ({ all: [], byKey: new Map() }),
     secretState: async () => ({ current: 'one' }),
     fetchSnapshotInventory: async () => ({ available: new Set<string>(), keys: new Set<string>() }),
-    snapshotQuotaUsed: async () => 12,
+    fetchSnapshotQuotas: async () => ({ instance: { used: 12, max: 100 }, cluster: { used: 0, max: 100 } }),
   };
   const turn = (nodes: readonly string[], changes: Partial<WatchdogPorts> = {}) =>
     run({ network, snapshots: true, ofNetwork: true, nodes: nodes.map(watched), keys: [] }, { ...ports, ...changes });
@@ -256,6 +257,28 @@ describe('one watchdog run', () => {
       fetchSnapshotInventory: async () => ({ available: new Set(ids), keys: new Set<string>() }),
     });
     expect([values.get('Damages toy-1'), values.get('RpoAge toy-1 app')]).toEqual([0, 540]);
+
+    // Without a listing, the rest is still measured, and no value ends the alarm about a lost snapshot.
+    values.clear();
+    const result = await turn(['toy-1'], {
+      fetchSnapshotInventory: () => Promise.reject(new SnapshotsUnavailable('Throttling', 'Wait.')),
+      keys: ['signing'],
+      findKeyProblem: async () => 'Disabled',
+    });
+    expect(result).toEqual({ watched: 1, unreadable: 0 });
+    expect(Object.fromEntries(values)).toMatchObject({ 'RpoAge toy-1 app': 540, KeysEndangered: 1, FailedChecks: 1 });
+    expect(values.has('Damages toy-1')).toBe(false);
+  });
+
+  test.each([
+    [100, 12],
+    [300, 71],
+  ])('with a `snapshotQuota` of %s in an account with 100, the quota’s metric is %s', async (instance, percent) => {
+    const { values, log, ports } = fixture(new WatchedVault());
+    await run({ network, snapshots: true, snapshotQuotas: { instance }, ofNetwork: true, nodes: [], keys: [] }, ports);
+
+    expect(values.get('SnapshotQuotaUsed')).toBe(percent);
+    expect(log.some((line) => line.includes('the account’s quota is 100'))).toBe(instance > 100);
   });
 
   test('monitoring on AWS reports if Secrets Manager still lacks a backup’s node keys after 15 minutes', async () => {

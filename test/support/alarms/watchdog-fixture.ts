@@ -14,7 +14,7 @@ import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { fetchSecretVersionOrFault } from '../../../src/aws/secret-states.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
-import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
+import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
@@ -77,8 +77,8 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
     findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
     inspectKey: createKeyInspector(accountConnection),
     secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
-    fetchSnapshotInventory: (network) => readSnapshotInventory(rdsServer.client, network),
-    snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rdsServer.client),
+    fetchSnapshotInventory: (network, servers) => readSnapshotInventory(rdsServer.client, network, servers),
+    fetchSnapshotQuotas: () => fetchSnapshotQuotas(rdsServer.client),
   });
   const environment = Object.fromEntries(watchdog.env.map((name) => [name, '']));
   const handler = serve(watchdog, run, createPorts, environment);

@@ -4,7 +4,7 @@ import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/key-
 import { inspectSecret } from '../../../src/aws/secret-states.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { openRestoreNeeds } from '../../../src/aws/snapshots/open.ts';
-import { fetchHighestSnapshotQuotaPercent } from '../../../src/aws/snapshots/quotas.ts';
+import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { toEnabledWatchedNodes } from '../../../src/config/aws/watched-nodes.ts';
 import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
 import { getCaptureSources } from '../../../src/config/capture-sources.ts';
@@ -55,8 +55,8 @@ export async function runWatchdog(site: Site) {
       inspectKey: createKeyInspector({}),
       secretState: (id) => inspectSecret(id, undefined),
       openRestoreNeeds,
-      fetchSnapshotInventory: (name) => readSnapshotInventory(rds, name),
-      snapshotQuotaUsed: () => fetchHighestSnapshotQuotaPercent(rds),
+      fetchSnapshotInventory: (name, servers) => readSnapshotInventory(rds, name, servers),
+      fetchSnapshotQuotas: () => fetchSnapshotQuotas(rds),
     },
   );
   return { gauges, log };

@@ -153,7 +153,7 @@ async function deploy(year: Year) {
           listRetainedSets: async () => ({ all: [], byKey: new Map() }),
           secretState: async () => ({}),
           fetchSnapshotInventory: unused,
-          snapshotQuotaUsed: unused,
+          fetchSnapshotQuotas: unused,
         },
       );
       return { gauges, problems };

@@ -1,9 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
+import { addFailedRunsIfQuotaTight } from '../../../lambdas/retain-node/failed-runs.ts';
+import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
 import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { buildSnapshotTags } from '../../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../../src/io/digest.ts';
+import { endLeaseIfHeld } from '../../../src/vault/leases.ts';
 import { toRetentionResults } from '../../../src/vault/retention/results.ts';
 import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
@@ -29,8 +32,8 @@ function fixture() {
   rds.addInstance('app-db');
   rds.addCluster('ledger-db');
   rds.state.course = () => () => ({ status: 'available' });
-  const janitor = createSnapshotJanitor(rds.client(), 'toy-net');
   const vault = new MemoryVault();
+  const janitor = createSnapshotJanitor(rds.client(), 'toy-net', vault);
   const plan = async (keepLast: number, snapshots = true) =>
     planRetention({
       vault,
@@ -63,7 +66,11 @@ function snapshotSteps({ rds, vault }: ReturnType<typeof fixture>, slot: string,
     await vault.remove(artifact.key);
     return { ...captured, artifacts: [{ ...artifact, key, content: 'rds-snapshot' }] };
   };
-  Object.assign(steps.ports.captures, { finish });
+  const source = ({ component }: CaptureOrder) => ({
+    kind: 'rds',
+    at: component === 'app' ? 'rds:instance:app-db' : 'rds:cluster:ledger-db',
+  });
+  Object.assign(steps.ports.captures, { finish, source });
   return steps;
 }
 
@@ -244,4 +251,44 @@ test('a lost reference to a snapshot that exists is a damaged file, which anothe
     expect.objectContaining({ kind: 'damaged', seq: 1, file }),
     { kind: 'task', task: 'retention' },
   ]);
+});
+
+describe('one node among many in an account', () => {
+  const countWholeListings = (rds: FakeRds) =>
+    rds.log.filter(({ params }) => 'SnapshotType' in params && !('Filters' in params)).length;
+
+  test('only its servers are listed, until a snapshot is not among theirs', async () => {
+    const { rds, janitor, plan, ports } = await withSets(at(1), at(2), at(3));
+    await applyRetention(await plan(2), ports);
+    expect(await janitor.list('toy-1')).toHaveLength(4);
+    expect(countWholeListings(rds)).toBe(0);
+
+    for (const { shape } of rds.state.snapshots.values()) shape.DBInstanceIdentifier = 'renamed';
+    expect(await janitor.list('toy-1')).toHaveLength(4);
+    expect(countWholeListings(rds)).toBe(2);
+  });
+
+  test('a snapshot that is being copied is not lost', async () => {
+    const { rds, plan } = await withSets(at(1));
+    for (const snapshot of rds.state.snapshots.values()) snapshot.course = () => ({ status: 'copying' });
+
+    expect((await plan(1)).damaged).toEqual([]);
+    expect((await readSnapshotInventory(rds.client(), 'toy-net')).available.size).toBe(2);
+  });
+
+  test.each([
+    { state: 'failed', quota: 3, left: 2 },
+    { state: 'failed', quota: 4, left: 4 },
+    { state: 'running', quota: 3, left: 4 },
+  ])('beside a $state run, $left snapshots stay under a quota of $quota', async ({ state, quota, left }) => {
+    const made = await withSets(at(1));
+    const steps = snapshotSteps(made, 'unsealed', NOW);
+    await steps.claim();
+    await steps.capture();
+    if (state === 'failed') await endLeaseIfHeld(steps.ports, { node: 'toy-1', slot: 'unsealed', fence: 1 }, 'failed');
+    made.rds.state.quota = quota;
+
+    await applyRetention(await addFailedRunsIfQuotaTight(await made.plan(1), made.janitor, NOW), made.ports);
+    expect(made.ids()).toHaveLength(left);
+  });
 });

@@ -1,6 +1,10 @@
 import { formatCount } from '../../../core/format-count.ts';
 import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
-import { describeSnapshotBudget, type SnapshotBudget } from '../../../core/retention/snapshot-budget.ts';
+import {
+  describeQuotaRequest,
+  describeSnapshotBudget,
+  type SnapshotBudget,
+} from '../../../core/retention/snapshot-budget.ts';
 import { formatRetention } from '../../../core/sets/retention-policy.ts';
 import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
@@ -94,19 +98,20 @@ function formatSnapshotBudgets(
   return [
     '',
     ...formatTable([
-      ...budgets.flatMap((budget) => [
-        ['RDS', `${describeSnapshotBudget(budget)}, unless AWS has raised it`],
-        ...(budget.overrun === undefined
-          ? []
-          : [
-              ['  warning', budget.overrun.text],
-              ['', render(budget.overrun.remedy)],
-            ]),
-      ]),
+      ...budgets.flatMap((budget) => [['RDS', describeSnapshotBudget(budget)], ...formatQuotaAdvice(budget, render)]),
       ...copies.map(({ kind, most, limit }) => [
         'RDS',
         `at most ${most} copies of ${kind}s at a time in the second vault; its quota has room for ${limit}`,
       ]),
     ]),
   ];
+}
+
+function formatQuotaAdvice({ overrun, request }: CheckedBudget, render: RenderAdvice): string[][] {
+  if (overrun !== undefined)
+    return [
+      ['  warning', overrun.text],
+      ['', render(overrun.remedy)],
+    ];
+  return request === undefined ? [] : [['  note', render(describeQuotaRequest(request))]];
 }

@@ -1,8 +1,13 @@
+import { getDeclaredQuotas } from '../../../config/aws/snapshots.ts';
 import { ALARMS } from '../../../core/alarms/alarms.ts';
-import { toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { describeSnapshotBudget } from '../../../core/retention/snapshot-budget.ts';
-import { getHighestQuotaPercent, type SnapshotQuotas } from '../../../core/snapshots/quota.ts';
-import { computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { describeQuotaRequest, describeSnapshotBudget } from '../../../core/retention/snapshot-budget.ts';
+import {
+  describeOverstatedQuotas,
+  getHighestQuotaPercent,
+  type SnapshotQuotas,
+} from '../../../core/snapshots/quota.ts';
+import { type CheckedBudget, computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
 import type { AccountCheck } from '../check.ts';
 
 /** Checks that the account's quota of manual snapshots has room for all sets that retention keeps. */
@@ -19,13 +24,27 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
       ...toWarnFinding(text, 'Keep fewer backups, or ask for a higher quota.'),
       alarm: 'SNAPSHOT_QUOTA' as const,
     };
-    const findings = budgets.map((budget) => {
-      if (budget.overrun === undefined) return toOkFinding(describeSnapshotBudget(budget));
-      return (budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(budget.overrun.text, budget.overrun.remedy);
-    });
+    const overstated = describeOverstatedQuotas(
+      getDeclaredQuotas(config) ?? {},
+      { instance, cluster },
+      config.aws?.region,
+    );
+    const findings = [
+      ...budgets.map(toBudgetFinding),
+      ...overstated.map((each) => ({ ...toWarnFinding(each.text, each.remedy), alarm: crowded.alarm })),
+    ];
     return used > ALARMS.SNAPSHOT_QUOTA.aws.threshold ? [...findings, crowded] : findings;
   },
 });
+
+function toBudgetFinding({ overrun, request, ...budget }: CheckedBudget): CheckFinding {
+  if (overrun !== undefined)
+    return (budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(overrun.text, overrun.remedy);
+
+  const text = describeSnapshotBudget(budget);
+  const mayOverrun = request !== undefined && (budget.most ?? 0) > budget.limit;
+  return mayOverrun ? toWarnFinding(text, describeQuotaRequest(request)) : toOkFinding(text);
+}
 
 /** The check of the RDS snapshot quota. It imports the AWS SDK only if the config has a database in RDS. */
 export const snapshotQuotaCheck = createSnapshotQuotaCheck(async (region) => {

@@ -45,6 +45,8 @@ const SnapshotBudgetJson = z.object({
   most: z.number().nullable(),
   limit: z.number(),
   failsOnDay: z.number().optional(),
+  /** The quota to ask AWS for. Absent if `most` stays below the alarm of `limit`. */
+  request: z.object({ quota: z.number(), command: z.string() }).optional(),
   warning: z.string().optional(),
   remedy: z.string().optional(),
 });
@@ -57,7 +59,7 @@ export const BackupPlanJson = z.object({
   chains: z.array(ChainPlanJson),
   snapshots: z.array(SnapshotBudgetJson),
   /** The copies of snapshots in the second vault's account. */
-  snapshotCopies: z.array(SnapshotBudgetJson.omit({ warning: true, remedy: true })),
+  snapshotCopies: z.array(SnapshotBudgetJson.omit({ warning: true, remedy: true, request: true })),
   /** What will go wrong on AWS. With the severity `fail`, `plan` exits with 2. */
   problems: z.array(
     z.object({

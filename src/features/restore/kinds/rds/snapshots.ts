@@ -19,6 +19,7 @@ import {
 } from '../../../../core/restore/rds-settings.ts';
 import type { Facts } from '../../../../core/sets/facts.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
+import { COPYING, isOriginalComplete } from '../../../../core/snapshots/rds.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { getStepMemory, getWaitStart, type Invocation } from '../../../shared/invocation.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from '../../shared/errors.ts';
@@ -152,7 +153,7 @@ async function assertSourceAvailable(target: RdsTarget, { copies, readLogWindow 
   const { id } = target.snapshot;
   const found = await copies.snapshot(target);
   if (found === undefined) throw new SnapshotGone(id, 'RDS does not have it');
-  if (found.status !== 'available') throw new SnapshotGone(id, `its status is ${found.status}`);
+  if (!isOriginalComplete(found.status)) throw new SnapshotGone(id, `its status is ${found.status}`);
   if (!matchesSnapshotReferenceTags(target, found.tags))
     throw new SnapshotGone(id, 'its tags have changed since it was stored');
 }
@@ -248,6 +249,9 @@ async function runCopyStep(
   const { snapshot, log, beside } = target;
   switch (step.next) {
     case 'restore':
+      if (log === undefined && (await copies.snapshot(target))?.status === COPYING)
+        return `waiting until RDS has copied ${snapshot.id}`;
+
       await copies.restore(target, tags);
       return `restoring ${log === undefined ? snapshot.id : `${log.source} to ${log.to}`} as ${beside}`;
     case 'add-instance':

@@ -1,0 +1,18 @@
+import { expect, test } from '@jest/globals';
+import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
+import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+
+test('throttling that outlasts the SDK’s three attempts is retried, and a refusal is not', async () => {
+  const rds = createFakeRds({ now: () => new Date(0) });
+  await using server = await rds.serve();
+  process.env['AWS_ENDPOINT_URL_RDS'] = server.origin;
+  const client = createRdsClient('eu-central-1', { accessKeyId: 'key', secretAccessKey: 'secret' });
+
+  rds.onCall(() => (rds.log.length <= 3 ? { code: 'Throttling' } : undefined));
+  expect(await fetchSnapshotQuotas(client)).toMatchObject({ instance: { max: 100 } });
+
+  rds.onCall(() => ({ code: 'AccessDenied' }));
+  await expect(fetchSnapshotQuotas(client)).rejects.toThrow('AccessDenied');
+  expect(rds.log).toHaveLength(5);
+});
