@@ -1,4 +1,5 @@
 import type { AllowedMachine } from '../allowed-asl.ts';
+import { countDownloadRequests } from '../download-ranges.ts';
 import type { DrillTaskSize } from '../drills/task.ts';
 import { getPollIntervalSeconds } from '../snapshots/rds.ts';
 import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts';
@@ -6,12 +7,12 @@ import { countMonthlyRuns, formatRounded, GIGABYTE, MONTH_SECONDS, sum } from '.
 import type { CostLine, Prices } from './prices.ts';
 import { estimateReadBackCosts } from './read-back-cost.ts';
 import { type BackupShape, countVaultRequests, listStatesEnteredByBackup } from './run-calls.ts';
+import { estimateSnapshotCopyCosts, estimateSnapshotCosts, type SnapshotLoad } from './snapshot-cost.ts';
 
 /** The inputs of a node's cost estimate. */
-export interface NodeLoad {
+export interface NodeLoad extends SnapshotLoad {
   /** Whether Step Functions runs the backups. If not, only vault storage is billed. */
   readonly onAws: boolean;
-  readonly everySeconds: number;
   readonly waves: readonly number[];
   /** Number of pairs in which one component must be captured before the other. */
   readonly edges: number;
@@ -19,16 +20,12 @@ export interface NodeLoad {
   readonly hasSecrets: boolean;
   /** Size of one set in the vault. */
   readonly storedBytes: number;
-  /** Sizes of the databases that are captured as snapshots. */
-  readonly snapshotGibibytes: readonly number[];
-  /** The subset of `snapshotGibibytes` that is on Aurora, whose snapshots cost less a GiB, but are each complete. */
-  readonly auroraGibibytes?: readonly number[];
   /** Number of sets that retention keeps. */
   readonly setsKept: number;
   /** Number of sets in the bucket, with the expired ones that it still has as hidden versions. */
   readonly setsStored: number;
-  /** The same two for the second vault. */
-  readonly second: Pick<NodeLoad, 'setsKept' | 'setsStored'>;
+  /** The same for the second vault. */
+  readonly second: Pick<NodeLoad, 'setsStored'>;
   /** Days between two drills on AWS. Absent if there are none. */
   readonly drillDays?: number | undefined;
   /** The same for the second account. */
@@ -58,7 +55,7 @@ export interface Load {
   readonly readBack?: { readonly bytesPerDay: number; readonly vaults: number };
   /** Where the second vault's bucket is. Absent if there is none. */
   readonly secondVault?: 'same Region' | 'other Region' | undefined;
-  /** How long backups have run. Chains grow by that. */
+  /** How long backups have run. Chains grow by that, and keys rotate. */
   readonly days: number;
   /** Where the second vault gets its copies of RDS snapshots. Absent if it gets none. */
   readonly snapshotCopies?: 'same Region' | 'other Region' | undefined;
@@ -75,8 +72,6 @@ export interface Cost {
 export const COST_ASSUMPTIONS = {
   /** Duration of a snapshot, which determines how often a run polls it. */
   snapshotSeconds: 600,
-  /** Part of a database that has changed since the last snapshot. */
-  changedShare: 0.05,
   /** Time for which the restored databases of a drill exist. */
   drillHours: 2,
   /** Assumed duration of one Lambda invocation with 512 MiB of memory. */
@@ -97,7 +92,7 @@ export interface Definitions {
 export function estimateMonthlyCost({ backup, chain }: Definitions, load: Load, prices: Prices): Cost {
   const onAws = load.nodes.filter((node) => node.onAws);
   const lines = [
-    ...(load.deployed === undefined ? [] : estimateOperatingCosts(backup, onAws, load.deployed, prices)),
+    ...(load.deployed === undefined ? [] : estimateOperatingCosts(backup, onAws, load.deployed, load.days, prices)),
     ...(load.deployed === undefined ? [] : estimateSnapshotCopyCosts(onAws, load.snapshotCopies, prices)),
     ...(load.s3 ? estimateStorageCosts(load, prices) : []),
     ...(chain === undefined ? [] : estimateChainCosts(chain, load.chains ?? [], load, prices)),
@@ -119,6 +114,7 @@ function estimateOperatingCosts(
   definition: AllowedMachine,
   nodes: readonly NodeLoad[],
   { alarms, metrics, keys, secrets }: Deployed,
+  days: number,
   prices: Prices,
 ): CostLine[] {
   const sumOverMonthlyRuns = (getAmountPerRun: (node: NodeLoad) => number) =>
@@ -142,11 +138,7 @@ function estimateOperatingCosts(
   ];
   return [
     ...(nodes.length === 0 ? [] : runLines),
-    createCostLine(
-      'KMS',
-      `${keys} keys; a signature and a data key a run`,
-      keys * prices.kmsPerKeyMonth + (runs / 1e4) * (prices.kmsPer10000Signatures + prices.kmsPer10000Calls),
-    ),
+    estimateKeyCost(keys, runs, days, prices),
     // Four calls: read the OAuth client's secret, then describe, write and promote the node's identities secret.
     createCostLine(
       'Secrets Manager',
@@ -165,6 +157,20 @@ function estimateOperatingCosts(
     ...estimateSnapshotCosts(nodes, prices),
     ...estimateDrillCosts(nodes, prices),
   ];
+}
+
+/** KMS rotates a key each year, and bills each of its first two rotations like another key. */
+const MAX_BILLED_ROTATIONS = 2;
+
+function estimateKeyCost(keys: number, runs: number, days: number, prices: Prices): CostLine {
+  // The signing key does not rotate.
+  const rotating = keys - 1;
+  const rotations = Math.min(MAX_BILLED_ROTATIONS, Math.floor(days / 365));
+
+  const storage = (keys + rotating * rotations) * prices.kmsPerKeyMonth;
+  const calls = (runs / 1e4) * (prices.kmsPer10000Signatures + prices.kmsPer10000Calls);
+  const how = `${keys} keys, of which ${rotating} rotate, and cost double after a year and triple after two; a signature and a data key a run`;
+  return createCostLine('KMS', how, storage + calls);
 }
 
 /** A drill restores each database once. The other parts of a drill cost a few cents. */
@@ -208,48 +214,6 @@ function estimateDrillTaskCosts({ drillTasks = [] }: Load, prices: Prices): Cost
   return drillTasks.length === 0 ? [] : [createCostLine('Tests in Fargate', how, dollars)];
 }
 
-/** GiB of a node's databases on Aurora, and of its others. */
-function splitByEngine({ snapshotGibibytes, auroraGibibytes = [] }: NodeLoad) {
-  const aurora = sum(auroraGibibytes, (size) => size);
-  return { aurora, other: sum(snapshotGibibytes, (size) => size) - aurora };
-}
-
-/** Every snapshot of Aurora is complete. Of other databases only the first is, and the others add what has changed. */
-function estimateSnapshotCosts(nodes: readonly NodeLoad[], prices: Prices, label = 'RDS snapshots'): CostLine[] {
-  const { changedShare } = COST_ASSUMPTIONS;
-  const aurora = sum(nodes, (node) => splitByEngine(node).aurora * node.setsKept);
-  const other = sum(nodes, (node) => splitByEngine(node).other * (1 + changedShare * Math.max(0, node.setsKept - 1)));
-  const parts = [
-    ...(other === 0
-      ? []
-      : [
-          `${formatRounded(other)} GiB: each database once, plus ${changedShare * 100} % of it for each further backup kept`,
-        ]),
-    ...(aurora === 0 ? [] : [`${formatRounded(aurora)} GiB of Aurora: each snapshot in full`]),
-  ];
-  const dollars = other * prices.rdsSnapshotPerGibibyteMonth + aurora * prices.auroraBackupPerGibibyteMonth;
-  return parts.length === 0 ? [] : [createCostLine(label, parts.join('; '), dollars)];
-}
-
-function estimateSnapshotCopyCosts(
-  nodes: readonly NodeLoad[],
-  location: Load['snapshotCopies'],
-  prices: Prices,
-): CostLine[] {
-  if (location === undefined) return [];
-  const stored = estimateSnapshotCosts(
-    nodes.map((node) => ({ ...node, ...node.second })),
-    prices,
-    'Snapshot copies',
-  );
-  if (stored.length === 0 || location === 'same Region') return stored;
-  // Aurora stores each copy in full, but it too transfers only the changes.
-  const copied = sum(nodes, (node) => countMonthlyRuns(node) * sum(node.snapshotGibibytes, (size) => size));
-  const sent = copied * COST_ASSUMPTIONS.changedShare;
-  const how = `${formatRounded(sent)} GiB sent to the second vault’s Region`;
-  return [...stored, createCostLine('Snapshot transfer', how, sent * prices.transferPerGigabyteToAnotherRegion)];
-}
-
 function estimateStorageCosts({ nodes, secondVault }: Load, prices: Prices): CostLine[] {
   const requests = nodes.map((node) => ({
     runs: countMonthlyRuns(node),
@@ -263,6 +227,8 @@ function estimateStorageCosts({ nodes, secondVault }: Load, prices: Prices): Cos
   const added = sum(nodes, (node) => countMonthlyRuns(node) * node.storedBytes) / GIGABYTE;
   const hidden = held > kept ? `, and ${(held - kept).toFixed(1)} GB of expired ones that the bucket still has` : '';
   const written = (writes / 1000) * prices.s3Per1000Writes;
+  // A backup is downloaded once, to copy it or to verify its copy.
+  const downloads = sum(nodes, (node) => countMonthlyRuns(node) * countDownloadRequests(node.storedBytes));
   const copied = secondVault === 'other Region' ? added * prices.transferPerGigabyteToAnotherRegion : 0;
   return [
     createCostLine(
@@ -280,7 +246,7 @@ function estimateStorageCosts({ nodes, secondVault }: Load, prices: Prices): Cos
           createCostLine(
             'Second vault',
             `${copies.toFixed(1)} GB, with its requests, and ${added.toFixed(1)} GB sent to it`,
-            copies * prices.s3PerGigabyteMonth + written + copied,
+            copies * prices.s3PerGigabyteMonth + written + (downloads / 1000) * prices.s3Per1000Reads + copied,
           ),
         ]
       : []),

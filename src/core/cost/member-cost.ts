@@ -158,7 +158,7 @@ function estimateCostsPaidByMember(load: MemberLoad, prices: Prices): MemberCost
       ? [
           createMemberCostLine(
             'Key',
-            'its own key; an S3 Bucket Key keeps the calls few',
+            'its own key, which costs up to triple once it has rotated; an S3 Bucket Key keeps the calls few',
             monthly(prices.kmsPerKeyMonth),
           ),
         ]

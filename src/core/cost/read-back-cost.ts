@@ -1,3 +1,4 @@
+import { RANGE_BYTES } from '../download-ranges.ts';
 import { READ_AGAIN_DAYS } from '../evidence/due.ts';
 import { formatBytes } from '../format-bytes.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
@@ -16,7 +17,7 @@ interface ReadBackLoad {
   readonly readBack?: { readonly bytesPerDay: number; readonly vaults: number };
 }
 
-/** The bytes that the read-back reads in a month, and what that costs in transfer or in Lambda's time. */
+/** The bytes that the read-back reads in a month, and what that costs in requests, and in transfer or in Lambda's time. */
 export function estimateReadBackCosts(load: ReadBackLoad, prices: Prices): CostLine[] {
   const { nodes, chains = [], s3, secondVault, readBack } = load;
   if (readBack === undefined || readBack.bytesPerDay === 0) return [];
@@ -38,9 +39,11 @@ export function estimateReadBackCosts(load: ReadBackLoad, prices: Prices): CostL
   const inLambda =
     (1e9 / bytesPerSecond) * (memoryMiB / 1024) * prices.lambdaPerGibibyteSecond +
     (secondVault === 'other Region' ? prices.transferPerGigabyteToAnotherRegion / vaults : 0);
-  const outOfAws = ((Number(s3) + Number(secondVault !== undefined)) / vaults) * prices.transferPerGigabyteToInternet;
-  const dollars = sum(daily, ({ onAws, bytes }) => (bytes / 1e9) * (onAws ? inLambda : outOfAws));
+  const shareInS3 = (Number(s3) + Number(secondVault !== undefined)) / vaults;
+  const outOfAws = shareInS3 * prices.transferPerGigabyteToInternet;
+  const inRequests = shareInS3 * (1e9 / RANGE_BYTES / 1000) * prices.s3Per1000Reads;
+  const dollars = sum(daily, ({ onAws, bytes }) => (bytes / 1e9) * (inRequests + (onAws ? inLambda : outOfAws)));
   const where = daily.every(({ onAws }) => onAws) ? '' : ', to a machine outside AWS';
-  const how = `${formatBytes(Math.round(sum(daily, ({ bytes }) => bytes)))} a day${where} (limit: ${formatBytes(bytesPerDay)} for each node)`;
+  const how = `${formatBytes(Math.round(sum(daily, ({ bytes }) => bytes)))} a day${where}, with its requests (limit: ${formatBytes(bytesPerDay)} for each node)`;
   return dollars === 0 ? [] : [{ what: 'Read-back', how, dollars: (dollars * MONTH_SECONDS) / DAY_SECONDS }];
 }

@@ -17,20 +17,38 @@ export interface RetainedSchedule {
   readonly hasPin?: boolean;
 }
 
+/** A backup's age is the number of backups after it. */
+interface KeptBackups {
+  /** This many of the newest backups are all kept. They can be millions, so they are only counted. */
+  readonly recent: number;
+  /** The ages of the other kept backups, youngest first. */
+  readonly olderAges: readonly number[];
+}
+
 /** Many nodes have the same schedule, and each default policy is tried for all of them. */
-const counts = new Map<string, number>();
+const simulated = new Map<string, KeptBackups>();
+
+function findKeptAfterDays(days: number, { everySeconds, keep, maxGapHours, hasPin }: RetainedSchedule): KeptBackups {
+  const taken = Math.ceil((days * DAY) / everySeconds);
+  if (keepsAll(keep) || taken === 0) return { recent: taken, olderAges: [] };
+
+  const key = JSON.stringify([taken, everySeconds, keep, maxGapHours, hasPin]);
+  const kept = simulated.get(key) ?? simulateRetention(taken, { everySeconds, keep, maxGapHours }, hasPin === true);
+  simulated.set(key, kept);
+  return kept;
+}
 
 /** Counts the backups that retention keeps after this many days, by applying it to a simulated node. */
-export function countSetsAfterDays(
-  days: number,
-  { everySeconds, keep, maxGapHours, hasPin }: RetainedSchedule,
-): number {
-  const taken = Math.ceil((days * DAY) / everySeconds);
-  if (keepsAll(keep) || taken === 0) return taken;
-  const key = JSON.stringify([taken, everySeconds, keep, maxGapHours, hasPin]);
-  const count = counts.get(key) ?? simulateRetention(taken, { everySeconds, keep, maxGapHours }, hasPin === true);
-  counts.set(key, count);
-  return count;
+export function countSetsAfterDays(days: number, schedule: RetainedSchedule): number {
+  const { recent, olderAges } = findKeptAfterDays(days, schedule);
+  return recent + olderAges.length;
+}
+
+/** The ages in seconds of the backups that `countSetsAfterDays` counts, youngest first. */
+export function listKeptAgesAfterDays(days: number, schedule: RetainedSchedule): number[] {
+  const { recent, olderAges } = findKeptAfterDays(days, schedule);
+  const recentAges = Array.from({ length: recent }, (_, age) => age);
+  return [...recentAges, ...olderAges].map((age) => age * schedule.everySeconds);
 }
 
 /** The highest number of backups of one node at any time. Infinite if it grows without end. */
@@ -59,14 +77,14 @@ function getReachSeconds(keep: RetentionPolicy, everySeconds: number): number {
 }
 
 /**
- * A backup's `age` is the number of backups after it. Years of frequent backups would be millions, so the rule sees only
+ * Years of frequent backups would be millions, so the rule sees only
  * those that it can choose: the last of each day, and as many between them as the gap rule needs.
  */
 function simulateRetention(
   taken: number,
   { everySeconds, keep, maxGapHours }: RetainedSchedule,
   hasPin: boolean,
-): number {
+): KeptBackups {
   const { keepLast = 0 } = getAnchoringRules(keep);
   const { within, history } = keep;
   const toAge = (seconds: number) => Math.min(taken - 1, Math.floor(seconds / everySeconds));
@@ -96,5 +114,6 @@ function simulateRetention(
   const decided = decideRetention(sets, policy, new Date(END_MS), { inUse: new Map(), maxGapHours });
   // `keepLast` and `within` also keep the recent backups that the rule did not see.
   const recent = Math.min(taken, Math.max(keepLast, within === undefined ? 0 : toAge(within) + 1));
-  return recent + decided.filter((each) => each.keep && taken - each.set.seq >= recent).length;
+  const keptAges = decided.filter((each) => each.keep).map(({ set }) => taken - set.seq);
+  return { recent, olderAges: keptAges.filter((age) => age >= recent).sort((a, b) => a - b) };
 }

@@ -1,11 +1,10 @@
+import { RANGE_BYTES } from '../../core/download-ranges.ts';
 import type { ByteRange, ReadOptions } from '../../core/vault.ts';
 import { clampToHalfOpenRange } from '../get-small.ts';
 import { TRANSFER_MEMORY, type TransferMemory } from './memory.ts';
 import { createObjectReader } from './object-reader.ts';
 import type { RangeSource } from './range-source.ts';
 import { createReadAhead } from './read-ahead.ts';
-
-const RANGE_BYTES = 3 * 2 ** 20;
 
 export interface RangedReadOptions extends ReadOptions {
   readonly rangeBytes?: number;

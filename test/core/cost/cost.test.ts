@@ -14,6 +14,9 @@ import { loadBuiltWorkflow } from '../../support/workflows.ts';
 const definition = parseAllowedMachine(loadBuiltWorkflow('backup'));
 const { prices } = getRegionPrices('eu-central-1');
 
+/** The ages of so many snapshots that are taken at this interval. */
+const listAges = (count: number, hours = 4): number[] => Array.from({ length: count }, (_, n) => n * hours * 3600);
+
 const validator: NodeLoad = {
   onAws: true,
   everySeconds: 4 * 3600,
@@ -24,10 +27,15 @@ const validator: NodeLoad = {
   snapshotGibibytes: [20, 50],
   setsKept: 30,
   setsStored: 30,
-  second: { setsKept: 11, setsStored: 10 },
+  snapshotAges: listAges(30),
+  copyAges: listAges(11),
+  second: { setsStored: 10 },
 };
 const deployed = { alarms: 20, metrics: 30, keys: 5, secrets: 1 };
 const load = (...nodes: NodeLoad[]): Load => ({ nodes, deployed, s3: true, days: 30 });
+
+const priceLine = (name: string, given: Load, own = prices): number =>
+  estimateMonthlyCost({ backup: definition }, given, own).lines.find(({ what }) => what === name)?.dollars ?? NaN;
 
 const COUNTED = { get: 'reads', stat: 'reads', read: 'reads', list: 'writes', putOnce: 'writes', writeOnce: 'writes' };
 
@@ -161,24 +169,37 @@ describe('the monthly cost estimate', () => {
   });
 
   test('the cost estimate charges the first RDS snapshot in full, and later ones only for changes', () => {
-    const dollars = (setsKept: number) =>
-      estimateMonthlyCost({ backup: definition }, load({ ...validator, setsKept }), prices).lines.find(
-        ({ what }) => what === 'RDS snapshots',
-      )?.dollars ?? 0;
-    expect(dollars(1)).toBeCloseTo(70 * prices.rdsSnapshotPerGibibyteMonth);
-    expect(dollars(11)).toBeCloseTo(70 * 1.5 * prices.rdsSnapshotPerGibibyteMonth);
+    const countFullSizes = (snapshotAges: number[]) =>
+      priceLine('RDS snapshots', load({ ...validator, snapshotAges })) / 70 / prices.rdsSnapshotPerGibibyteMonth;
+    expect(countFullSizes(listAges(1))).toBeCloseTo(1);
+    expect(countFullSizes(listAges(11))).toBeCloseTo(1.5);
+    // More changes in a week than in four hours, but never more than the whole database.
+    expect(countFullSizes(listAges(2, 7 * 24))).toBeCloseTo(1.88);
+    expect(countFullSizes(listAges(2, 365 * 24))).toBeCloseTo(2);
   });
 
-  test('the cost estimate prices Aurora backups at their own rate', () => {
-    const aurora = { ...validator, setsKept: 1, auroraGibibytes: [50] };
-    const found = estimateMonthlyCost({ backup: definition }, load(aurora), prices).lines.find(
-      ({ what }) => what === 'RDS snapshots',
-    );
-    expect(found?.dollars).toBeCloseTo(20 * prices.rdsSnapshotPerGibibyteMonth + 50 * 0.021);
+  test('the cost estimate prices Aurora snapshots at their own rate, and not those of the first day', () => {
+    const aurora = { ...validator, snapshotGibibytes: [50], auroraGibibytes: [50] };
+    expect(priceLine('RDS snapshots', load({ ...aurora, snapshotAges: listAges(6) }))).toBe(0);
+    expect(priceLine('RDS snapshots', load({ ...aurora, snapshotAges: listAges(8) }))).toBeCloseTo(2 * 50 * 0.021);
+  });
+
+  test('rotation raises the price of every key but the signing key, twice', () => {
+    expect([30, 365, 730, 3650].map((days) => priceLine('KMS', { ...load(), days }))).toEqual([5, 9, 13, 13]);
+  });
+
+  test('the cost estimate counts a request for each range of a dump that is copied or read back', () => {
+    const node = { ...validator, everySeconds: 86_400, storedBytes: 3000 * 2 ** 20 };
+    const given: Load = { ...load(node), secondVault: 'same Region', readBack: { bytesPerDay: 1, vaults: 2 } };
+    const countReads = (name: string) =>
+      priceLine(name, given, { ...prices, s3Per1000Reads: 1000 }) -
+      priceLine(name, given, { ...prices, s3Per1000Reads: 0 });
+    expect(countReads('Second vault')).toBeCloseTo(30 * 999);
+    expect(countReads('Read-back')).toBeCloseTo(30 * 1000);
   });
 
   test('the cost estimate includes off-site snapshot copies and their cross-Region transfer', () => {
-    const node = { ...validator, everySeconds: 86_400, setsKept: 11, auroraGibibytes: [50] };
+    const node = { ...validator, everySeconds: 86_400, auroraGibibytes: [50] };
     const priceCopies = (snapshotCopies: 'same Region' | 'other Region' | undefined) =>
       estimateMonthlyCost({ backup: definition }, { ...load(node), snapshotCopies }, prices)
         .lines.filter(({ what }) => what.startsWith('Snapshot '))
@@ -186,7 +207,7 @@ describe('the monthly cost estimate', () => {
     const stored = expect.closeTo(20 * 1.5 * prices.rdsSnapshotPerGibibyteMonth + 50 * 11 * 0.021);
     expect(priceCopies(undefined)).toEqual([]);
     expect(priceCopies('same Region')).toEqual([stored]);
-    expect(priceCopies('other Region')).toEqual([stored, expect.closeTo(30 * (50 + 20) * 0.05 * 0.02)]);
+    expect(priceCopies('other Region')).toEqual([stored, expect.closeTo(30 * (50 + 20) * (1 - 0.95 ** 6) * 0.02)]);
   });
 
   test('the cost estimate for a locally backed-up node has S3 charges, but no workflow charges', () => {
@@ -221,7 +242,11 @@ test('the cost estimate includes downloading backups for integrity checks, up to
   const node = { ...validator, onAws: false, storedBytes: 1e9 };
   const price = (bytesPerDay: number) => {
     const readBack = { bytesPerDay, vaults: 2 };
-    const { lines } = estimateMonthlyCost({ backup: definition }, { ...load(node), readBack }, prices);
+    const { lines } = estimateMonthlyCost(
+      { backup: definition },
+      { ...load(node), readBack },
+      { ...prices, s3Per1000Reads: 0 },
+    );
     return lines.find(({ what }) => what === 'Read-back')?.dollars;
   };
   // Of the two vaults, only the first is a bucket. A day has 6 new backups, and a fifth of the 30 kept ones.

@@ -12,11 +12,16 @@ import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type Load, type NodeL
 import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
 import type { MemberCost } from '../../../core/cost/member-cost.ts';
 import { getRegionPrices, Prices } from '../../../core/cost/prices.ts';
+import { SNAPSHOT_ASSUMPTIONS } from '../../../core/cost/snapshot-cost.ts';
 import { countStoredSets } from '../../../core/cost/stored-sets.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
 import { DEFAULT_LOCK } from '../../../core/object-lock.ts';
-import { countSetsAfterDays, type RetainedSchedule } from '../../../core/retention/retention-estimate.ts';
+import {
+  countSetsAfterDays,
+  listKeptAgesAfterDays,
+  type RetainedSchedule,
+} from '../../../core/retention/retention-estimate.ts';
 import { describeSchemaError } from '../../../core/schema-error.ts';
 import { findPruningWindowHours } from '../../../core/sets/pruning-windows.ts';
 import { keepsAll, type RetentionPolicy } from '../../../core/sets/retention-policy.ts';
@@ -141,6 +146,10 @@ async function estimateNodeCostInputs(
   const keep = getNodeRetention(config, node);
   const maxGapHours = findPruningWindowHours(getPruningWindows([node]), node.name, newest?.value);
   if (keepsAll(keep)) assumptions.add('without `retention` nothing is removed, and each month adds as many backups');
+  if (snapshots.some(({ isAurora }) => isAurora)) assumptions.add(AURORA_ASSUMPTION);
+
+  const listSnapshotAges = (policy: RetentionPolicy, days: number): number[] =>
+    snapshots.length === 0 ? [] : listKeptAgesAfterDays(days, { keep: policy, everySeconds, maxGapHours });
   return (days) => ({
     onAws,
     everySeconds,
@@ -151,6 +160,8 @@ async function estimateNodeCostInputs(
       newest === undefined ? dumped * UNKNOWN_DATABASE_GB * GIGABYTE * DUMPED_SHARE : sumArtifactBytes(newest),
     snapshotGibibytes: snapshots.map(({ size }) => size),
     auroraGibibytes: snapshots.filter(({ isAurora }) => isAurora).map(({ size }) => size),
+    snapshotAges: listSnapshotAges(keep, days),
+    copyAges: listSnapshotAges(config.secondVault?.retention ?? {}, days),
     ...countSets(config, { keep, everySeconds, maxGapHours }, days),
     dumpTasks: node.archiveOf === undefined ? undefined : node.fargate && { ...node.fargate, count: dumped },
     copyDrillDays: config.secondVault?.drills?.every,
@@ -202,15 +213,18 @@ function countSets({ aws, secondVault }: Config, schedule: RetainedSchedule, day
     aws === undefined ? countKept(policy) : countStoredSets(days, { ...schedule, keep: policy }, lockDays);
   const own = secondVault?.retention ?? {};
   // The second vault deletes files only after the first has.
-  const second = { setsKept: countKept(own), setsStored: Math.max(countStored(own), countStored(keep)) };
+  const second = { setsStored: Math.max(countStored(own), countStored(keep)) };
   return { setsKept: countKept(keep), setsStored: countStored(keep), second };
 }
 
 const listBackupAssumptions = (): string[] => [
-  `${COST_ASSUMPTIONS.snapshotSeconds / 60} minutes until a snapshot is available, ${COST_ASSUMPTIONS.changedShare * 100} % of a database changed between two`,
+  `${COST_ASSUMPTIONS.snapshotSeconds / 60} minutes until a snapshot is available, ${SNAPSHOT_ASSUMPTIONS.changedShare * 100} % of a database changed in ${SNAPSHOT_ASSUMPTIONS.changeHours} hours`,
   `${COST_ASSUMPTIONS.lambdaSeconds} s for a call of a step`,
   'without free tiers, tax, and the Lambdas of the watchdog, of retention and of the second vault',
 ];
+
+const AURORA_ASSUMPTION =
+  'a backup retention period of one day for Aurora, whose snapshots are free within that period';
 
 const MEMBER_ASSUMPTION = `${DELIVERY_ASSUMPTIONS.objectsPerSecond} objects a second are delivered to a member, which pays for its own bucket; each run of a chain is as large as the newest`;
 

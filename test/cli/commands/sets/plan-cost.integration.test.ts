@@ -112,6 +112,8 @@ describe('the cost that plan prints', () => {
     expect(cost.assumptions.join()).not.toContain('which has no backup');
     await editConfig((text) => text.replace('keepLast: 1', 'keepLast: 11'));
     expect(lineOf(await planned(), 'RDS snapshots')).toMatchObject({ how: expect.stringMatching(/^600 GiB/) });
+    await editConfig((text) => text.replace('keepLast: 11', 'weekly: 2'));
+    expect(lineOf(await planned(), 'RDS snapshots')).toMatchObject({ how: expect.stringMatching(/^754 GiB/) });
     await editConfig((text) => text.replace('protocol: canton', 'protocol: canton\n    every: 1 hour'));
     expect(lineOf(await planned(), 'Step Functions')).toMatchObject({ how: expect.stringContaining('of 720 runs') });
   });
