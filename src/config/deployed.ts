@@ -74,7 +74,7 @@ export function countDeployedResources(config: Config): Deployed {
 }
 
 /** Whether the source is node identities or keys, which are copied to Secrets Manager. */
-const isStoredAsSecret = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
+export const isStoredAsSecret = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
 
 const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['nodes'] =>
   nodes

@@ -25,6 +25,7 @@ import { archivesCheck } from './archives.ts';
 import { awsConfigCheck } from './aws/aws-config.ts';
 import { bucketCheck } from './aws/bucket.ts';
 import { drillsCheck } from './aws/drills.ts';
+import { lambdaConcurrencyCheck } from './aws/lambda-concurrency.ts';
 import { missingProbeCheck } from './aws/no-probe.ts';
 import { rdsCheck } from './aws/rds.ts';
 import { checkSecondAccount } from './aws/second-account.ts';
@@ -136,6 +137,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...archivesCheck, needs: 'node', appliesTo: hasNode(hasArchive) },
   { ...missingProbeCheck, needs: 'config', appliesTo: hasNode(hasRds) },
   { ...snapshotQuotaCheck, needs: 'aws', appliesTo: hasNode(hasRds) },
+  { ...lambdaConcurrencyCheck, needs: 'probe', appliesTo: ({ aws }) => aws !== undefined },
   { ...drillsCheck, needs: 'config', appliesTo: ({ aws }) => aws?.drills !== undefined },
   { ...recoveryTimeCheck, needs: 'config', forEach: isChainNode },
   { ...historyCheck, needs: 'probe', appliesTo: hasNode((node) => listHistoryComponents(node).length > 0) },

@@ -50,6 +50,14 @@ test('doctor lists healthy RDS databases with engine and state', async () => {
   ]);
 });
 
+test('doctor notes that the snapshot of a Single-AZ instance suspends I/O, but not that of Aurora', async () => {
+  rds.addInstance('ledger-1', { MultiAZ: false });
+  rds.addCluster('mediator-1', { MultiAZ: false });
+  expect((await found()).filter((line) => line.includes('suspends'))).toEqual([
+    expect.stringMatching(/^ok participant: ledger-1 is a Single-AZ instance/),
+  ]);
+});
+
 test('doctor fails each RDS database that is a read replica, a cluster member, inaccessible or missing', async () => {
   rds.addInstance('ledger-1', { ReadReplicaSourceDBInstanceIdentifier: 'primary' });
   rds.state.clusters.delete('mediator-1');

@@ -417,6 +417,16 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     gauge: ['SnapshotQuotaUsed', 99],
     refusal: ON_AWS,
   },
+  'lambda-concurrency': {
+    cause: async (site) => {
+      await site.backUpRds();
+      const settings = JSON.stringify({ AccountLimit: { UnreservedConcurrentExecutions: 10 } });
+      const lambda = site.keep(await serve((_, response) => void response.end(settings)));
+      process.env['AWS_ENDPOINT_URL_LAMBDA'] = lambda.origin;
+    },
+    message: /can run 10 Lambda invocations at once/,
+    refusal: ON_AWS,
+  },
   drills: {
     cause: async (site, validator) => {
       await backUpParticipant(site, validator);

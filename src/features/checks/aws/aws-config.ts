@@ -1,4 +1,5 @@
 import { findAwsProblems } from '../../../config/aws/problems.ts';
+import { findSecretVersionOverruns } from '../../../config/aws/secret-versions.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { CheckFinding } from '../../../core/checks/results.ts';
 
@@ -14,7 +15,7 @@ export const awsConfigCheck = {
   id: 'aws-config',
   title: 'runs on AWS',
   run: async ({ config, names, isDeploying = false }: AwsConfigContext): Promise<CheckFinding[]> =>
-    findAwsProblems(config, { isDeploying })
+    [...findAwsProblems(config, { isDeploying }), ...findSecretVersionOverruns(config)]
       .filter(({ subject }) => names === undefined || [config.network, ...names].includes(subject))
       .map(({ subject, severity, message, remedy }) => ({
         level: severity,

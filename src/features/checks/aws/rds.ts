@@ -7,7 +7,10 @@ import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-
 import type { AccountCheck } from '../check.ts';
 
 /** A database in RDS that is ready for a snapshot. */
-export type RdsSourceInfo = Pick<RdsSourceFacts, 'engine' | 'engineVersion' | 'status' | 'encrypted' | 'logDays'>;
+export type RdsSourceInfo = Pick<
+  RdsSourceFacts,
+  'engine' | 'engineVersion' | 'status' | 'encrypted' | 'logDays' | 'settings'
+>;
 
 /** Rejects if no usable snapshot can be taken. `copied`: snapshots will be copied to another account. */
 export type SourceInspector = (source: Omit<SnapshotSource, 'component'>, copied: boolean) => Promise<RdsSourceInfo>;
@@ -55,6 +58,12 @@ function toSourceFindings({ component, kind, id }: SnapshotSource, found: RdsSou
     findings.push(
       toWarnFinding(text, 'Give it a backup retention period of at least one day. RDS restarts it for that.'),
     );
+  }
+  // A Multi-AZ instance takes its snapshots from the standby, and Aurora from its storage.
+  if (kind === 'instance' && !found.settings.multiAz) {
+    const text = `${component}: ${id} is a Single-AZ instance, so each snapshot briefly suspends its I/O`;
+    const remedy = 'If the node cannot tolerate that pause, make the instance Multi-AZ.';
+    findings.push({ ...toOkFinding(text), remedy });
   }
   return findings;
 }

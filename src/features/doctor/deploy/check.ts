@@ -21,7 +21,7 @@ export async function catchAccessDeniedAsWarning(
 ): Promise<readonly CheckFinding[]> {
   const findings = await catchErrorAsFinding(runCheck);
   return findings.map((finding) =>
-    finding.level !== 'ok' && ACCESS_DENIED_PATTERN.test(finding.text)
+    finding.level !== 'ok' && finding.isSkipped !== true && ACCESS_DENIED_PATTERN.test(finding.text)
       ? toWarnFinding(
           `not checked: ${finding.text}`,
           'Run this again with credentials that may read everything in the account.',

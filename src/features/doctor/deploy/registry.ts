@@ -1,5 +1,6 @@
 import { awsConfigCheck } from '../../checks/aws/aws-config.ts';
 import { drillsCheck } from '../../checks/aws/drills.ts';
+import { lambdaConcurrencyCheck } from '../../checks/aws/lambda-concurrency.ts';
 import { rdsCheck } from '../../checks/aws/rds.ts';
 import { snapshotQuotaCheck } from '../../checks/aws/snapshot-quota.ts';
 import type { DeployCheck } from './check.ts';
@@ -35,6 +36,7 @@ export const DEPLOY_CHECKS: readonly DeployCheck[] = [
   secretsCheck,
   secondBucketCheck,
   snapshotQuotaCheck,
+  lambdaConcurrencyCheck,
   rdsCheck,
   drillsCheck,
 ];
