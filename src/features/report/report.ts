@@ -6,6 +6,7 @@ import { getLastCompletePeriod, type Period, type PeriodUnit } from '../../core/
 import { type Report, ReportDocument } from '../../core/report/report.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
 import { isSameVault } from '../../core/vault.ts';
+import { listErrorCodes } from '../../io/outages.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { buildVaultReport } from '../../vault/reports/build.ts';
@@ -85,6 +86,17 @@ export const WrittenReport = z.object({
 });
 export type WrittenReport = z.infer<typeof WrittenReport>;
 
+/** A role that only reads, such as one with `grantRead`, is not meant to sign. Nothing is wrong with the key then. */
+function explainDeniedSignature(cause: unknown): never {
+  if (!listErrorCodes(cause).includes('AccessDeniedException')) throw cause;
+
+  throw new UsageError(
+    'these credentials may not sign the report: KMS denies kms:Sign, which `grantRead` does not include',
+    'Run it with --no-sign, and without --store. For signed reports, use a role with `grantRestore`, or let the stack write them: see docs/report.md#by-schedule.',
+    { cause },
+  );
+}
+
 /** Builds a report, signs it with the config's key, and writes it to new files. */
 export async function writeReport(ctx: VaultContext, request: WriteReportRequest): Promise<WrittenReport> {
   const { out = '.', sign = true, store = false } = request;
@@ -97,7 +109,8 @@ export async function writeReport(ctx: VaultContext, request: WriteReportRequest
     );
   if (out === '') throw new UsageError('--out is empty', 'Name the folder for the report.');
   const report = await buildReport(ctx, request);
-  const { name, files, document } = await sealReport(report, owner && (await openSigner(owner)));
+  const signer = owner && (await openSigner(owner));
+  const { name, files, document } = await sealReport(report, signer).catch(explainDeniedSignature);
   const folder = ctx.resolvePath(out);
   await mkdir(folder, { recursive: true }).catch((cause: unknown) => {
     throw new FileNotWritten(`the folder ${folder} cannot be created`, 'Name another folder with --out.', { cause });
