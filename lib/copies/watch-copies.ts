@@ -8,6 +8,7 @@ import { getAlarmName } from '../../src/core/deployed-names.ts';
 import type { InputOf } from '../../src/core/step.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
 import { addWarmUp, createSchedulesLast } from '../first-deployment.ts';
+import { addRolePermission } from '../grants.ts';
 import { scheduleHourlyCall } from '../schedule-starts.ts';
 import { StepLambda } from '../step-lambda.ts';
 import {
@@ -33,6 +34,11 @@ export class WatchCopies extends StepLambda<typeof watchCopies> {
       environment: getOwnVaultEnvironment(vault),
       grant: (role) => {
         allowReadingDocuments(role, vault);
+        addRolePermission(role, {
+          because: 'After a loss, it says when a lifecycle rule deletes the earlier versions.',
+          actions: ['s3:GetLifecycleConfiguration'],
+          resources: [vault.bucket.bucketArn],
+        });
         allowListingCopies(role);
         allowRecording(role, vault, `${AUDITS_PREFIX}own/*`, 'It records its audits.');
       },
