@@ -1,3 +1,4 @@
+import { COLD, isColdFinding } from '../../core/cold.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { FILE_CODES, type Finding } from '../../core/proof.ts';
@@ -16,7 +17,10 @@ export function formatVerifyResult(result: VerifyResult, render: RenderAdvice): 
   const hasChainFailed = [...chains, ...members].some((each) => each.status === 'violated');
   return [
     status === 'proven' ? formatSuccess(result) : formatProblems(result),
-    ...new Set(all.filter(({ code }) => code !== 'EXPIRED').map((each) => formatFinding(each, render))),
+    ...new Set(
+      all.filter(({ code }) => code !== 'EXPIRED' && code !== COLD).map((each) => formatFinding(each, render)),
+    ),
+    ...formatColdFiles(all, render),
     ...(isOtherKey ? ['Check that this is the vault’s public key. After a key rotation, give the old one too.'] : []),
     ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets, render)),
     ...(hasChainFailed ? [render('What to do about each problem of a chain: docs/members.md#verify-your-copy')] : []),
@@ -24,6 +28,18 @@ export function formatVerifyResult(result: VerifyResult, render: RenderAdvice): 
     ...(result.checkpointFile?.written === true ? [`checkpoint saved in ${result.checkpointFile.file}`] : []),
     ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${render(text)}`),
   ];
+}
+
+/** Years of cold files must not push a real problem off the screen. */
+const MAX_COLD_LINES = 10;
+
+function formatColdFiles(findings: readonly Finding[], render: RenderAdvice): string[] {
+  const lines = [...new Set(findings.filter(isColdFinding).map((each) => formatFinding(each, render)))];
+  if (lines.length === 0) return [];
+
+  const more = lines.length > MAX_COLD_LINES ? ' --json names them all.' : '';
+  const summary = `Not checked: ${formatCount(lines.length, 'file')} in cold storage (docs/cold-storage.md).${more}`;
+  return [...lines.slice(0, MAX_COLD_LINES), render(summary)];
 }
 
 const listFindings = ({ report: { sets, chains, members, findings } }: VerifyResult): Finding[] =>

@@ -3,6 +3,7 @@ import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import { READ_BACK_DAYS } from '../../../src/core/members/read-back.ts';
 import { Instant } from '../../../src/core/names.ts';
+import { ColdObject } from '../../../src/core/vault.ts';
 import { sha256 } from '../../../src/io/digest.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
@@ -82,6 +83,18 @@ describe('reading back delivered files', () => {
     }
     expect(unread.toSorted()).toEqual([0, 0, 0, 0, 0, 0, 1]);
     expect(store.keysRead).toHaveLength(held('bank-a').length - 1);
+  });
+
+  test('files that a member has archived count as unread, and are no fault', async () => {
+    const { store, week, member, newest } = await readable();
+    store.read = async (key) => {
+      const cause = new ColdObject(store.url, key, { command: 'thaw', name: key, isUnderWay: false });
+      throw new MemberUnavailable(cause.message, cause.remedy, { cause });
+    };
+
+    for (const end of await week()) expect(end).toEqual({ outcome: 'whole', objects: 0, bytes: 0 });
+    expect(await newest()).toMatchObject({ fault: null, newlyProven: 0 });
+    expect(await member()).toMatchObject({ state: 'active' });
   });
 
   test('after a month without audits, auditing a member’s bucket reads each file only once', async () => {
