@@ -7,6 +7,7 @@ import { findPostgres } from '../scripts/emulator/rds.ts';
 import { fetchInstance } from '../src/aws/snapshots/describe.ts';
 import { ExampleApp } from '../test/support/emulators/example-app.ts';
 import type { BenchResult } from './result.ts';
+import { CannotRun, POSTGRES_REMEDY } from './support/requirements.ts';
 import { computeMedian } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';
 
@@ -17,10 +18,10 @@ const ROUNDS = chooseSize(3, 1);
  * The figure includes the few seconds that the emulated RDS and the toy node take, so it is an upper bound.
  */
 export async function run(): Promise<BenchResult> {
-  const bin = findEmulatorBin('ministack');
+  const bin = findEmulatorBin('ministack') ?? '';
   const postgres = await findPostgres();
-  if (bin === undefined || postgres === undefined)
-    throw new Error('this needs PostgreSQL 14 or later, and the emulator: run scripts/install-emulators.sh');
+  if (postgres === undefined) throw new CannotRun(`PostgreSQL 14 or later is missing: ${POSTGRES_REMEDY}`);
+
   await using cleanup = new AsyncDisposableStack();
   const ministack = await startMinistack(join(bin, 'python'), { enforced: true, postgres });
   cleanup.defer(ministack.stop);

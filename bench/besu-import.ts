@@ -9,14 +9,14 @@ import { createBesuDriver, createBesuNode } from '../test/stories/ethereum/besu.
 import { buildQbftChain } from '../test/support/chain/qbft-chain.ts';
 import { pollUntilDefined } from '../test/support/processes.ts';
 import type { BenchResult } from './result.ts';
+import { BESU } from './support/requirements.ts';
 import { chooseSize } from './support/size.ts';
 
 const BLOCKS = chooseSize(10_000, 20);
 
 /** Imports empty QBFT blocks of four validators into Besu, then lets a second Besu sync them from it. Both times include the JVM's start. */
 export async function run(): Promise<BenchResult> {
-  const binary = process.env['LEDGERHOLD_BESU'];
-  if (binary === undefined) throw new Error('set LEDGERHOLD_BESU to the path of Besu');
+  const binary = BESU ?? '';
   const work = await mkdtemp(join(tmpdir(), 'ledgerhold-bench-'));
   const source = await createBesuNode(binary, work, 'source');
   const follower = await createBesuNode(binary, work, 'follower');

@@ -1,5 +1,5 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
@@ -7,6 +7,7 @@ import { createAccount, keccak, toQuantity } from '../test/fakes/quorum/accounts
 import { EMPTY_ROOT, NO_OMMERS } from '../test/fakes/quorum/blocks.ts';
 import { buildQbftChain } from '../test/support/chain/qbft-chain.ts';
 import type { BenchResult } from './result.ts';
+import { BESU, GETH } from './support/requirements.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { describeChainNode, runCli, writeConfig } from './support/sites.ts';
 import { chooseSize } from './support/size.ts';
@@ -15,9 +16,6 @@ const HISTORY = { short: chooseSize(5000, 10), long: chooseSize(50_000, 100) };
 const TAIL = chooseSize(1000, 5);
 const ROUNDS = chooseSize(3, 1);
 const KINDS = ['short', 'long'] as const;
-
-const { LEDGERHOLD_BESU: besu, LEDGERHOLD_GETH, LEDGERHOLD_CACHE = join(homedir(), '.cache/ledgerhold') } = process.env;
-const geth = LEDGERHOLD_GETH ?? join(LEDGERHOLD_CACHE, 'bin/geth-1.17.8');
 
 /** `resourceUsage` would include the memory of this process, which has all blocks when it forks. */
 const PRINT_MEMORY = `--import=data:text/javascript,let most = 0;
@@ -37,7 +35,7 @@ export async function run(): Promise<BenchResult> {
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-bench-'));
   const count = HISTORY.long + TAIL;
   const validators = Array.from({ length: 4 }, () => createAccount());
-  const chain = besu === undefined ? buildProofOfStakeChain(count) : buildQbftChain(validators, count);
+  const chain = BESU === undefined ? buildProofOfStakeChain(count) : buildQbftChain(validators, count);
   try {
     for (const kind of KINDS) await prepareSite(join(folder, kind), chain, HISTORY[kind]);
     const seconds = await measureInterleaved(ROUNDS, KINDS, (kind, round) =>
@@ -72,8 +70,8 @@ async function measureCommand(cwd: string, argv: readonly string[]): Promise<num
 async function prepareSite(cwd: string, { genesis, blocks }: Chain, history: number): Promise<void> {
   const backUp = async (last: number) => {
     await using node = await startFakeEthereumNode({ blocks: blocks.slice(0, last + 1), finalized: last });
-    const restore = { genesis: 'genesis.json', binary: besu ?? geth, storeState: true };
-    const nodes = [{ ...describeChainNode(node.url), client: besu === undefined ? 'geth' : 'besu', restore }];
+    const restore = { genesis: 'genesis.json', binary: BESU ?? GETH, storeState: true };
+    const nodes = [{ ...describeChainNode(node.url), client: BESU === undefined ? 'geth' : 'besu', restore }];
     writeConfig(cwd, { vault: { folder: 'vault' }, nodes });
     await writeFile(join(cwd, 'genesis.json'), JSON.stringify(genesis));
     await runCli(cwd, ['backup', '--slot', `to-${last}`]);

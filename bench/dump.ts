@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +7,7 @@ import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgr
 import { listToolFolders, parseMajorVersion } from '../src/io/postgres/tool-folder.ts';
 import type { BenchResult } from './result.ts';
 import { BINARY_TABLES, fillDatabase } from './support/large-database.ts';
+import { CannotRun, POSTGRES_REMEDY } from './support/requirements.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';
 
@@ -85,9 +86,10 @@ const SEAL_FILES = `find "$1" -type f ! -name '*.age' -print0 |
 /** The server with a `pg_dump` that has zstd. */
 async function requirePeerTools(server: ThrowawayPostgres): Promise<ThrowawayPostgres> {
   const found = await listToolFolders(['pg_dump'], server.tools, process.env);
-  const tools = found.find(({ major }) => major >= Math.max(16, parseMajorVersion(server.version)))?.folder;
-  if (tools === undefined || spawnSync('age', ['--version']).status !== 0)
-    throw new Error('this benchmark needs age, and pg_dump 16 or later');
+  const needed = Math.max(16, parseMajorVersion(server.version));
+  const tools = found.find(({ major }) => major >= needed)?.folder;
+  if (tools === undefined) throw new CannotRun(`pg_dump ${needed} or later is missing: ${POSTGRES_REMEDY}`);
+
   return { ...server, tools };
 }
 

@@ -1,4 +1,4 @@
-import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import type { BenchResult } from './result.ts';
 import { createChainVault } from './support/member-folders.ts';
+import { hasProgram } from './support/requirements.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';
 import { chooseSize } from './support/size.ts';
 
@@ -28,7 +29,7 @@ export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-fanout-'));
   try {
     await createChainVault(join(folder, 'vault'), SHAPE);
-    const hasRclone = spawnSync('rclone', ['version']).status === 0;
+    const hasRclone = hasProgram('rclone');
     if (hasRclone)
       await writeFile(
         join(folder, SUMS),
@@ -54,7 +55,7 @@ export async function run(): Promise<BenchResult> {
     const peer = hasRclone
       ? { name: 'five rclone copies, the better way', value: Math.min(...rclone.map(computeMedian)) }
       : floor;
-    if (!hasRclone) console.error('skipped: rclone, because it is not installed');
+    if (!hasRclone) console.error('rclone is missing: to compare with it, run `apt-get install rclone`');
     return {
       name: 'fanout',
       unit: 's',

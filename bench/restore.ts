@@ -150,7 +150,8 @@ async function printRunOverhead(cwd: string): Promise<void> {
 
 async function printPgBackRestTime(server: ThrowawayPostgres, cwd: string): Promise<void> {
   const pgBackRest = preparePgBackRest(server, cwd);
-  if (pgBackRest === undefined) return console.error('pgBackRest is not installed');
+  if (pgBackRest === undefined)
+    return console.error('pgBackRest is missing: to compare with it, run `apt-get install pgbackrest`');
   pgBackRest.backUp();
   const seconds = await measureSeconds(() => pgBackRest.restore('files'));
   rmSync(join(cwd, 'files'), { recursive: true });

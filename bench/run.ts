@@ -1,7 +1,7 @@
 import { globSync } from 'node:fs';
 import { LedgerholdError } from '../src/core/errors.ts';
 import type { BenchResult } from './result.ts';
-import { CannotRun } from './support/requirements.ts';
+import { CannotRun, listMissingPrograms } from './support/requirements.ts';
 
 /** Each file here exports `run`, and is a benchmark named after its path: `verify/seals.ts` is `verify-seals`. */
 const FILES = new Map(
@@ -16,11 +16,18 @@ const [name, ...flags] = process.argv.slice(2);
 if (name === undefined) {
   console.log(NAMES.join('\n'));
 } else if (NAMES.includes(name)) {
-  const { run } = (await import(`./${FILES.get(name)}`)) as { run: () => Promise<BenchResult> };
-  await run().then((result) => printResult(result, flags.includes('--json')), reportFailure);
+  await runBenchmark(name).then((result) => printResult(result, flags.includes('--json')), reportFailure);
 } else {
   console.error(`there is no benchmark ${name}; there are ${NAMES.join(', ')}`);
   process.exitCode = 2;
+}
+
+async function runBenchmark(benchmark: string): Promise<BenchResult> {
+  const missing = await listMissingPrograms(benchmark);
+  if (missing.length > 0) throw new CannotRun(missing.join('\n'));
+
+  const { run } = (await import(`./${FILES.get(benchmark)}`)) as { run: () => Promise<BenchResult> };
+  return run();
 }
 
 /** An error that says what to do, such as how to install PostgreSQL, needs no stack trace. */

@@ -30,9 +30,7 @@ const formatMegabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} 
  * The sum of two processes counts Node's own program twice, so the figure that counts each page once is beside it.
  */
 export async function run(): Promise<BenchResult> {
-  const binary = findVersitygw();
-  if (binary === undefined) throw new Error('run scripts/install-versitygw.sh');
-  const s3 = await startVersitygw(binary);
+  const s3 = await startVersitygw(findVersitygw() ?? '');
   const client = createS3Client(s3);
   try {
     await client.send(new CreateBucketCommand({ Bucket: 'nodes' }));

@@ -18,10 +18,8 @@ const MAX_LATENCY_MS = 50;
 
 /** Measures the latency of a 1 KB write to a bucket and a local log, against a bare conditional write. */
 export async function run(): Promise<BenchResult> {
-  const binary = findVersitygw();
-  if (binary === undefined) throw new Error('run scripts/install-versitygw.sh');
   const folder = mkdtempSync(join(process.env['BENCH_FOLDER'] ?? tmpdir(), 'ledgerhold-lightning-vault-'));
-  const s3 = await startVersitygw(binary);
+  const s3 = await startVersitygw(findVersitygw() ?? '');
   const client = createS3Client(s3);
   try {
     await client.send(new CreateBucketCommand({ Bucket: 'nodes' }));

@@ -3,8 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { hasRclone } from '../../bench/support/requirements.ts';
-import { findGeth } from '../support/chain/geth.ts';
+import { listMissingPrograms } from '../../bench/support/requirements.ts';
 
 const RUN = join(import.meta.dirname, '../../bench/run.ts');
 
@@ -25,20 +24,15 @@ const Result = z.strictObject({
   limit: Figure.optional(),
 });
 
-const lacksBesu = (name: string) => name.startsWith('besu-') && process.env['LEDGERHOLD_BESU'] === undefined;
-const names = await runBench();
-for (const name of names.filter(lacksBesu)) test.skip(`the benchmark ${name} (needs LEDGERHOLD_BESU)`, () => {});
+for (const name of await runBench()) {
+  const missing = await listMissingPrograms(name);
+  if (missing.length > 0) {
+    test.skip(`the benchmark ${name} (${missing.join('; ')})`, () => {});
+    continue;
+  }
 
-const lacksGeth = (name: string) => name === 'chain-recovery' && findGeth('1.17.8') === undefined;
-for (const name of names.filter(lacksGeth)) test.skip(`the benchmark ${name} (geth is not built)`, () => {});
-
-const lacksRclone = (name: string) => name === 'far' && !hasRclone();
-for (const name of names.filter(lacksRclone)) test.skip(`the benchmark ${name} (needs rclone)`, () => {});
-
-test.each(names.filter((name) => !lacksBesu(name) && !lacksGeth(name) && !lacksRclone(name)))(
-  'the benchmark %s runs at a tiny size, without recordings',
-  async (name) => {
+  test(`the benchmark ${name} runs at a tiny size, without recordings`, async () => {
     const lines = await runBench(name, '--tiny', '--json');
     expect(Result.parse(JSON.parse(lines.at(-1) ?? '')).name).toBe(name);
-  },
-);
+  });
+}

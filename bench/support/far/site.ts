@@ -4,9 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type LockingServer, startLockingServer } from '../../../test/support/emulators/locked-bucket.ts';
-import { isInstalled } from '../../../test/support/emulators/stores.ts';
 import type { BenchResult } from '../../result.ts';
-import { CannotRun, hasRclone } from '../requirements.ts';
 import { measureSeconds } from '../rounds.ts';
 import { runCli } from '../sites.ts';
 import { type FarProxy, startFarProxy } from './proxy.ts';
@@ -34,9 +32,6 @@ export interface FarSite extends AsyncDisposable, Pick<FarProxy, 'record'> {
 }
 
 export async function startFarSite(roundTripMs = 30): Promise<FarSite> {
-  if (!isInstalled('MinIO')) throw new CannotRun('MinIO is missing: run scripts/install-conda-servers.sh');
-  if (!hasRclone()) throw new CannotRun('rclone is missing: run `apt-get install rclone` or `brew install rclone`');
-
   const minio = await startLockingServer();
   const link = { roundTripMs, bytesPerSecond: BYTES_PER_SECOND };
   const { endpoint, record, stop } = await startFarProxy(minio.endpoint, link);
