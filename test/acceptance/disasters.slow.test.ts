@@ -162,6 +162,7 @@ nodes:
     },
     {
       name: 'a sequencer came back on an old disk',
+      isRepeat: true,
       lost: ['sync/sequencer'],
       copied: 'sequencer',
       happens: () => setBack('sequencer'),

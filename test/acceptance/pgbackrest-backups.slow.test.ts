@@ -26,6 +26,7 @@ import {
 } from '../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { SCHEMA, startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { testInLongRun } from '../support/seeds.ts';
 
 const IS_ROOT = process.getuid?.() === 0;
 const VIA = IS_ROOT ? 'runuser -u postgres --' : 'env';
@@ -241,26 +242,30 @@ nodes:
     await succeed('list');
   });
 
-  test('after a full pgBackRest backup fails its restore test, the next backup is full, not incremental', async () => {
-    await startAnew();
-    await succeed('backup', '--slot', 'good');
-    await configureParticipant('1 second');
-    await sleep(1100);
-    await succeed('backup', '--slot', 'damaged');
-    await rm(join(getBackupFolder('participant'), (await listLabels('participant')).at(-1) ?? '', 'bundle/1'));
-    await configureParticipant();
-    await succeed('backup', '--slot', 'incremental');
-    expect((await run('restore', 'test', '--set', 'bank/2')).text).toContain('is damaged');
-    expect((await runCli(['prune', '--json'], { cwd, env })).json()).toMatchObject({
-      ok: false,
-      nodes: [{ expired: [] }],
-    });
-    expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/1"/);
-    expect(await succeed('restore', 'plan', '--out', 'older.json')).toMatch(/bank\/3.*damaged/);
-    await succeed('backup', '--slot', 'repaired');
-    expect((await listLabels('participant')).at(-1)).toMatch(/F$/);
-    expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/4"/);
-  });
+  // In the gate, the next test finds the damage by a read, and test/core/kinds has a failed restore test.
+  testInLongRun(
+    'after a full pgBackRest backup fails its restore test, the next backup is full, not incremental',
+    async () => {
+      await startAnew();
+      await succeed('backup', '--slot', 'good');
+      await configureParticipant('1 second');
+      await sleep(1100);
+      await succeed('backup', '--slot', 'damaged');
+      await rm(join(getBackupFolder('participant'), (await listLabels('participant')).at(-1) ?? '', 'bundle/1'));
+      await configureParticipant();
+      await succeed('backup', '--slot', 'incremental');
+      expect((await run('restore', 'test', '--set', 'bank/2')).text).toContain('is damaged');
+      expect((await runCli(['prune', '--json'], { cwd, env })).json()).toMatchObject({
+        ok: false,
+        nodes: [{ expired: [] }],
+      });
+      expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/1"/);
+      expect(await succeed('restore', 'plan', '--out', 'older.json')).toMatch(/bank\/3.*damaged/);
+      await succeed('backup', '--slot', 'repaired');
+      expect((await listLabels('participant')).at(-1)).toMatch(/F$/);
+      expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/4"/);
+    },
+  );
 
   test('retention keeps the only sound full backup, also if the newer one was whole when it was last read', async () => {
     const readRecovery = async () =>

@@ -16,6 +16,7 @@ import { loadTestContext } from '../support/context.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { recover } from '../support/restore/recover.ts';
 import { SCHEMA, startToySynchronizer } from '../support/restore/toy-synchronizer.ts';
+import { onlyInLongRun } from '../support/seeds.ts';
 import { CRASH_SAFE_SETTINGS, queryValue } from '../support/sets/volume-databases.ts';
 
 const exec = promisify(execFile);
@@ -71,7 +72,7 @@ async function startOnVolume(volume: string, { port, tools }: ThrowawayPostgres)
 describeWithPostgres('a validator that is snapshotted under load is lost with our machine, and recovered', () => {
   test.each([
     ['on two volumes, where the wrong order is refused', 'app'],
-    ['on one volume, as Splice’s charts have it', 'participant'],
+    ...onlyInLongRun(['on one volume, as Splice’s charts have it', 'participant']),
   ] as const)('%s', async (_, appClaim) => {
     await using cleanUp = new AsyncDisposableStack();
     const cwd = cleanUp.adopt(await createSite(appClaim), (folder) => rm(folder, { recursive: true }));

@@ -93,7 +93,7 @@ describeWithEmulator('ministack', 'the CDK app, on an emulator that enforces IAM
     ...onlyInLongRun(['StartCapture', 's3:PutObject']),
     ['StartCapture', 'rds:CreateDBSnapshot'],
     ...onlyInLongRun(['PollCapture', 'rds:DescribeDBSnapshots']),
-    ['SealManifest', 'kms:Sign'],
+    ...onlyInLongRun(['SealManifest', 'kms:Sign']),
   ])('a backup on AWS fails if the Lambda %s lacks the IAM permission %s', async (name, action) => {
     const grantAgain = await withholdGrant(iam, name, action);
     try {

@@ -23,6 +23,7 @@ import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION } from '../support/emulators/ministack.ts';
 import { removeStacks, runLedgerhold } from '../support/emulators/operator.ts';
 import { password, startNodeWithAllKeys } from '../support/multichain.ts';
+import { testInLongRun } from '../support/seeds.ts';
 
 const chain = makeNetwork(60);
 
@@ -97,25 +98,29 @@ describeWithEmulator('ministack', 'a MultiChain backup, on an emulator that enfo
     expect(await network.run({ run: runAt('2026-11-24T17:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
   });
 
-  /** `docs/deploy.md`, "Nodes that come back or move", with the commands that stand there. */
-  test('a node keeps its Secrets Manager secret and backups when moved to another stack, or removed and re-added', async () => {
-    const node = nodeAt(master.origin, secret);
-    const before = await describeKeysSecret();
+  /** `docs/deploy.md`, "Nodes that come back or move", with its commands. The gate has lib/retained.slow.test.ts. */
+  testInLongRun(
+    'a node keeps its Secrets Manager secret and backups when moved to another stack, or removed and re-added',
+    async () => {
+      const node = nodeAt(master.origin, secret);
+      const before = await describeKeysSecret();
 
-    await takeUpAndDeploy(SYNCHRONIZER, node);
-    expect(await describeKeysSecret()).toEqual(before);
-    expect(await backUpInGroup(2, '2026-11-24T18:00:00Z')).toEqual({ status: 'SUCCEEDED' });
-    const moved = await describeKeysSecret();
+      await takeUpAndDeploy(SYNCHRONIZER, node);
+      expect(await describeKeysSecret()).toEqual(before);
+      expect(await backUpInGroup(2, '2026-11-24T18:00:00Z')).toEqual({ status: 'SUCCEEDED' });
+      const moved = await describeKeysSecret();
 
-    await removeStacks(network.ministack, network.app, ['Ledgerhold-acme-Group2']);
-    expect(await describeKeysSecret()).toEqual(moved);
+      await removeStacks(network.ministack, network.app, ['Ledgerhold-acme-Group2']);
+      expect(await describeKeysSecret()).toEqual(moved);
 
-    await takeUpAndDeploy(node, SYNCHRONIZER);
-    expect(await describeKeysSecret()).toEqual(moved);
-    expect(await backUpInGroup(1, '2026-11-24T19:00:00Z')).toEqual({ status: 'SUCCEEDED' });
-    expect((await describeKeysSecret()).ARN).toBe(before.ARN);
-    expect(await verifyBucketVault(network)).toMatchObject({ status: 0, json: { ok: true, sets: { length: 4 } } });
-  }, 1_500_000);
+      await takeUpAndDeploy(node, SYNCHRONIZER);
+      expect(await describeKeysSecret()).toEqual(moved);
+      expect(await backUpInGroup(1, '2026-11-24T19:00:00Z')).toEqual({ status: 'SUCCEEDED' });
+      expect((await describeKeysSecret()).ARN).toBe(before.ARN);
+      expect(await verifyBucketVault(network)).toMatchObject({ status: 0, json: { ok: true, sets: { length: 4 } } });
+    },
+    1_500_000,
+  );
 
   async function takeUpAndDeploy(...nodes: readonly string[]): Promise<void> {
     await writeFile(join(network.ministack.home, 'ledgerhold.yaml'), configOf(...nodes));

@@ -13,6 +13,7 @@ import {
 } from '../support/emulators/deployed-network.ts';
 import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { pollUntilDefined } from '../support/processes.ts';
+import { testInLongRun } from '../support/seeds.ts';
 
 /** A run each minute, so that a set is too old after a minute and a half; and a node whose identities need a secret. */
 const nodesWith = (secret: string) => `
@@ -132,46 +133,59 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
     expect(await raisedNow()).toEqual([]);
   });
 
-  test('the commands documented for the KEY_ENDANGERED alarm show the KMS key and its scheduled deletion', async () => {
-    const KeyId = watched.watched['ENVELOPE_KEY'] ?? '';
-    await network.kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }));
-    expect(await raisedNow()).toEqual(['KEY_ENDANGERED']);
-    const seen = await follow('KEY_ENDANGERED', { KEY_ARN: /the KMS key (arn:\S+)/ });
-    expect(seen).toMatch(
-      new RegExp(`${KeyId} is in danger \\(PendingDeletion, due \\d{4}-.*: synchronizer-1/\\S+ cannot be restored`),
-    );
-    expect(seen).toMatch(new RegExp(`^${KeyId}\\s+PendingDeletion\\s+\\d+`, 'm'));
-    expect(seen).toMatch(/"eventName": ?"ScheduleKeyDeletion"/);
-    await network.kms.send(new CancelKeyDeletionCommand({ KeyId }));
-    await network.kms.send(new EnableKeyCommand({ KeyId }));
-    expect(await raisedNow()).toEqual([]);
-  });
+  // The gate follows two runbooks. test/lambdas/watchdog raises the next three alarms there.
+  testInLongRun(
+    'the commands documented for the KEY_ENDANGERED alarm show the KMS key and its scheduled deletion',
+    async () => {
+      const KeyId = watched.watched['ENVELOPE_KEY'] ?? '';
+      await network.kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }));
+      expect(await raisedNow()).toEqual(['KEY_ENDANGERED']);
+      const seen = await follow('KEY_ENDANGERED', { KEY_ARN: /the KMS key (arn:\S+)/ });
+      expect(seen).toMatch(
+        new RegExp(`${KeyId} is in danger \\(PendingDeletion, due \\d{4}-.*: synchronizer-1/\\S+ cannot be restored`),
+      );
+      expect(seen).toMatch(new RegExp(`^${KeyId}\\s+PendingDeletion\\s+\\d+`, 'm'));
+      expect(seen).toMatch(/"eventName": ?"ScheduleKeyDeletion"/);
+      await network.kms.send(new CancelKeyDeletionCommand({ KeyId }));
+      await network.kms.send(new EnableKeyCommand({ KeyId }));
+      expect(await raisedNow()).toEqual([]);
+    },
+  );
 
-  test('the commands documented for the IDENTITY_UNREADABLE alarm show which secret was deleted, and when', async () => {
-    await watched.aws('secretsmanager', 'delete-secret', '--secret-id', secret, '--recovery-window-in-days', '7');
-    expect(await raisedNow()).toEqual(['validator-1_IDENTITY_UNREADABLE']);
-    const seen = await follow('IDENTITY_UNREADABLE', { SECRET: /the secret (\S+): / }, 'validator-1');
-    expect(seen).toContain(`the secret ${secret}: it is being deleted since 2`);
-    expect(seen).toContain('validator-client');
-    expect(seen).toContain('AWSCURRENT');
-    expect(seen).toMatch(/"eventName": ?"DeleteSecret"/);
-    await watched.aws('secretsmanager', 'restore-secret', '--secret-id', secret);
-    expect(await raisedNow()).toEqual([]);
-  });
+  testInLongRun(
+    'the commands documented for the IDENTITY_UNREADABLE alarm show which secret was deleted, and when',
+    async () => {
+      await watched.aws('secretsmanager', 'delete-secret', '--secret-id', secret, '--recovery-window-in-days', '7');
+      expect(await raisedNow()).toEqual(['validator-1_IDENTITY_UNREADABLE']);
+      const seen = await follow('IDENTITY_UNREADABLE', { SECRET: /the secret (\S+): / }, 'validator-1');
+      expect(seen).toContain(`the secret ${secret}: it is being deleted since 2`);
+      expect(seen).toContain('validator-client');
+      expect(seen).toContain('AWSCURRENT');
+      expect(seen).toMatch(/"eventName": ?"DeleteSecret"/);
+      await watched.aws('secretsmanager', 'restore-secret', '--secret-id', secret);
+      expect(await raisedNow()).toEqual([]);
+    },
+  );
 
-  test('the commands documented for the RPO_EXCEEDED alarm show that the backup schedule is disabled', async () => {
-    while ((await raised()).length < 2) await sleep(5_000);
-    expect(await raised()).toEqual(['synchronizer-1_mediator_RPO_EXCEEDED', 'synchronizer-1_participant_RPO_EXCEEDED']);
-    const seen = await follow('RPO_EXCEEDED', { BACKUP_ARN: /^(arn:aws:states:\S+:stateMachine:\S+)$/m });
-    const { Name } = await backupSchedule();
-    expect(seen).toMatch(new RegExp(`${Name}\\s+DISABLED`));
-    expect(seen.match(/DISABLED/g)).toHaveLength(1);
-    const before = await head();
-    expect(await runShellCommand('ledgerhold backup --node synchronizer-1', watched.reader)).toContain(
-      `synchronizer-1/${before + 1}`,
-    );
-    expect(await raised()).toEqual([]);
-  });
+  testInLongRun(
+    'the commands documented for the RPO_EXCEEDED alarm show that the backup schedule is disabled',
+    async () => {
+      while ((await raised()).length < 2) await sleep(5_000);
+      expect(await raised()).toEqual([
+        'synchronizer-1_mediator_RPO_EXCEEDED',
+        'synchronizer-1_participant_RPO_EXCEEDED',
+      ]);
+      const seen = await follow('RPO_EXCEEDED', { BACKUP_ARN: /^(arn:aws:states:\S+:stateMachine:\S+)$/m });
+      const { Name } = await backupSchedule();
+      expect(seen).toMatch(new RegExp(`${Name}\\s+DISABLED`));
+      expect(seen.match(/DISABLED/g)).toHaveLength(1);
+      const before = await head();
+      expect(await runShellCommand('ledgerhold backup --node synchronizer-1', watched.reader)).toContain(
+        `synchronizer-1/${before + 1}`,
+      );
+      expect(await raised()).toEqual([]);
+    },
+  );
 
   test('the commands documented for the SET_DAMAGED alarm show the missing RDS snapshot and its deletion', async () => {
     const { DBSnapshots = [] } = await network.rds.send(

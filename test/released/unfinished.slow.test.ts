@@ -12,6 +12,7 @@ import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { unpackRelease } from '../support/released.ts';
 import { formatToyNodeCommands } from '../support/restore/toy-node.ts';
+import { IS_LONG_RUN } from '../support/seeds.ts';
 
 /** The stored plan names it, and cannot be edited. */
 const PORT = 15_437;
@@ -41,6 +42,9 @@ const OPEN_RECOVERIES = [
   { release: 'tenth', startedAt: '2027-01-02T07:36:44.896Z' },
 ];
 
+/** The gate continues those of the oldest and the newest release. */
+const CONTINUED = OPEN_RECOVERIES.filter((_, index, all) => IS_LONG_RUN || index === 0 || index === all.length - 1);
+
 describeWithPostgres('a recovery that a release left open', () => {
   test.each(OPEN_RECOVERIES)('is shown by `status`, and can be given up ($release)', async ({ release, startedAt }) => {
     await using folder = await createTempFolder();
@@ -56,7 +60,7 @@ describeWithPostgres('a recovery that a release left open', () => {
     expect(JSON.stringify(await run('status'))).not.toMatch(/RestoreUnfinished|RECOVERY_OPEN/);
   });
 
-  test.each(OPEN_RECOVERIES)('is continued to its end, with a new stop ($release)', async ({ release, startedAt }) => {
+  test.each(CONTINUED)('is continued to its end, with a new stop ($release)', async ({ release, startedAt }) => {
     await using stack = new AsyncDisposableStack();
     const folder = stack.use(await createTempFolder());
     const server = stack.adopt(await startThrowawayPostgres(), (each) => each.stop());

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { IS_LONG_RUN, listSeeds } from '../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds, onlyInLongRun } from '../support/seeds.ts';
 import type { BugName } from '../support/simulation/bugs.ts';
 import { formatFailure, type Simulator, startSimulator } from '../support/simulation/run.ts';
 import type { YearKind } from '../support/simulation/year.ts';
@@ -33,7 +33,11 @@ test(
   TIMEOUT_MS,
 );
 
-test.each<YearKind>(['a validator under serve', 'a participant and its sequencer', 'a validator on AWS'])(
+test.each<YearKind>([
+  'a validator under serve',
+  ...onlyInLongRun('a participant and its sequencer'),
+  'a validator on AWS',
+])(
   'in an ordinary year of %s, only real trouble calls a person, and each remedy ends its finding',
   async (year) => {
     const { scenarios, failures } = await simulator.run(listSeeds(1), { year, isVerbose: isSingleSeed });
@@ -100,7 +104,6 @@ const CAUGHT_BY: Record<BugName, [oracle: RegExp, seed: number, year?: YearKind]
 /** These test the oracles and not the product, so the gate tries only a few. */
 const BUGS_IN_GATE: readonly string[] = [
   'the loss is stated too low',
-  'a deleted snapshot is ignored',
   'retention ignores the hold of a rollback',
 ] satisfies BugName[];
 

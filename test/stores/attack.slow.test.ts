@@ -26,6 +26,7 @@ import {
 import { readCodeBlocks } from '../support/guide.ts';
 import { type Loopback, serve } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
+import { IS_LONG_RUN } from '../support/seeds.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 import { appendEvent, queryValue, startVolumeDatabases } from '../support/sets/volume-databases.ts';
@@ -223,6 +224,9 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
     expect(stdout).toMatch(/because they expired.*\n {2}bank\/\d+ {2}20/);
     await expectRepaired(command);
   });
+
+  // The first attack shows what differs on versitygw.
+  if (name !== 'MinIO' && !IS_LONG_RUN) return;
 
   test('an overwrite of everything pages, the guide restores the node, and the page’s command repairs the vault', async () => {
     const dumps = await listDumps('first');

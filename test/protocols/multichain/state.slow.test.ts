@@ -10,6 +10,7 @@ import { PROGRAM } from '../../support/cli/fixture.ts';
 import { listHaltNotes } from '../../support/cli/halt-notes.ts';
 import { type ReplicaFixture, startReplicaFixture } from '../../support/multichain-replica.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
+import { onlyInLongRun } from '../../support/seeds.ts';
 import { describeWithMount, withSmallDisk } from '../../support/small-disk.ts';
 
 let fixture: ReplicaFixture;
@@ -70,7 +71,7 @@ describe('a replica that a backup stops', () => {
   });
 
   test.each([
-    ['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED'],
+    ...onlyInLongRun(['after the time limit', 'stopWithin: 10 seconds', undefined, 'REPLICA_NOT_STOPPED']),
     ['after an interruption', '', 'SIGINT', 'INTERRUPTED'],
   ] as const)(
     'a backup restarts a MultiChain replica that was slow to shut down, and only stopped %s',
@@ -151,9 +152,9 @@ describe('a backup that is killed', () => {
   test.each([
     ['while clients are being locked out', () => existsSync(at('closed')), 'doctor'],
     ['while the node is told to stop', () => existsSync(at('stopping')), 'backup'],
-    ['when the node has ended', async () => !(await fixture.isRunning()), 'doctor'],
+    ...onlyInLongRun(['when the node has ended', async () => !(await fixture.isRunning()), 'doctor']),
     ['while it copies', isCopying, 'serve --once'],
-    ['while the node starts', () => existsSync(at('starting')), 'backup'],
+    ...onlyInLongRun(['while the node starts', () => existsSync(at('starting')), 'backup']),
   ])(
     'if a backup is killed %s, the next command leaves the MultiChain replica running',
     async (_when, isThere, next) => {

@@ -8,7 +8,7 @@ import { uploadNextEntry } from '../../../../src/features/lightning/vault/ship.t
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
 import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
-import { onlyInLongRun } from '../../../support/seeds.ts';
+import { onlyInLongRun, testInLongRun } from '../../../support/seeds.ts';
 import { add, LogFixture } from '../log/fixture.ts';
 import { committedWrites, contentOf, RECORDINGS, recordedDatabase } from '../log/recordings.ts';
 import { MachinesFixture } from './fixture.ts';
@@ -55,7 +55,8 @@ afterEach(() => rmSync(folder, { recursive: true }));
       },
     );
 
-    test('a real Lightning database replicated straight to a vault is rebuilt on a new machine', async () => {
+    // The gate does the same with generated writes.
+    testInLongRun('a real Lightning database replicated straight to a vault is rebuilt on a new machine', async () => {
       await using machines = await MachinesFixture.in(folder, new MemoryVault());
       const old = await machines.start('old');
       for (const write of committedWrites('d-B')) await old.append(write);

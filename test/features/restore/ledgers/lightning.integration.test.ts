@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals';
 import type { Disturbance } from '../../../support/restore/disturbances.ts';
 import { createWorld, disturbEveryBoundary, HUMAN_DISTURBANCES } from '../../../support/restore/lightning-lab.ts';
 import type { LightningWorld as World } from '../../../support/restore/lightning-world.ts';
+import { IS_LONG_RUN } from '../../../support/seeds.ts';
 
 const ON_BOTH_ROUTES: Record<string, Disturbance<World>> = {
   'the node starts': (world) => world.start(),
@@ -29,7 +30,7 @@ test.each(Object.entries(WITH_REPLICA))('a Lightning node is recovered if, after
   expect(await disturbEveryBoundary(createWorld, disturb)).toEqual([]);
 });
 
-test.each(Object.entries(ON_BOTH_ROUTES))(
+test.each(Object.entries(ON_BOTH_ROUTES).filter(([name]) => IS_LONG_RUN || /starts|empty/.test(name)))(
   'its channels are closed safely if, after any step, %s',
   async (_, disturb) => {
     expect(await disturbEveryBoundary(() => createWorld('closing'), disturb)).toEqual([]);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
-import type { CantonSetup, CantonWorld } from '../../../support/restore/canton-world.ts';
+import type { CantonWorld } from '../../../support/restore/canton-world.ts';
 import { type Disturbance, disturbEveryBoundary, HUMAN_DISTURBANCES } from '../../../support/restore/disturbances.ts';
 import { IS_LONG_RUN } from '../../../support/seeds.ts';
 
@@ -19,19 +19,6 @@ const DISTURBANCES: Record<string, Disturbance<CantonWorld>> = {
   ...HUMAN_DISTURBANCES,
 };
 
-describe.each<[string, CantonSetup]>([
-  ['from a dump that lacks a DAR', { lacksDar: true }],
-  ['without a deployment', { isByHand: true }],
-  ['by pgBackRest', { isPhysical: true }],
-])('the recovery of a participant %s', (_, setup) => {
-  test.each(Object.entries(DISTURBANCES))(
-    'does no harm and ends well if, after any step, %s',
-    async (_name, disturb) => {
-      expect(await disturbEveryBoundary(() => World.create(setup), disturb)).toEqual([]);
-    },
-  );
-});
-
 test.each(Object.entries(DISTURBANCES).filter(([name]) => /node dies|old copy/.test(name)))(
   'the recovery of a participant that starts before its app does no harm and ends well if, after any step, %s',
   async (_, disturb) => {
@@ -39,8 +26,11 @@ test.each(Object.entries(DISTURBANCES).filter(([name]) => /node dies|old copy/.t
   },
 );
 
-// The gate plays what meets each list's own steps, and a long run everything.
+// The gate plays everything on the first list, and on the others what meets their own steps.
 describe.each<[string, () => Promise<CantonWorld>, RegExp]>([
+  ['a participant from a dump that lacks a DAR', () => World.create({ lacksDar: true }), /./],
+  ['a participant without a deployment', () => World.create({ isByHand: true }), /node starts|does the step/],
+  ['a participant by pgBackRest', () => World.create({ isPhysical: true }), /node starts|reboots|lost again/],
   ['a network', () => NetworkWorld.create(), /goes back/],
   ['an RDS instance that takes the old name', () => RdsWorld.create(), /node starts/],
   ['an RDS instance with a new name', () => RdsWorld.create({ hasNewNames: true }), /old copy|lost again/],

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { WorkflowReport } from '../../../../src/core/restore/workflow.ts';
 import { RdsParticipant } from '../../../support/restore/disturbed-rds.ts';
-import { listSeeds } from '../../../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds } from '../../../support/seeds.ts';
 
 /*
  * A person recovers a node in RDS, and does only what the output says. After each step the node restarts, the probe
@@ -165,8 +165,10 @@ function listFaults(world: RdsParticipant, result: Told | undefined, until?: num
 }
 
 describe.each(Object.entries(RUNNERS))('a disturbed recovery in RDS through %s', (_, createRunner) => {
-  // Three seeds in a row give each step each disturbance.
-  test.each(listSeeds(3))('loses no commit silently, and claims only what it saw (seed %d)', async (seed) => {
+  // Three seeds in a row give each step each disturbance. The CLI has the same loop, and one seed in the gate.
+  const seeds = listSeeds(IS_LONG_RUN || createRunner === createWorkflowRunner ? 3 : 1);
+
+  test.each(seeds)('loses no commit silently, and claims only what it saw (seed %d)', async (seed) => {
     await using world = await RdsParticipant.create();
     const told = await recover(world, createRunner(world), seed);
     expect(listFaults(world, told.at(-1))).toEqual([]);

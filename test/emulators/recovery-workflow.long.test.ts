@@ -13,7 +13,6 @@ import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emul
 import { describeOnLinux } from '../support/platform.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
-import { testInLongRun } from '../support/seeds.ts';
 
 const HALTED = 86_400;
 
@@ -28,6 +27,7 @@ async function listLambdaProcesses({ home }: Ministack): Promise<number[]> {
   return found;
 }
 
+// In the gate, the AWS demo recovers through the workflow, and workflow.integration.test.ts kills invocations.
 describeWithEmulator('ministack', 'the recovery workflow, with IAM enforced', (python) => {
   describeOnLinux('in the example app', () =>
     describeWithPostgres('with PostgreSQL', () => {
@@ -109,7 +109,7 @@ describeWithEmulator('ministack', 'the recovery workflow, with IAM enforced', (p
         assertNothingDenied(ministack);
       });
 
-      testInLongRun('by default, the transaction log recovers every commit up to the node’s stop', async () => {
+      test('by default, the transaction log recovers every commit up to the node’s stop', async () => {
         const { node } = example;
         await node.start();
         await node.stop();
