@@ -1,4 +1,4 @@
-import { hash } from 'node:crypto';
+// decisions/0023-what-tests-share.md explains each departure from Jest's defaults.
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 
@@ -10,35 +10,40 @@ process.env.CDK_CONTEXT_JSON = JSON.stringify({ 'aws:cdk:disable-creation-stack-
 // No SDK may ask a metadata service for credentials.
 process.env.AWS_EC2_METADATA_DISABLED = 'true';
 process.env.METADATA_SERVER_DETECTION = 'none';
-// Each command would parse the machine's certificates, and no test calls a host that needs them.
+// No test may depend on the machine's own certificates.
 delete process.env.AWS_CA_BUNDLE;
 // A recovery would watch its node for ten seconds.
 process.env.LEDGERHOLD_STAY = '0';
-// The bundler and several servers are written in Go.
-process.env.GOGC ??= '300';
 // Dozens of tests start `node`, each time with the same hundreds of modules.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
-// To start a program, a worker copies its page tables, which takes a seventh of the time with huge pages.
+// To start a program, a worker copies its page tables, which is several times faster with huge pages.
 process.env.GLIBC_TUNABLES =
   'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=134217728';
 
 // One more than there are cores, because many tests wait for a disk or another process.
 const maxWorkers = availableParallelism() + 1;
 
-const shared = {
-  // It names Jest's caches, which the projects of a checkout share.
-  id: hash('sha1', import.meta.dirname),
-  roots: ['bench', 'bin', 'lambdas', 'lib', 'scripts', 'src', 'test'].map((folder) => `<rootDir>/${folder}`),
+// Without these, each file has Jest's own environment and runtime.
+const moduleSharing = {
   testEnvironment: '<rootDir>/test/runner/environment.js',
+  // Jest would clear the objects that later files still use.
   testEnvironmentOptions: { globalsCleanup: 'off' },
   runtime: '<rootDir>/test/runner/runtime.js',
+};
+
+const swcOptions = {
+  sourceMaps: true,
+  jsc: { target: 'es2023', parser: { syntax: 'typescript' } },
+  module: { type: 'es6' },
+};
+
+const shared = {
+  ...(process.env.LEDGERHOLD_OWN_SANDBOXES ? {} : moduleSharing),
+  roots: ['bench', 'bin', 'lambdas', 'lib', 'scripts', 'src', 'test'].map((folder) => `<rootDir>/${folder}`),
   extensionsToTreatAsEsm: ['.ts'],
-  transform: { '^.+\\.ts$': '<rootDir>/test/runner/transform.js' },
+  transform: { '^.+\\.ts$': ['@swc/jest', swcOptions] },
   setupFilesAfterEnv: ['<rootDir>/test/runner/setup.js'],
-  moduleNameMapper: {
-    '^fast-check$': '<rootDir>/test/runner/fast-check.js',
-    '^\\.\\./locales/index\\.js$': '<rootDir>/test/runner/no-locales.js',
-  },
+  moduleNameMapper: { '^fast-check$': '<rootDir>/test/runner/fast-check.js' },
   clearMocks: true,
   // See test/support/clock.ts.
   globals: { TEST_CLOCK: 'running' },
@@ -89,5 +94,9 @@ export default {
   workerGracefulExitTimeout: 30_000,
   // One limit for all, and only for what hangs: a machine that has others to do takes its time.
   testTimeout: 600_000,
-  coverageProvider: 'v8',
+  // With V8's coverage, Jest would keep each test file's copy of the sources in memory until the run ends.
+  coverageProvider: 'babel',
+  // The console's page runs only in a browser.
+  collectCoverageFrom: ['{lambdas,lib,src}/**/*.ts', '!**/*.d.ts', '!src/web/page/**'],
+  coverageReporters: ['text-summary', 'lcov'],
 };

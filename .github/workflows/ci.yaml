@@ -58,6 +58,11 @@ jobs:
         with:
           name: cpu-seconds-${{ strategy.job-index }}
           path: cpu-seconds.log
+      - if: always() && matrix.run == 'long quick'
+        uses: actions/upload-artifact@v4
+        with:
+          name: coverage
+          path: coverage
 
   # What a cloud team and a member run on a laptop. This job has not run yet.
   macos:

@@ -15,8 +15,6 @@ const CPU_LOG = process.env.LEDGERHOLD_CPU_LOG;
 // jest.config.js sets it for the workers. The programs that tests start, and whose memory they measure, go without.
 delete process.env.GLIBC_TUNABLES;
 
-const STACK_FRAMES = 15;
-
 /** Of this process and its ended children: fields 14 to 17 in proc_pid_stat(5), in hundredths of a second. */
 function readCpuSeconds() {
   const fieldsAfterName = readFileSync('/proc/self/stat', 'utf8').split(') ').at(-1).split(' ');
@@ -46,14 +44,8 @@ class Sandbox extends TestEnvironment {
     this.#cpuAtStart = CPU_LOG ? readCpuSeconds() : 0;
     Object.assign(this.global, projectConfig.globals);
     // The others keep the real order in which the threads answer, as the built program does.
-    switchQuickReads(['unit', 'smoke', 'integration', 'slow'].includes(projectConfig.displayName.name));
+    switchQuickReads(['unit', 'smoke', 'integration'].includes(projectConfig.displayName.name));
     return this;
-  }
-
-  /** Jest records 100 frames, and the CDK formats a stack trace for many of its constructs. */
-  setup() {
-    Error.stackTraceLimit = STACK_FRAMES;
-    this.global.Error.stackTraceLimit = STACK_FRAMES;
   }
 
   async teardown() {
@@ -105,8 +97,7 @@ export default function selectSandbox(config, context) {
   const { projectConfig, globalConfig } = config;
   const { testPath } = context;
   // Kept modules would miss an edit, and be missing from the coverage of later files.
-  const isSharingOff =
-    globalConfig.watch || globalConfig.watchAll || globalConfig.collectCoverage || process.env.LEDGERHOLD_OWN_SANDBOXES;
+  const isSharingOff = globalConfig.watch || globalConfig.watchAll || globalConfig.collectCoverage;
   if (isSharingOff || needsOwnSandbox(testPath)) return new Sandbox(config, context).startFile(projectConfig, testPath);
   shared ??= new SharedSandbox(config, context);
   return shared.startFile(projectConfig, testPath);

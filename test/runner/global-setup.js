@@ -1,11 +1,10 @@
 // oxlint-disable import/no-default-export -- Jest loads the default export.
-import { chmodSync, mkdirSync, mkdtempSync, symlinkSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { listToolFolders } from '../../src/io/postgres/tool-folder.ts';
 
 /** Creates the folder in which the processes of one test run share their work (see `bundle-once.js`). */
-export default async function createRunFolder() {
+export default function createRunFolder() {
   process.env.LEDGERHOLD_TEST_RUN = mkdtempSync(join(tmpdir(), 'ledgerhold-test-run-'));
   // Under root, PostgreSQL's user writes the templates of `initdb-once.sh`.
   const templates = join(process.env.LEDGERHOLD_TEST_RUN, 'initdb');
@@ -17,14 +16,4 @@ export default async function createRunFolder() {
   // Keeps state files out of the real home folder.
   process.env.XDG_STATE_HOME = join(process.env.LEDGERHOLD_TEST_RUN, 'state');
   delete process.env.STATE_DIRECTORY;
-  await linkPsql(join(process.env.LEDGERHOLD_TEST_RUN, 'bin'));
-}
-
-/** Debian's `psql` is a Perl script, which takes longer than the program that it starts. */
-async function linkPsql(bin) {
-  const [tools] = await listToolFolders(['psql'], undefined, process.env);
-  if (!tools?.folder.startsWith('/usr/lib/postgresql/')) return;
-  mkdirSync(bin);
-  symlinkSync(join(tools.folder, 'psql'), join(bin, 'psql'));
-  process.env.PATH = `${bin}:${process.env.PATH}`;
 }

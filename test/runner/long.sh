@@ -6,6 +6,9 @@ parts='quick simulation models acceptance emulators servers extras'
 
 run_jest() { node --run jest -- "$@"; }
 
+# With Jest's own environment and runtime, to show that no test depends on what the files share in the gate.
+run_isolated() { LEDGERHOLD_OWN_SANDBOXES=1 node --run jest -- "$@"; }
+
 # run_seeded GREP_ARGUMENT…: of the slow files, only those that a seed or LEDGERHOLD_TIMES changes.
 run_seeded() {
   # shellcheck disable=SC2046
@@ -14,7 +17,7 @@ run_seeded() {
 
 run_part() {
   case $1 in
-    quick) run_jest --selectProjects unit smoke integration --randomize ;;
+    quick) run_isolated --selectProjects unit smoke integration --randomize --coverage ;;
     simulation) run_jest --selectProjects model --testPathPatterns '/test/simulation/' ;;
     models) run_jest --selectProjects model --testPathIgnorePatterns '/test/simulation/' ;;
     acceptance) run_seeded '^test/acceptance/' ;;

@@ -13,9 +13,16 @@ const BLOCKING_READS = {
 };
 
 let isOn = false;
+let isInstalled = false;
 
+/** A worker that never switches them on keeps Node's own functions. */
 export function switchQuickReads(on) {
   isOn = on;
+  if (!on || isInstalled) return;
+
+  for (const [name, readBlocking] of Object.entries(BLOCKING_READS)) replaceRead(name, readBlocking);
+  fs.promises.open = open;
+  isInstalled = true;
 }
 
 /** Reading a pipe would wait for its writer. */
@@ -27,7 +34,7 @@ function isRegularFile(path) {
   }
 }
 
-for (const [name, readBlocking] of Object.entries(BLOCKING_READS)) {
+function replaceRead(name, readBlocking) {
   const readInPool = fs.promises[name];
   fs.promises[name] = async (path, options) => {
     const isQuick = isOn && options?.signal === undefined && (name !== 'readFile' || isRegularFile(path));
@@ -41,7 +48,8 @@ for (const [name, readBlocking] of Object.entries(BLOCKING_READS)) {
 const VAULT_READ = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
 
 const { open: openInPool } = fs.promises;
-fs.promises.open = async (path, flags, mode) => {
+
+async function open(path, flags, mode) {
   if (!isOn || flags !== VAULT_READ) return openInPool(path, flags, mode);
   await nextTurn();
   const descriptor = fs.openSync(path, flags);
@@ -55,4 +63,4 @@ fs.promises.open = async (path, flags, mode) => {
     close,
     [Symbol.asyncDispose]: close,
   };
-};
+}

@@ -1,2 +1,0 @@
-// Stands for zod's dozens of translations. Nothing uses them, and each test file would load them all again.
-export {};
