@@ -30,6 +30,7 @@ import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emul
 import { encryptBucket } from '../support/emulators/operator.ts';
 import { destroySite, findPrinted, openEmulatorSite, type Site } from '../support/emulators/site.ts';
 import { copySnapshotsBetweenFakes } from '../support/restore/lost-region.ts';
+import { onlyInLongRun, testInLongRun } from '../support/seeds.ts';
 
 /** Where the second vault of each story is. */
 const PLACES = {
@@ -37,6 +38,8 @@ const PLACES = {
   key: { account: '333333333333', region: 'eu-west-1' },
 };
 type Story = keyof typeof PLACES;
+/** In the gate, the stolen key's story also moves to another Region, and `cdk-app.slow.test.ts` continues in a second vault. */
+const STORIES: readonly Story[] = [...onlyInLongRun('region'), 'key'];
 const DATABASES = ['acme-participant', 'acme-mediator'];
 const clock = { now: () => new Date() };
 /** Marks the config that the thief has signed. */
@@ -67,13 +70,12 @@ async function deploy(site: Site, config: object, ...stacks: string[]) {
  */
 describeWithEmulator('ministack', 'a network whose first buckets, keys and secrets are gone', (python) => {
   const stops: (() => unknown)[] = [];
-  let seconds: Record<Story, Second>;
+  const seconds = {} as Record<Story, Second>;
   let fixture: CliFixture;
   let chain: DemoChain;
   let oldSecret: string;
   let oldKey: string;
   let theft: string;
-  let queue: Promise<unknown> = Promise.resolve();
 
   async function createSecret({ connection }: Site): Promise<string> {
     const command = new CreateSecretCommand({ Name: 'validator', SecretString: fixture.secret });
@@ -163,12 +165,12 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     Object.assign(first.variables, fixture.env);
     const config = await buildFirstConfig(first);
     const app = await deploy(first, config, '--all');
-    const [region, key] = await Promise.all([
-      deploySecondVault(emulator, 'region', config),
-      deploySecondVault(emulator, 'key', config),
+    await Promise.all([
+      ...STORIES.map(async (story) => {
+        seconds[story] = await deploySecondVault(emulator, story, config);
+      }),
       backUpFirstAccount(first),
     ]);
-    seconds = { region, key };
 
     const published = JSON.parse(await app.output(CONFIG_OUTPUT));
     const vault = createS3Vault({ client: first.s3, ...published.vault.s3 });
@@ -195,7 +197,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     // Its key and secret must be found by their ARNs, whatever the default Region is.
     await first.run('ledgerhold backup --node validator-1', { env: { AWS_REGION: 'us-east-1' } });
     for (const second of Object.values(seconds)) await copyMissingVaultObjects(vault, second.vault);
-    await store(key, { ...published, timeZone: THIEFS_ZONE });
+    await store(seconds.key, { ...published, timeZone: THIEFS_ZONE });
     await chain.grow(40);
     expect(await destroySite(first)).toEqual({ buckets: 2, keys: 4, secrets: 1 });
   }, 1_800_000);
@@ -255,36 +257,37 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     return { vault: await app.output('Vault'), chain: exported.seq, validator: /validator-1\/\d/.exec(dumped)?.[0] };
   }
 
-  /** One story at a time, because the emulator kills a running Lambda when another account creates one of its name. */
-  function backUpAgain(...args: Parameters<typeof deployAndBackUp>) {
-    const result = queue.then(() => deployAndBackUp(...args));
-    queue = result.catch(() => undefined);
-    return result;
-  }
+  testInLongRun(
+    'after losing a Region, nodes are backed up in another once they are restored, before the take-over or after the deployment',
+    async () => {
+      const { owner, site, address } = seconds.region;
+      const access = `--vault '${address}' --public-key ${oldKey} --identity identity.txt`;
+      const tested = await owner.run(`ledgerhold restore test --verbose --node validator-1 ${access}`);
+      expect(tested).toContain('copy-drills/validator-1/00000001.json');
+      const steps = await fetchConfig(site, address);
+      expect(steps).toMatch(/--take-over.*cdk deploy.*restore run/s);
+      await restoreOtherNodes('region', steps);
+      const taken = await site.run(findPrinted(steps, /take-over/));
+      expect(taken).toContain('Deleted the stack Ledgerhold-acme-Second');
+      expect(taken).toContain('Backups of validator-1 are paused');
+      const afterDeploy = async () => {
+        const refused = { status: 5, env: fixture.env };
+        await site.run('ledgerhold restore resume --node validator-1', refused);
+        expect(await site.run('ledgerhold backup --node validator-1', refused)).toContain('may be empty');
+        expect(await restoreValidator(site, steps)).toContain('validator-1/2');
+      };
+      const vault = 's3://acme-region/acme';
+      expect(await deployAndBackUp('region', steps, afterDeploy)).toEqual({
+        vault,
+        chain: 2,
+        validator: 'validator-1/3',
+      });
+      expect(parse(await site.readConfig()).aws).toMatchObject({ ...PLACES.region, regionInNames: true });
+    },
+    1_800_000,
+  );
 
-  test.concurrent('after losing a Region, nodes are backed up in another once they are restored, before the take-over or after the deployment', async () => {
-    const { owner, site, address } = seconds.region;
-    const access = `--vault '${address}' --public-key ${oldKey} --identity identity.txt`;
-    const tested = await owner.run(`ledgerhold restore test --verbose --node validator-1 ${access}`);
-    expect(tested).toContain('copy-drills/validator-1/00000001.json');
-    const steps = await fetchConfig(site, address);
-    expect(steps).toMatch(/--take-over.*cdk deploy.*restore run/s);
-    await restoreOtherNodes('region', steps);
-    const taken = await site.run(findPrinted(steps, /take-over/));
-    expect(taken).toContain('Deleted the stack Ledgerhold-acme-Second');
-    expect(taken).toContain('Backups of validator-1 are paused');
-    const afterDeploy = async () => {
-      const refused = { status: 5, env: fixture.env };
-      await site.run('ledgerhold restore resume --node validator-1', refused);
-      expect(await site.run('ledgerhold backup --node validator-1', refused)).toContain('may be empty');
-      expect(await restoreValidator(site, steps)).toContain('validator-1/2');
-    };
-    const vault = 's3://acme-region/acme';
-    expect(await backUpAgain('region', steps, afterDeploy)).toEqual({ vault, chain: 2, validator: 'validator-1/3' });
-    expect(parse(await site.readConfig()).aws).toMatchObject({ ...PLACES.region, regionInNames: true });
-  }, 1_800_000);
-
-  test.concurrent('after a signing key is stolen, nodes are restored from before the theft, and back up to a new vault', async () => {
+  test('after a signing key is stolen, nodes are restored from before the theft, and back up to a new vault', async () => {
     const { site, address } = seconds.key;
     const steps = await fetchConfig(site, `${address}&asOf=${theft}`);
     expect(await site.readConfig()).not.toContain(THIEFS_ZONE);
@@ -303,7 +306,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
       return document.toString();
     });
     const vault = expect.stringMatching(/^s3:\/\/ledgerhold-acme-/);
-    expect(await backUpAgain('key', next)).toEqual({ vault, chain: 1, validator: 'validator-1/1' });
+    expect(await deployAndBackUp('key', next)).toEqual({ vault, chain: 1, validator: 'validator-1/1' });
     expect(await site.readConfig()).not.toContain(oldKey);
     expect(await readFile(join(site.home, 'outputs.json'), 'utf8')).not.toContain(oldKey);
   }, 1_800_000);
