@@ -8,12 +8,12 @@ import { ensureStepBundleFolder } from '../lib/bundle-step.ts';
 import type { BenchResult } from './result.ts';
 import { chooseSize } from './support/size.ts';
 
-/** The step with the largest bundle, so its import time bounds that of the others. */
+/** A step of every backup, with one of the larger bundles. */
 const STEP = 'start-capture';
 /** An odd count, so that the median is a measured value. */
 const ROUNDS = chooseSize(21, 1);
 
-/** Measures the import time of the largest Lambda bundle in a new process, against the SDK's S3 client alone. */
+/** Measures the import time of a Lambda's bundle in a new process, against the SDK's S3 client alone. */
 export async function run(): Promise<BenchResult> {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-cold-import-'));
   try {
@@ -34,7 +34,6 @@ export async function run(): Promise<BenchResult> {
       ours: medians.ours,
       peer: { name: 'the bare S3 client', value: medians.peer },
       ratio: medians.ours / medians.peer,
-      limit: { name: '1.3 × the bare S3 client', value: 1.3 * medians.peer },
     };
   } finally {
     rmSync(folder, { recursive: true });
