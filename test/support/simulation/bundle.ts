@@ -4,13 +4,13 @@ import { build, type Plugin } from 'esbuild';
 
 const ROOT = join(import.meta.dirname, '../../..');
 
-/** Bundles `worker.ts` with the product, in which the functions that `replaceFunction` names can be replaced. */
-export async function bundleWorker(outfile: string): Promise<void> {
+/** Bundles a worker with the product, in which the functions that `replaceFunction` names can be replaced. */
+export async function bundleWorker(outfile: string, entry = 'worker.ts'): Promise<void> {
   const files = await readdir(import.meta.dirname);
   const sources = await Promise.all(files.map((file) => readFile(join(import.meta.dirname, file), 'utf8')));
   const names = [...sources.join('\n').matchAll(/\breplaceFunction\(\s*(\w+),/g)].map(([, name = '']) => name);
   await build({
-    entryPoints: [join(import.meta.dirname, 'worker.ts')],
+    entryPoints: [join(import.meta.dirname, entry)],
     outfile,
     bundle: true,
     platform: 'node',
