@@ -400,7 +400,8 @@ export const ALARMS = {
   },
   SNAPSHOT_QUOTA: {
     level: 'notify',
-    means: 'more than 70 % of the account’s quota of manual snapshots is used; at 100 % no run succeeds',
+    means:
+      'more than 70 % of the account’s quota of manual snapshots is used, or `snapshotQuota` overstates it; at 100 % no run succeeds',
     serve: false,
     aws: { ...measured, metric: createGaugeMetric('SnapshotQuotaUsed'), each: 'network', threshold: 70 },
   },
