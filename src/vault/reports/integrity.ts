@@ -45,7 +45,7 @@ export async function assessIntegrity(facts: ReportFacts): Promise<Control> {
   const text =
     problems.length === 0
       ? 'Keys, restore tests, delivery receipts and the other records passed verification.'
-      : `Verification of the vault as a whole found ${formatCount(problems.length, 'problem')}.`;
+      : `Verification of the vault as a whole found ${describeOutcome(problems)}`;
   const gaps = verified.findings.filter(({ code }) => code === GAP_ACCEPTED);
   const evidence = nodes.map(({ manifests }) => manifests.at(-1));
   return buildControl(HEADING, [
