@@ -1,4 +1,4 @@
-import { Annotations } from 'aws-cdk-lib';
+import { Annotations, AspectPriority, Aspects } from 'aws-cdk-lib';
 import { CfnRoute, CfnSubnet, CfnVPCEndpoint, Subnet } from 'aws-cdk-lib/aws-ec2';
 import type { Construct } from 'constructs';
 
@@ -7,6 +7,16 @@ export function listMissingEndpoints(all: readonly Construct[], vpcId: string, s
   const endpoints = all.filter((each) => each instanceof CfnVPCEndpoint).filter((each) => each.vpcId === vpcId);
   const present = JSON.stringify(endpoints.map(({ stack, serviceName }) => stack.resolve(serviceName)));
   return services.filter((each) => !present.includes(`.${each}"`));
+}
+
+const networkParts = new WeakMap<Construct, readonly Construct[]>();
+
+/** The app's subnets, routes and endpoints. Searching the app again for each probe would take quadratic time. */
+function listNetworkParts(root: Construct): readonly Construct[] {
+  const isPart = (each: Construct) => [Subnet, CfnRoute, CfnVPCEndpoint].some((type) => each instanceof type);
+  const parts = networkParts.get(root) ?? root.node.findAll().filter(isPart);
+  networkParts.set(root, parts);
+  return parts;
 }
 
 /**
@@ -19,8 +29,11 @@ export function requireApiRoutes(
   subnetIds: readonly string[],
   services: readonly string[],
 ): void {
+  const { root } = scope.node;
+  // An aspect runs before the validations of each synthesis, and an app may change between two.
+  Aspects.of(scope).add({ visit: () => networkParts.delete(root) }, { priority: AspectPriority.READONLY });
   const validate = (): string[] => {
-    const all = scope.node.root.node.findAll();
+    const all = listNetworkParts(root);
     const gaps = subnetIds.map((id) => findRouteGap(all, id, services)).filter(({ missing }) => missing.length > 0);
     const gap = gaps.find(({ isCertain }) => isCertain) ?? gaps[0];
     if (gap === undefined) return [];

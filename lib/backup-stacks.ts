@@ -5,6 +5,7 @@ import type { GroupBackup } from './group-backup.ts';
 import { NetworkStack } from './network-stack.ts';
 import type { Settings } from './props.ts';
 import { createParts, type StackPart } from './stacks/parts.ts';
+import { enforceTemplateLimits } from './stacks/template-limits.ts';
 
 type VaultStack = Stack & { readonly backup: GroupBackup };
 
@@ -14,6 +15,8 @@ export function createBackupStacks(app: App, config: Config, document?: Settings
   const stacks: Stack[] = [];
   const place = ({ kind, id, title }: StackPart) => {
     const stack = new NetworkStack(app, config, getStackName(network, kind), `Ledgerhold: ${title} ${network}`);
+    // Only these grow with the whole network.
+    if (stacks.length === 0 || kind === 'Drills') enforceTemplateLimits(stack, 'config');
     stacks.push(stack);
     return [stack, id] as const;
   };

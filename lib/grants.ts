@@ -5,7 +5,7 @@ import type { LogGroup } from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
 import { buildViaServicePattern } from '../src/core/partitions.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
-import { watchPolicyLimits } from './policy-limits.ts';
+import { watchOwnRoleLimits } from './policy-limits.ts';
 
 /** One IAM permission. Actions have no wildcards; resource wildcards must not match what belongs to others. */
 export interface Grant {
@@ -30,7 +30,7 @@ export function addRolePermission(role: Role, grant: Grant): void {
     }),
   );
   acknowledgeWildcards(role, resources, because);
-  watchPolicyLimits(role);
+  watchOwnRoleLimits(role);
   granted.set(role, [...getRecordedGrants(role), grant]);
 }
 

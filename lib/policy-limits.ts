@@ -10,6 +10,8 @@ const MANAGED_LIMIT = 6_144;
 const USE_OWN_ROLE =
   'Give the grant to a role of this app, and let people assume that role: see "Identity Center" in docs/cdk.md.';
 
+const DIVIDE_NODES = 'This is a role of Ledgerhold: divide the nodes between more stacks or networks, as in docs/fleet.md.';
+
 /** The usual length of what CloudFormation puts in. */
 const PSEUDO_PARAMETERS: Readonly<Record<string, number>> = {
   'AWS::Partition': 3,
@@ -30,10 +32,16 @@ function fillIntrinsics(value: unknown): unknown {
   if (key === 'Ref') return 'x'.repeat(PSEUDO_PARAMETERS[String(argument)] ?? NAME_CHARACTERS);
   if (key === 'Fn::Join') {
     const [separator, parts] = argument as [string, unknown];
-    return [fillIntrinsics(parts)].flat().join(separator);
+    return [parts].flat().map(fillJoinedPart).join(separator);
   }
   if (key.startsWith('Fn::')) return 'x'.repeat(ARN_CHARACTERS);
   return Object.fromEntries(entries.map(([name, each]) => [name, fillIntrinsics(each)]));
+}
+
+/** Inside an ARN, a value from another stack is a name. */
+function fillJoinedPart(part: unknown, index: number): unknown {
+  const isImported = ['Fn::ImportValue', 'Fn::GetStackOutput'].some((name) => name in Object(part));
+  return isImported && index > 0 ? 'x'.repeat(NAME_CHARACTERS) : fillIntrinsics(part);
 }
 
 /** The size of a resolved policy, or of a part of one, once it is deployed. */
@@ -53,6 +61,17 @@ export function watchPolicyLimits(scope: IConstruct): void {
   watched.set(stage, scopes.add(scope));
 }
 
+const ownRoles = new WeakSet<IConstruct>();
+
+/** The same for a role that Ledgerhold creates, whose policies the user cannot change. */
+export function watchOwnRoleLimits(role: IConstruct): void {
+  ownRoles.add(role);
+  watchPolicyLimits(role);
+}
+
+const getRemedy = ({ node }: IConstruct): string =>
+  node.scopes.some((each) => ownRoles.has(each)) ? DIVIDE_NODES : USE_OWN_ROLE;
+
 interface Attachment {
   readonly policy: CfnPolicy;
   readonly kind: keyof typeof INLINE_LIMITS;
@@ -62,7 +81,7 @@ interface Attachment {
 function warnOfRefusedPolicies(stage: IConstruct, scopes: ReadonlySet<IConstruct>): [] {
   const isOurs = (policy: IConstruct) => policy.node.scopes.some((each) => scopes.has(each));
   const warn = (policy: IConstruct, id: string, text: string) =>
-    isOurs(policy) && Annotations.of(policy).addWarningV2(`ledgerhold:${id}`, `${text}. ${USE_OWN_ROLE}`);
+    isOurs(policy) && Annotations.of(policy).addWarningV2(`ledgerhold:${id}`, `${text}. ${getRemedy(policy)}`);
   const byIdentity = new Map<string, Attachment[]>();
   for (const policy of stage.node.findAll()) {
     if (!(policy instanceof CfnPolicy || policy instanceof CfnManagedPolicy)) continue;

@@ -1,15 +1,17 @@
-import { Annotations, Duration, Stack } from 'aws-cdk-lib';
+import { Annotations, Duration, Stack, Token } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { storeDeployedConfig } from '../lambdas/store-config/contract.ts';
 import { removeSecretsForStack } from '../src/config/for-stack.ts';
+import { formatConfig } from '../src/config/format.ts';
 import { parseWithSourceMap } from '../src/config/source-map.ts';
-import { removeSecrets } from '../src/config/without-secrets.ts';
+import { maskSecrets } from '../src/config/without-secrets.ts';
 import { CONFIG_OUTPUT } from '../src/core/deployed-names.ts';
 import { Alarms } from './alarms/alarms.ts';
 import { addStackOutput } from './aws-target.ts';
 import type { Settings } from './props.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
 import type { LedgerBackup } from './sets/ledger-backup.ts';
+import { countTokens, ensureScheduleStack, isInCrowdedStack } from './stacks/crowded.ts';
 import { StepLambda } from './step-lambda.ts';
 import { getSigningEnvironment, type Storage } from './storage.ts';
 
@@ -20,24 +22,39 @@ export interface PublishedConfigProps {
   readonly recipients: readonly string[] | undefined;
 }
 
-/** The template has the config twice, and may have 1 MB. */
-const MAX_CHARACTERS = 100_000;
+/** EventBridge Scheduler's limit for an input. */
+const MAX_INPUT_BYTES = 256 * 1024;
+/** The mean by which the ids, names and ARNs of a config are longer than their tokens, rounded up. */
+const EXTRA_BYTES_PER_TOKEN = 50;
+/** Up to this size, a template has room for the config twice, and released versions expect plain JSON. */
+const LARGE_CHARACTERS = 100_000;
 
 /** The config with the deployment's vault and keys: as a stack output for `--stack`, and signed in the vault. */
 export class PublishedConfig extends Construct {
+  /** Why the config is not published, with the remedy. */
+  readonly problem: string | undefined;
+
   constructor(scope: Construct, id: string, { storage, watch }: LedgerBackup, props: PublishedConfigProps) {
     super(scope, id);
+    const stack = Stack.of(this);
+    const whole = parseWithSourceMap('', JSON.stringify(addDeployedValues(storage, props))).root as object;
     // Nothing here can encrypt, so the vault's copy lacks all that can hold a secret.
-    const whole = JSON.stringify(addDeployedValues(storage, props));
-    const { text, omitted } = removeSecrets(whole);
-    if (text.length > MAX_CHARACTERS) {
-      const warning = 'the config is too large to publish, so `--stack` does not work: keep a copy outside the account';
+    const { document: config, omitted } = maskSecrets(whole);
+    const input = JSON.stringify({ config, omitted });
+    const deployedBytes = Buffer.byteLength(input) + EXTRA_BYTES_PER_TOKEN * countTokens(input);
+    if (deployedBytes > MAX_INPUT_BYTES) {
+      const warning = `the config has about ${deployedBytes} bytes, and at most ${MAX_INPUT_BYTES} can be published, so \`--stack\` and the recovery workflow do not work, and the vault has no copy. Divide the nodes between two networks: see docs/fleet.md.`;
       Annotations.of(this).addWarningV2('ledgerhold:config-too-large', warning);
+      this.problem = warning;
       return;
     }
-    const stack = Stack.of(this);
-    const config = parseWithSourceMap('', text).root;
-    addStackOutput(this, CONFIG_OUTPUT, stack.toJsonString(parseWithSourceMap('', removeSecretsForStack(whole)).root));
+
+    const isCrowded = isInCrowdedStack(this);
+    const isLarge = formatConfig(config).length > LARGE_CHARACTERS;
+    const forStack = removeSecretsForStack(whole);
+    const output = isCrowded && isLarge ? formatWithAliases(stack, forStack) : stack.toJsonString(forStack);
+    addStackOutput(this, CONFIG_OUTPUT, output);
+
     const { lambda } = new StepLambda(this, 'Store', {
       step: storeDeployedConfig,
       timeout: Duration.minutes(1),
@@ -51,9 +68,25 @@ export class PublishedConfig extends Construct {
       description: `Ledgerhold: stores the config of ${storage.network} with its backups`,
       because: 'The schedule has the config stored.',
       input: stack.toJsonString({ config, omitted }),
+      scheduleScope: isCrowded || isLarge ? ensureScheduleStack(this) : this,
     });
     new Alarms(this, 'Alarms', { network: storage.network, topics: watch.topics, nodes: [], storeConfig: lambda });
   }
+}
+
+const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
+
+/** JSON in which a repeated token, such as a subnet's id, is a YAML alias. The template then imports it only once. */
+function formatWithAliases(stack: Stack, document: object): string {
+  const anchors = new Map<string, string>();
+  return JSON.stringify(document).replaceAll(JSON_STRING, (quoted) => {
+    if (!Token.isUnresolved(quoted)) return quoted;
+    if (anchors.has(quoted)) return ` *${anchors.get(quoted)} `;
+
+    const anchor = `a${anchors.size}`;
+    anchors.set(quoted, anchor);
+    return ` &${anchor} ${stack.toJsonString(JSON.parse(quoted))}`;
+  });
 }
 
 function addDeployedValues(storage: Storage, { document, earlierKeys, recipients }: PublishedConfigProps): object {

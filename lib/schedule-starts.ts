@@ -25,6 +25,8 @@ interface SchedulePurpose {
   readonly because: string;
   /** JSON. Default: an empty object. */
   readonly input?: string;
+  /** Default: the scope of its role. */
+  readonly scheduleScope?: Construct;
 }
 
 /** Calls the target `arn` every hour. `action`: the permission that this needs. */
@@ -32,10 +34,10 @@ export function scheduleHourlyCall(
   scope: Construct,
   action: string,
   arn: string,
-  { description, because, input = '{}' }: SchedulePurpose,
+  { description, because, input = '{}', scheduleScope = scope }: SchedulePurpose,
 ): Role {
   const role = createScheduleRole(scope, { because, actions: [action], resources: [arn] });
-  new CfnSchedule(scope, 'Schedule', {
+  new CfnSchedule(scheduleScope, 'Schedule', {
     description,
     scheduleExpression: 'rate(1 hour)',
     flexibleTimeWindow: { mode: 'OFF' },

@@ -8,6 +8,8 @@ export function allowDecryptingSecrets(
   keyArns: readonly string[],
   secretArn?: string,
 ): void {
+  if (keyArns.length === 0) return;
+
   const roles = new Set(parts.flatMap((part) => part.node.findAll()).filter((each) => each instanceof Role));
   for (const role of roles) {
     const reads = getRecordedGrants(role).some(

@@ -21,6 +21,7 @@ import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getDashboardName, getRecoveryMachineName } from '../../src/core/deployed-names.ts';
 import { buildStateMachineUrl } from '../../src/core/executions.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
+import { isInCrowdedStack } from '../stacks/crowded.ts';
 import type { NetworkName } from '../../src/core/names.ts';
 import { findShownParts, type ShownParts } from './shown-parts.ts';
 
@@ -39,6 +40,8 @@ const MAX_ALARMS_PER_WIDGET = 100;
 const MAX_LOG_GROUPS_PER_QUERY = 50;
 /** Each takes about 100 bytes of a template that may have 1 MB. It is enough for over 100 nodes. */
 const MAX_ALARMS = 1_000;
+/** Enough for the alarms of the vault's stack. The table of findings still covers every node. */
+const MAX_ALARMS_IF_CROWDED = 100;
 
 /** A network's CloudWatch dashboard: findings, alarms, age of the newest verified sets, runs, failures and quotas. */
 export class LedgerDashboard extends Construct {
@@ -62,7 +65,7 @@ export class LedgerDashboard extends Construct {
     return [
       [createFindingsWidget(props)],
       ...(parts.workflows.some(({ name }) => name === 'Recovery') ? [[createRecoveryWidget(this, props)]] : []),
-      createAlarmWidgets(parts.alarmArns),
+      createAlarmWidgets(parts.alarmArns, isInCrowdedStack(this) ? MAX_ALARMS_IF_CROWDED : MAX_ALARMS),
       [createRpoGraph(props)],
       [createAgeTable(props), createRunsGraph(props)],
       [createExecutionOutcomesGraph(parts), createLimitsGraph(props)],
@@ -120,10 +123,10 @@ function createRecoveryWidget(scope: Construct, { network }: LedgerDashboardProp
   return new TextWidget({ width: 24, height: 1, markdown });
 }
 
-function createAlarmWidgets(arns: readonly string[]): IWidget[] {
+function createAlarmWidgets(arns: readonly string[], limit: number): IWidget[] {
   // The widget reads only the ARN, which older and newer CDKs take from different fields.
   const alarms = arns
-    .slice(0, MAX_ALARMS)
+    .slice(0, limit)
     .map((alarmArn) => ({ alarmArn, alarmRef: { alarmArn } }) as unknown as IAlarm);
   return Array.from({ length: Math.ceil(alarms.length / MAX_ALARMS_PER_WIDGET) }, (_, index) => {
     const some = alarms.slice(index * MAX_ALARMS_PER_WIDGET, (index + 1) * MAX_ALARMS_PER_WIDGET);

@@ -31,7 +31,8 @@ export function findShownParts(backup: Construct, network: string): ShownParts {
   const partition = Token.isUnresolved(own.region) ? own.partition : getRegionPartition(own.region);
   const formatArn = ({ stack: { region } }: CfnResource, service: string, resource: string, resourceName: string) =>
     own.formatArn({ partition, service, region, resource, resourceName, arnFormat: ArnFormat.COLON_RESOURCE_NAME });
-  const alarmArns = all.flatMap((each) => {
+  // The network's own alarms come first, because a dashboard may not have room for all.
+  const alarmArns = [...new Set([...backup.node.findAll(), ...all])].flatMap((each) => {
     const name = each instanceof CfnAlarm && readOurName(each, each.alarmName);
     return name ? formatArn(each, 'cloudwatch', 'alarm', name) : [];
   });

@@ -7,6 +7,7 @@ import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import { addRolePermission, formatArn } from '../grants.ts';
 import { createScheduleRole } from '../schedule-starts.ts';
+import { ensureScheduleStack, isInCrowdedStack } from '../stacks/crowded.ts';
 import { StepLambda } from '../step-lambda.ts';
 import { allowReadingPublicKey, type Storage } from '../storage.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
@@ -28,11 +29,16 @@ export interface WatchedGroup {
   readonly earlierKeys?: readonly string[] | undefined;
 }
 
+/** More would outgrow the ten managed policies of a role. */
+const MAX_NAMED_SECRETS = 300;
+
 /** The Lambda that checks the vault every 5 minutes. It never writes to the vault or starts a run. */
 export class Watchdog extends StepLambda<typeof watchdog> {
   readonly #network: string;
   readonly #scheduleRole: Role;
   #canDescribeSnapshots = false;
+  #canDescribeAllSecrets = false;
+  #secretCount = 0;
   #earlierKeys: readonly string[] | undefined;
   /** The KMS keys of all groups. The first group's schedule checks them all, including those of groups added later. */
   readonly #keys = new Set<string>();
@@ -64,18 +70,13 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   /** Adds a schedule with a group's nodes as input. An input may have 256 KB, a Lambda's environment only 4 KB. */
   expect({ group, nodes, snapshots, snapshotQuotas, ofNetwork, keys = [], earlierKeys }: WatchedGroup): CfnSchedule {
     this.#earlierKeys ??= earlierKeys;
-    addRolePermission(this.role, {
-      because: 'It checks whether a secret is scheduled for deletion. It cannot read the value.',
-      actions: ['secretsmanager:DescribeSecret'],
-      resources: nodes.flatMap(({ credentials, identities }) => [
-        ...credentials,
-        ...(identities === undefined ? [] : [this.#buildSecretArnPattern(identities)]),
-      ]),
-    });
+    this.#allowDescribingSecrets(nodes);
     for (const key of keys) this.#keys.add(key);
     if (snapshots && !this.#canDescribeSnapshots) allowDescribingSnapshots(this.role);
     this.#canDescribeSnapshots ||= snapshots;
-    return new CfnSchedule(this, `Schedule${group}`, {
+
+    const scope = group > 1 && isInCrowdedStack(this) ? ensureScheduleStack(this) : this;
+    return new CfnSchedule(scope, `Schedule${group}`, {
       scheduleExpression: 'rate(5 minutes)',
       flexibleTimeWindow: { mode: 'OFF' },
       target: {
@@ -93,6 +94,22 @@ export class Watchdog extends StepLambda<typeof watchdog> {
         }),
         retryPolicy: { maximumRetryAttempts: 0, maximumEventAgeInSeconds: 300 },
       },
+    });
+  }
+
+  #allowDescribingSecrets(nodes: readonly WatchedNode[]): void {
+    const arns = nodes.flatMap(({ credentials, identities }) => [
+      ...credentials,
+      ...(identities === undefined ? [] : [this.#buildSecretArnPattern(identities)]),
+    ]);
+    if (this.#canDescribeAllSecrets || arns.length === 0) return;
+
+    this.#secretCount += arns.length;
+    this.#canDescribeAllSecrets = isInCrowdedStack(this) || this.#secretCount > MAX_NAMED_SECRETS;
+    addRolePermission(this.role, {
+      because: 'It checks whether a secret is scheduled for deletion. It cannot read the value.',
+      actions: ['secretsmanager:DescribeSecret'],
+      resources: this.#canDescribeAllSecrets ? [`arn:${Stack.of(this).partition}:secretsmanager:*:*:secret:*`] : arns,
     });
   }
 

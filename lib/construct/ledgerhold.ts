@@ -1,4 +1,4 @@
-import { Annotations, type App, CfnResource, Duration, Stack, Stage, Token } from 'aws-cdk-lib';
+import { Annotations, type App, Duration, Stack, Stage, Token } from 'aws-cdk-lib';
 import { Alarm, type IMetric, MathExpression, Metric, type MetricOptions } from 'aws-cdk-lib/aws-cloudwatch';
 import type { Connections, IConnectable } from 'aws-cdk-lib/aws-ec2';
 import type { Grant, IGrantable } from 'aws-cdk-lib/aws-iam';
@@ -28,7 +28,9 @@ import { addRemarks } from '../remarks.ts';
 import { inheritPermissionsBoundary } from '../roles.ts';
 import { getSecondVaultLocation } from '../second-vault-location.ts';
 import { allowDecryptingSecrets } from '../secret-keys.ts';
+import { markIfCrowded } from '../stacks/crowded.ts';
 import { createParts } from '../stacks/parts.ts';
+import { enforceTemplateLimits } from '../stacks/template-limits.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
 import type { Storage } from '../storage.ts';
 import { applyAdoptedVault, refuseEmptyVault } from './adopted-vault.ts';
@@ -48,9 +50,6 @@ import {
   warnOfLosableLog,
 } from './own-resources.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
-
-/** CloudFormation's limit for a stack. */
-const MAX_RESOURCES = 500;
 
 /** Only `fromConfigFile` gives it: the file from which the paths in `settings` start. */
 const FILE = Symbol('file');
@@ -141,6 +140,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       databases: listGrantedDatabases(parsed.restoreTokens(getCaptureSources(parsed.config)), databases),
       used: [...given, ...props.nodes.flatMap((node) => [node.vpc, isChain(node) ? undefined : node.probe?.vpc])],
     };
+    markIfCrowded(stack, document, parsed.config.nodes.length);
     const { storage, watch } = createParts(config, {
       place: ({ kind, id, node }) =>
         node === undefined
@@ -179,7 +179,10 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.pagingAlarms = created.flatMap((each) => (each instanceof Alarms ? each.paging : []));
     this.stateMachines = created.filter((each) => each instanceof StateMachine);
     createSchedulesLast(this);
-    this.node.addValidation({ validate: () => [stack, ...new Set(stacks.values())].flatMap(explainTooManyResources) });
+    enforceTemplateLimits(stack, 'construct');
+    for (const each of stacks.values()) enforceTemplateLimits(each, 'nodes');
+    if (tests !== undefined) enforceTemplateLimits(tests, 'tests');
+    for (const each of [...secrets, ...databases, ...services]) enforceTemplateLimits(each.stack, 'sources');
     this.node.addValidation({ validate: () => explainLifecycleRules(bucket, network) });
     this.node.addValidation({ validate: () => explainRemovalPolicies(props, databases) });
   }
@@ -303,12 +306,4 @@ function pinGroups(document: Settings, config: Config): Settings {
     return merge(node, { ...pin(node.name), ...(archive && { archive: { vpc: pin(archive.name) } }) });
   });
   return { ...document, nodes };
-}
-
-function explainTooManyResources(stack: Stack): string[] {
-  const count = stack.node.findAll().filter((each) => CfnResource.isCfnResource(each) && each.stack === stack).length;
-  if (count <= MAX_RESOURCES) return [];
-  return [
-    `${stack.stackName} has ${count} resources, and CloudFormation allows ${MAX_RESOURCES}. Place nodes or chains into another stack: \`{ name, protocol, stack: new Stack(app, 'MoreNodes', { env }) }\`. Give restore tests a \`testRestoreStack\`. With a config file, use \`createStacks\`.`,
-  ];
 }

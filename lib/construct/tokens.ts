@@ -33,8 +33,10 @@ export function parseDocumentWithTokens(scope: Construct, file: string, document
     standIns.set(`${key} ${text}`, found);
     return found[0];
   });
+  const pairs = [...standIns.values()];
+  // Most texts have no stand-in, and a large network has a thousand to try.
   const restore = (text: string) =>
-    [...standIns.values()].reduce((all, [each, token]) => all.replaceAll(each, token), text);
+    STAND_IN_MARK.test(text) ? pairs.reduce((all, [each, token]) => all.replaceAll(each, token), text) : text;
   try {
     const config = parseConfigForCdkDeploy(file, JSON.stringify(withStandIns));
     const restoreTokens = <T>(value: T) => mapStrings(value, '', restore) as T;
@@ -57,6 +59,9 @@ const hasSecretValue = (stack: Stack, text: string): boolean =>
   Tokenization.reverseString(text).tokens.some(
     (each) => each instanceof CfnDynamicReference && !JSON.stringify(stack.resolve(each)).includes('resolve:ssm:'),
   );
+
+/** Every stand-in contains this. */
+const STAND_IN_MARK = /token-\d|-ffff/;
 
 /** As long as a real value is likely to be, because the sources of a stack's nodes must fit into 4 KB. */
 function createStandIn(key: string, token: string, index: number): string {

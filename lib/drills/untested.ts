@@ -1,4 +1,4 @@
-import { planCopyDrillTasks, planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
+import { MAX_TASK_NODES, planCopyDrillTasks, planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
 import { getCaptureSources } from '../../src/config/capture-sources.ts';
 import { isSecondVaultCopiedOnAws } from '../../src/config/from-aws.ts';
@@ -8,6 +8,13 @@ import type { Remark } from '../remarks.ts';
 
 const PROPS = ['`testRestoreEvery` and `testRestoreInFargate`', '`clientImage`', '`secondVault.testRestore`'];
 const KEYS = ['`aws.drills: { every: 30 days, fargate: {} }`', '`restore.image`', '`secondVault.drills`'];
+
+/** A note, because no setting of this network would resolve it. */
+const TOO_MANY_COPIES: Remark = {
+  id: 'ledgerhold:untested-copies',
+  text: `no test restores the second vault’s copies, because the second account can test networks of at most ${MAX_TASK_NODES} nodes. Rehearse a recovery there: see docs/rehearsal.md.`,
+  warns: false,
+};
 
 /** Tests cost money, so none is on by default. These warnings name what is never restored. */
 export function listUntestedRemarks(config: Config, hasProps: boolean): Remark[] {
@@ -30,10 +37,11 @@ export function listUntestedRemarks(config: Config, hasProps: boolean): Remark[]
   const isIdle = leftOut.length === listOthers().length;
   const ignored = drills === undefined ? [] : leftOut.filter((name) => isIdle || !untested.includes(name));
   const copied = isSecondVaultCopiedOnAws(config) ? listOthers(planCopyDrillTasks(config)?.nodes) : [];
+  const canTestCopies = copied.length <= MAX_TASK_NODES;
   return [
     ...warn('untested', untested, 'no test on AWS restores', `Set ${tasks}`),
     ...warn('untested-dumps', mixed, 'tests on AWS do not restore the dumps of', 'Keep a node’s databases of one kind'),
     ...warn('idle-tests', ignored, 'the requested restore tests leave out', 'Test in Fargate, or with `serve`'),
-    ...warn('untested-copies', copied, 'no test restores the second vault’s copies of', `Set ${copies}`),
+    ...(canTestCopies ? warn('untested-copies', copied, 'no test restores the second vault’s copies of', `Set ${copies}`) : [TOO_MANY_COPIES]),
   ];
 }

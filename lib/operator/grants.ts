@@ -25,6 +25,7 @@ import type { SecondPlace } from '../second-vault-location.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
 import type { Storage } from '../storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
+import { findArnCharacters, listConfigFilePatterns, listLivePatterns, listSharedOldPatterns, shortenToPrefixes } from './fleet-grants.ts';
 import { listMonitoringPermissions } from './monitoring.ts';
 import {
   buildStackTagPatterns,
@@ -147,20 +148,8 @@ function grantDatabases(
   used: number,
 ): Grant[] {
   warnOfUnknownMembers(storage, context);
-  const databases = context.databases.flatMap(listDatabasePatterns).map((each) => formatArn(storage, 'rds', each));
-  const growing: Permission[] = [
-    [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], databases, NEVER_PUBLIC],
-    [['secretsmanager:GetSecretValue'], listSecretArns(context)],
-    ...(context.ecs ? [context.ecs.services] : []),
-  ];
-  const all = [...new Set(growing.flatMap(([, resources]) => resources))];
-  const shared = [
-    ...listPermissionsByTags(storage, context),
-    ...listMonitoringPermissions(storage, context.parts ?? []),
-    ...listSecondVaultPermissions(storage, context.secondVault),
-    ...(context.ecs?.shared ?? []),
-  ];
-  const reserved = measure(storage, shared);
+  const { growing, shared, reserved, policies } = chooseLayout(storage, context);
+  const all = policies.flat();
   const grant = (grantee: IGrantable, arns: readonly string[], index = 0) =>
     addPermissions(grantee, storage, [
       ...(index === 0 ? shared : []),
@@ -178,7 +167,6 @@ function grantDatabases(
   const staysUntouched =
     isImmutable && context.ecs === undefined && estimateCharacters(all) <= RELEASED_INLINE_CHARACTERS;
   if (kind === undefined || fitsInline || staysUntouched) return grant(inline, all);
-  const policies = splitIntoPolicies(all, reserved);
   if (policies.length > MAX_MANAGED_POLICIES) {
     const text = `\`grantRestore\` needs ${policies.length} managed policies: raise IAM's quota of ${MAX_MANAGED_POLICIES} for a role, or split the network`;
     Annotations.of(storage).addWarningV2('ledgerhold:policy-quota', text);
@@ -192,13 +180,71 @@ function grantDatabases(
   });
 }
 
+/** The permissions that grow with the network, divided between managed policies. */
+interface PolicyLayout {
+  readonly growing: readonly Permission[];
+  /** These go into the first policy, where they take `reserved` characters. */
+  readonly shared: readonly Permission[];
+  readonly reserved: number;
+  /** The ARNs of `growing` in each policy. */
+  readonly policies: readonly string[][];
+}
+
+/** The most exact layout that fits into a role, or else the smallest. */
+function chooseLayout(storage: Storage, context: GrantContext): PolicyLayout {
+  const exact = buildLayout(storage, context);
+  if (exact.policies.length <= MAX_MANAGED_POLICIES || context.databases.length === 0) return exact;
+
+  const note = (id: string, text: string) =>
+    Annotations.of(storage).addInfoV2(`ledgerhold:${id}`, `to fit into IAM’s policies, ${text}. See docs/fleet.md.`);
+  const patterns = listSharedOldPatterns(context.databases).join(' or ');
+  note('shared-old-names', `a role that restores may modify any replaced database that matches ${patterns}`);
+
+  const forConfigFile = buildLayout(storage, context, listConfigFilePatterns);
+  const forStack = buildLayout(storage, context, listLivePatterns);
+  const savesPolicies = forStack.policies.length < forConfigFile.policies.length;
+  if (forConfigFile.policies.length <= MAX_MANAGED_POLICIES || !savesPolicies) return forConfigFile;
+
+  note('restore-by-stack', 'the recovery workflow and `grantRestore` allow only recoveries that begin in the workflow or with `--stack`');
+  return forStack;
+}
+
+function buildLayout(
+  storage: Storage,
+  context: GrantContext,
+  listFleetPatterns?: (database: GrantedDatabase) => string[],
+): PolicyLayout {
+  const isFleet = listFleetPatterns !== undefined;
+  const toArns = (patterns: readonly string[]) => patterns.map((each) => formatArn(storage, 'rds', each));
+  const databases = toArns(context.databases.flatMap(listFleetPatterns ?? listDatabasePatterns));
+  const growing: Permission[] = [
+    [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], databases, NEVER_PUBLIC],
+    [['secretsmanager:GetSecretValue'], listSecretArns(context)],
+    ...(context.ecs ? [context.ecs.services] : []),
+  ];
+
+  const [ofCreated, ofRestored] = listPermissionsByTags(storage, context);
+  const shared: Permission[] = [
+    isFleet ? [SOURCE_ACTIONS, toArns(listSharedOldPatterns(context.databases))] : ofCreated,
+    ofRestored,
+    ...listMonitoringPermissions(storage, context.parts ?? []),
+    ...listSecondVaultPermissions(storage, context.secondVault),
+    ...(context.ecs?.shared ?? []),
+  ];
+
+  const reserved = measure(storage, shared);
+  const arns = [...new Set(growing.flatMap(([, resources]) => resources))];
+  const policies = splitIntoPolicies(arns, reserved, isFleet ? (arn) => findArnCharacters(storage, arn) : undefined);
+  return { growing, shared, reserved, policies };
+}
+
 const listSecretArns = ({ logins, secretArns = [] }: GrantContext): string[] => [
   ...[...logins].map(({ secretArn }) => secretArn),
   ...secretArns,
 ];
 
 /** A name that 0.3.0 has shortened does not say whose database it is. */
-function listPermissionsByTags(storage: Storage, { databases }: GrantContext): Permission[] {
+function listPermissionsByTags(storage: Storage, { databases }: GrantContext): [created: Permission, restored: Permission] {
   const toArns = (...names: string[]) =>
     ['db', 'cluster'].flatMap((kind) => names.map((name) => formatArn(storage, 'rds', `${kind}:${name}`)));
   const created = buildStackTagPatterns(databases);
@@ -252,8 +298,19 @@ const DESCRIBE_ACTIONS = [
   'AccountAttributes',
 ].map((each) => `rds:Describe${each}`);
 
+/** A statement with more ARNs would fit into no policy. */
+const MAX_LISTED_ARNS = 64;
+
+/** The other stacks whose templates a recovery reads. If each customer has one, they match by their first letters. */
+function listUsedStackPatterns(ownName: string, { used }: GrantContext): string[] {
+  const names = [...new Set(used.flatMap((each) => each?.stack.stackName ?? []))].filter(
+    (name) => name !== ownName && !Token.isUnresolved(name),
+  );
+  return names.length <= MAX_LISTED_ARNS ? names : shortenToPrefixes(names);
+}
+
 function listPermissions(storage: Storage, context: GrantContext): Record<Level, Permission[]> {
-  const { logins, used, databases, hasWorkflow = false } = context;
+  const { logins, databases, hasWorkflow = false } = context;
   const { network, bucket, bucketKey, envelopeKey, signingKey } = storage;
   const { stackId, stackName } = Stack.of(storage);
   const arn = (service: string, resource: string) => formatArn(storage, service, resource);
@@ -269,9 +326,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
   const groups = ['subgrp', 'pg', 'cluster-pg', 'og', 'auto-backup', 'cluster-auto-backup'];
   // A call by name may be judged before the stack's id is known.
   const stacks = [stackId, arn('cloudformation', `stack/${stackName}/*`)];
-  const usedStacks = [...new Set(used.flatMap((each) => each?.stack.stackName ?? []))]
-    .filter((name) => name !== stackName && !Token.isUnresolved(name))
-    .map((name) => arn('cloudformation', `stack/${name}/*`));
+  const usedStacks = listUsedStackPatterns(stackName, context).map((name) => arn('cloudformation', `stack/${name}/*`));
   // A config file without `aws.objectLock` has the default. The day more is for a clock that is ahead.
   const lockDays = Math.max(storage.lock.recordDays, storage.lock.artifactDays, DEFAULT_LOCK.recordDays) + 1;
   const boundedLock = { NumericLessThanEqualsIfExists: { 's3:object-lock-remaining-retention-days': lockDays } };
@@ -285,9 +340,8 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
     [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
   ];
   const areKeysKnown = (context.secretArns ?? []).length === 0 && listSecretArns(context).every(isDefinedInApp);
-  const secretKeys = areKeysKnown
-    ? [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))]
-    : [formatAnyKeyArn(storage)];
+  const knownKeys = [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))];
+  const secretKeys = areKeysKnown && knownKeys.length <= MAX_LISTED_ARNS ? knownKeys : [formatAnyKeyArn(storage)];
   return {
     read: [
       [['cloudformation:DescribeStacks'], stacks],

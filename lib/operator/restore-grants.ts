@@ -102,13 +102,24 @@ export const estimateCharacters = (arns: readonly string[]): number =>
   }, 0);
 
 /** Splits ARNs into lists that each fit into a managed policy. `reserved`: the characters that the first has already. */
-export function splitIntoPolicies(arns: readonly string[], reserved: number): string[][] {
+export function splitIntoPolicies(
+  arns: readonly string[],
+  reserved: number,
+  findCharacters?: (arn: string) => number | undefined,
+): string[][] {
   const policies: string[][] = [];
+  let used = reserved;
   for (const arn of arns) {
+    const characters = findCharacters?.(arn) ?? estimateCharacters([arn]);
     const last = policies.at(-1);
-    const room = POLICY_CHARACTERS - (policies.length === 1 ? reserved : 0);
-    if (last !== undefined && estimateCharacters([...last, arn]) <= room) last.push(arn);
-    else policies.push([arn]);
+    used += characters;
+
+    if (last === undefined) policies.push([arn]);
+    else if (used <= POLICY_CHARACTERS) last.push(arn);
+    else {
+      policies.push([arn]);
+      used = characters;
+    }
   }
   return policies;
 }

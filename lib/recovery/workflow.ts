@@ -26,6 +26,7 @@ import { addRolePermission, allowInvoking, formatArn } from '../grants.ts';
 import { buildEcsPermissions } from '../operator/ecs-deployment.ts';
 import { grantOperator } from '../operator/grants.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
+import { PublishedConfig } from '../published-config.ts';
 import type { LedgerBackup } from '../sets/ledger-backup.ts';
 import { StepLambda } from '../step-lambda.ts';
 import type { Storage } from '../storage.ts';
@@ -80,8 +81,12 @@ export class RecoveryWorkflow extends Construct {
 
 /** The Lambda reads the config as `--stack` does. */
 function explainUnreadableConfig(stack: Stack): string[] {
-  const outputs = stack.node.findAll().filter((each) => each.node.id === CONFIG_OUTPUT && Stack.of(each) === stack);
+  const all = stack.node.findAll();
+  const outputs = all.filter((each) => each.node.id === CONFIG_OUTPUT && Stack.of(each) === stack);
   if (outputs.length === 1) return [];
+
+  const problem = all.find((each) => each instanceof PublishedConfig)?.problem;
+  if (problem !== undefined) return [problem];
   return [
     `\`recoveryWorkflow\` needs a stack that publishes exactly one config, and ${stack.node.path} has ${outputs.length}. Give each network its own stack, and resolve any warning about its config.`,
   ];

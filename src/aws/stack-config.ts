@@ -10,7 +10,7 @@ export const StackUnreadable = defineError('StackUnreadable', 'external');
 export interface StackConfig {
   /** The ARN, which differs for stacks of one name in other accounts and Regions. */
   readonly stackId: string;
-  /** JSON. */
+  /** JSON, which for a large network may have YAML aliases. */
   readonly text: string;
   readonly deployedAt: Date;
   /** Such as `UPDATE_IN_PROGRESS`. */

@@ -1,4 +1,4 @@
-import { removeSecrets } from './without-secrets.ts';
+import { maskSecrets } from './without-secrets.ts';
 
 const NAME = String.raw`[\w.-]*(?:pass|pwd|secret|token|key|credential|auth)[\w.-]*`;
 const VALUE = String.raw`(?!(?:yes|no|true|false|accept-new)(?:\s|$))\S`;
@@ -22,13 +22,13 @@ const SECRET = new RegExp(
  * only values that show a secret are masked. The config still loads, and what needs such a value fails with the mask in
  * its message. Masks differ where the values do, because `via` and paths tell servers apart.
  */
-export function removeSecretsForStack(configText: string): string {
+export function removeSecretsForStack(document: object): object {
   const numbers = new Map<string, number>();
-  return removeSecrets(configText, {
+  return maskSecrets(document, {
     isReadable: (text) => !SECRET.test(text),
     getMask: (value) => {
       numbers.set(value, numbers.get(value) ?? numbers.size + 1);
       return `not-in-the-stack-use-a-config-file-${numbers.get(value)}`;
     },
-  }).text;
+  }).document;
 }

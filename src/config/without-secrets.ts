@@ -39,11 +39,16 @@ export interface ConfigWithoutSecrets {
  * commands, addresses and the receivers of notifications. A password in a command can look like any word, so the whole
  * command goes.
  */
-export function removeSecrets(
-  configText: string,
+export function removeSecrets(configText: string): ConfigWithoutSecrets {
+  const { document, omitted } = maskSecrets(parseWithSourceMap('', configText).root as object);
+  return { text: formatConfig(document), omitted };
+}
+
+/** Like `removeSecrets`, for a config that has been parsed. */
+export function maskSecrets(
+  root: object,
   { getMask = () => MASK, isReadable = () => false }: MaskOptions = {},
-): ConfigWithoutSecrets {
-  const root = parseWithSourceMap('', configText).root as object;
+): { readonly document: object; readonly omitted: string[] } {
   const omitted: string[] = [];
   const maskText = (value: string, path: string, previous: unknown): string => {
     if (isReadable(typeof previous === 'string' ? `${previous} ${value}` : value)) return value;
@@ -73,7 +78,7 @@ export function removeSecrets(
     name,
     name === 'notify' ? omitPlainReceivers(value, omitted) : name === 'nodes' ? mask(value, name) : value,
   ]);
-  return { text: formatConfig(Object.fromEntries(sections)), omitted };
+  return { document: Object.fromEntries(sections), omitted };
 }
 
 /** Whoever knows a receiver's address can use it. A placeholder would hold up a restore, so the receiver is left out. */

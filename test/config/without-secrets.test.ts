@@ -87,12 +87,12 @@ test.each([
 
 test('the config of a stack keeps a command that shows no secret, so that `--stack` can run it', () => {
   const via = 'ssh -o StrictHostKeyChecking=yes db runuser -u postgres --';
-  expect(removeSecretsForStack(createConfig(via))).toContain(via);
+  expect(JSON.stringify(removeSecretsForStack(parse(createConfig(via))))).toContain(via);
 });
 
 test('the config of a stack loads without commands that show a secret, even if only they tell two servers apart', () => {
   const app = '      app: { role: app, postgres: { url: { env: DB_PASSWORD_URL }, via: other --token hunter2 } }';
-  const text = removeSecretsForStack(createConfig('sshpass -p hunter2 ssh db', app));
+  const text = JSON.stringify(removeSecretsForStack(parse(createConfig('sshpass -p hunter2 ssh db', app))));
   expect([text.includes('hunter2'), findPlaceholders('a', text)]).toEqual([false, []]);
   expect(parseConfig('a', text).nodes).toHaveLength(1);
 });

@@ -13,6 +13,7 @@ import { listCdkItems, listOutputItems } from '../../scripts/public-interface.ts
 import { parseConfig } from '../../src/config/parse.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { RELEASED, RELEASES, readReleasedItems } from '../support/released.ts';
+import { onlyInLongRun } from '../support/seeds.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
@@ -88,7 +89,7 @@ test.each([
   },
 );
 
-test.each(['fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth'])(
+test.each(['fourth', ...onlyInLongRun('fifth', 'sixth', 'seventh', 'eighth', 'ninth'), 'tenth'])(
   'upgrading a CDK app with the %s release’s construct keeps its data and outputs',
   (release) => {
     const source = readFileSync(join(RELEASED, release, 'examples/cdk-app.ts.txt'), 'utf8');

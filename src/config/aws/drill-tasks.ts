@@ -77,7 +77,7 @@ export const isDrilledInFargate = (config: Config, name: string | undefined): bo
 const NOTHING = 'no node can be tested so: give a chain its `restore.image` (the prop `clientImage`), or remove this';
 
 /** Each takes 9 of a stack's 500 resources. */
-const MAX_NODES = 40;
+export const MAX_TASK_NODES = 40;
 
 /** Why the requested tests could never pass. */
 export function* findDrillTaskProblems(config: Config): Generator<PathProblem> {
@@ -91,8 +91,8 @@ export function* findDrillTaskProblems(config: Config): Generator<PathProblem> {
     if ((first ?? second) === undefined)
       yield [path, 'no test uses it: set `aws.drills.fargate` (the prop `testRestoreInFargate`), or remove this'];
   }
-  if ([first, second].some((plan) => (plan?.nodes.length ?? 0) > MAX_NODES))
-    yield [['nodes'], `Fargate can test ${MAX_NODES} nodes of a network: move the others into another network`];
+  if ([first, second].some((plan) => (plan?.nodes.length ?? 0) > MAX_TASK_NODES))
+    yield [['nodes'], `Fargate can test ${MAX_TASK_NODES} nodes of a network: move the others into another network`];
   if (first?.nodes.length === 0) yield [['aws', 'drills', 'fargate'], NOTHING];
   if (second === undefined) return;
   const path = ['secondVault', 'drills'];

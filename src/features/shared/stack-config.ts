@@ -1,5 +1,6 @@
 import { utimes } from 'node:fs/promises';
 import { join } from 'node:path';
+import { parse } from 'yaml';
 import { readStackConfig, type StackConfig } from '../../aws/stack-config.ts';
 import { writeFileAtomically } from '../../io/system/replace-file.ts';
 import { findStateFolders, writeInStateFolder } from '../../local/state-folder.ts';
@@ -24,7 +25,9 @@ export async function refreshStackConfig(name: string, file: string): Promise<St
 }
 
 async function writeConfig(file: string, { text, deployedAt }: StackConfig): Promise<void> {
-  await writeFileAtomically(file, JSON.stringify(JSON.parse(text), undefined, 2), { durable: false, shared: true });
+  // The config of a large network has YAML aliases.
+  const document: unknown = parse(text, { maxAliasCount: -1 });
+  await writeFileAtomically(file, JSON.stringify(document, undefined, 2), { durable: false, shared: true });
   // A node without a backup is overdue from the time when its config was written.
   await utimes(file, deployedAt, deployedAt);
 }
