@@ -66,6 +66,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     secondVault,
     ...(config.aws?.recoveryWorkflow === true && { recovery: buildRecoveryScope(config) }),
     retained: config.aws?.retained,
+    serverSideEncryption: config.aws?.serverSideEncryption,
     readBackBytesPerDay: config.readBack?.perDay,
     secondRetention: config.secondVault?.retention,
     ownRetentions: groupOwnRetentions(config),

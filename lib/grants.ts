@@ -5,6 +5,7 @@ import type { LogGroup } from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
 import { buildViaServicePattern } from '../src/core/partitions.ts';
 import { acknowledgeWildcards } from './acknowledge-wildcards.ts';
+import { listBucketKeyArns } from './bucket-encryption.ts';
 import { watchOwnRoleLimits } from './policy-limits.ts';
 
 /** One IAM permission. Actions have no wildcards; resource wildcards must not match what belongs to others. */
@@ -85,7 +86,7 @@ export const buildViaServiceCondition = (scope: Construct, service: string) => (
 
 export function allowKeyUseViaS3(role: Role, key: Key, actions: readonly string[], because: string): void {
   const conditions = buildViaServiceCondition(key, 's3');
-  addRolePermission(role, { because, actions, resources: [key.keyArn], conditions });
+  addRolePermission(role, { because, actions, resources: listBucketKeyArns(key), conditions });
 }
 
 export function allowReadingWithBucketKey(role: Role, key: Key): void {

@@ -6,6 +6,7 @@ import type { NetworkName } from '../src/core/names.ts';
 import type { LockPolicy } from '../src/core/object-lock.ts';
 import { Alarms } from './alarms/alarms.ts';
 import type { AlarmTopics } from './alarms/topics.ts';
+import { getEncryptionEnvironment } from './bucket-encryption.ts';
 import type { OwnVault } from './copies/own-vault.ts';
 import { addRolePermission, allowKeyUseViaS3 } from './grants.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
@@ -34,6 +35,7 @@ export class RenewLocks extends Construct {
         VAULT_PREFIX: prefix,
         VAULT_ACCOUNT: Stack.of(this).account,
         VAULT_LOCK: JSON.stringify(lock),
+        ...getEncryptionEnvironment(bucket),
       },
       grant: (role) => allowRenewals(role, props),
     });

@@ -7,6 +7,7 @@ import type { Retained } from '../src/config/schema.ts';
 import type { NetworkName } from '../src/core/names.ts';
 import { DEFAULT_LOCK, type LockPolicy } from '../src/core/object-lock.ts';
 import { getLockDays } from '../src/vault/lock-periods.ts';
+import { getEncryptionEnvironment } from './bucket-encryption.ts';
 import { addRolePermission, allowReadingWithBucketKey, allowWritingWithBucketKey, type Grant } from './grants.ts';
 import type { ResourceProps } from './props.ts';
 import { createOrImportRetainedKey } from './retained-key.ts';
@@ -106,7 +107,12 @@ export class Storage extends Construct {
   /** The environment variables with which a step finds the vault. */
   get environment() {
     const { account } = Stack.of(this);
-    return { VAULT_BUCKET: this.bucket.bucketName, VAULT_PREFIX: this.network, VAULT_ACCOUNT: account };
+    return {
+      VAULT_BUCKET: this.bucket.bucketName,
+      VAULT_PREFIX: this.network,
+      VAULT_ACCOUNT: account,
+      ...getEncryptionEnvironment(this.bucket),
+    };
   }
 
   /** Like `environment`, plus the Object Lock policy for new objects. */

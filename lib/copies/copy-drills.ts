@@ -8,6 +8,7 @@ import { buildSnapshotCopyId, getAlarmName } from '../../src/core/deployed-names
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import { NetworkName } from '../../src/core/names.ts';
 import type { RdsLocation } from '../../src/core/restore/other-region.ts';
+import { getUploadEncryption } from '../bucket-encryption.ts';
 import { TaskNetwork } from '../drills/isolated-network.ts';
 import {
   allowDeletingCopies,
@@ -38,7 +39,13 @@ export class CopyDrills extends Construct {
     const machine = createTaskWorkflow(this, {
       ...plan,
       network,
-      vault: { bucket: vault.bucket.bucketName, prefix: vault.prefix, account, region },
+      vault: {
+        bucket: vault.bucket.bucketName,
+        prefix: vault.prefix,
+        account,
+        region,
+        serverSideEncryption: getUploadEncryption(vault.bucket),
+      },
       getAccount: (node) => ({ copiesOf, identitySecret: getSecret(node), drillNetwork: databases }),
       ownVpc: reader,
       grant: (role, node) => {

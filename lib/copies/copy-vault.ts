@@ -4,6 +4,7 @@ import type { Construct } from 'constructs';
 import { copyVault } from '../../lambdas/copy-vault/contract.ts';
 import { getSecondVaultRoleName } from '../../src/core/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/partitions.ts';
+import { getSecondEncryptionEnvironment } from '../bucket-encryption.ts';
 import { addRolePermission, type Grant } from '../grants.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { StepLambda } from '../step-lambda.ts';
@@ -49,12 +50,16 @@ export class CopyVault extends StepLambda<typeof copyVault> {
   }
 }
 
-export const getCopyEnvironment = (storage: Storage, { bucket, prefix, account, region }: SecondPlace) => ({
+export const getCopyEnvironment = (
+  storage: Storage,
+  { bucket, prefix, account, region, serverSideEncryption }: SecondPlace,
+) => ({
   ...storage.lockingEnvironment,
   SECOND_BUCKET: bucket,
   SECOND_PREFIX: prefix,
   SECOND_ACCOUNT: account,
   SECOND_REGION: region,
+  ...getSecondEncryptionEnvironment(storage, { account, region, serverSideEncryption }),
 });
 
 const ACCESS = {

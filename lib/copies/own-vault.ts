@@ -2,6 +2,7 @@ import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
+import { getEncryptionEnvironment } from '../bucket-encryption.ts';
 import { addRolePermission, allowKeyUseViaS3, allowReadingWithBucketKey } from '../grants.ts';
 import { allowListingSnapshots } from '../rds-permissions.ts';
 import { DOCUMENTS } from '../vault-documents.ts';
@@ -21,6 +22,7 @@ export const getOwnVaultEnvironment = ({ network, bucket, prefix }: OwnVault) =>
   VAULT_BUCKET: bucket.bucketName,
   VAULT_PREFIX: prefix,
   VAULT_ACCOUNT: Stack.of(bucket).account,
+  ...getEncryptionEnvironment(bucket),
 });
 
 export function allowReadingDocuments(role: Role, { bucket, key, prefix }: OwnVault): void {

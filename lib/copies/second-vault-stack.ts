@@ -21,6 +21,7 @@ import type { RdsLocation } from '../../src/core/restore/other-region.ts';
 import { compactPruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
+import { setUploadEncryption } from '../bucket-encryption.ts';
 import { NetworkStack } from '../network-stack.ts';
 import { RenewLocks } from '../renew-locks.ts';
 import { createOrImportRetainedKey } from '../retained-key.ts';
@@ -49,7 +50,7 @@ export class SecondVaultStack extends NetworkStack {
   constructor(
     app: App,
     config: Config,
-    { account, region, bucket, prefix }: SecondPlace,
+    { account, region, bucket, prefix, serverSideEncryption }: SecondPlace,
     from: Pick<SnapshotOrigin, 'account' | 'region'>,
   ) {
     const { network } = config;
@@ -74,6 +75,7 @@ export class SecondVaultStack extends NetworkStack {
       retained === undefined
         ? createVaultBucket(this, where)
         : (importRetainedBucket(this, { ...where, accessLogs: retained.accessLogs }) as Bucket);
+    setUploadEncryption(this.bucket, this.key, serverSideEncryption);
     const vault = { network, bucket: this.bucket, key: this.key, prefix };
     const write = ['s3:GetObject', 's3:PutObject', 's3:PutObjectRetention'];
     const keyUse = { sid: 'SealsAndOpens', actions: ['kms:Decrypt', 'kms:GenerateDataKey'] };

@@ -7,6 +7,7 @@ import { getDrillTaskMachineName } from '../../src/core/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { applyAwsTarget, getAwsTarget } from '../aws-target.ts';
+import { getUploadEncryption } from '../bucket-encryption.ts';
 import { loadEarlierKeyFingerprints } from '../earlier-keys.ts';
 import { addRolePermission } from '../grants.ts';
 import type { Storage } from '../storage.ts';
@@ -38,7 +39,13 @@ export class DrillTasks extends Construct {
       ...plan,
       network,
       stateMachineName: getDrillTaskMachineName(network),
-      vault: { bucket: storage.bucket.bucketName, prefix: network, account, region },
+      vault: {
+        bucket: storage.bucket.bucketName,
+        prefix: network,
+        account,
+        region,
+        serverSideEncryption: getUploadEncryption(storage.bucket),
+      },
       getAccount: () => ({ signing: { kms: storage.signingKey.keyArn, earlier: [...earlierKeys] }, lock }),
       ownVpc: plan.nodes.every(({ vpc }) => vpc) ? undefined : new TaskNetwork(this, 'Network').reader,
       grant: (role, node) => allowTesting(role, storage, node),

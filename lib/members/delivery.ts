@@ -12,6 +12,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
+import { listBucketKeyArns } from '../bucket-encryption.ts';
 import { addRolePermission, allowStartingExecutions, getStackMachineArn } from '../grants.ts';
 import { scheduleHourlyExecution } from '../schedule-starts.ts';
 import { StepLambda, type StepOf } from '../step-lambda.ts';
@@ -85,7 +86,7 @@ export class Delivery extends Construct {
       memoryMiB: 1024,
       environment: {
         ...storage.lockingEnvironment,
-        VAULT_KEY: storage.bucketKey.keyArn,
+        VAULT_KEY: listBucketKeyArns(storage.bucketKey).join(' '),
         SIGNING_KEY: storage.signingKey.keyArn,
         NETWORK: storage.network,
         DELIVERY_ROLE: deliveryRoleArn,

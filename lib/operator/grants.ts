@@ -18,6 +18,7 @@ import { DEFAULT_LOCK } from '../../src/core/object-lock.ts';
 import { RESTORED_NODE_TAG } from '../../src/core/restore/rds.ts';
 import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
+import { listBucketKeyArns } from '../bucket-encryption.ts';
 import { buildViaServiceCondition, formatAnyKeyArn, formatArn, isDefinedInApp } from '../grants.ts';
 import { estimatePolicyCharacters, INLINE_LIMITS, watchPolicyLimits } from '../policy-limits.ts';
 import { PropsInvalid } from '../props-invalid.ts';
@@ -337,7 +338,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
       patterns.map((key) => bucket.arnForObjects(`${network}/${key}`)),
       boundedLock,
     ],
-    [['kms:GenerateDataKey'], [bucketKey.keyArn], via('s3')],
+    [['kms:GenerateDataKey'], listBucketKeyArns(bucketKey), via('s3')],
   ];
   const areKeysKnown = (context.secretArns ?? []).length === 0 && listSecretArns(context).every(isDefinedInApp);
   const knownKeys = [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))];
@@ -356,7 +357,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
         [bucket.bucketArn],
       ],
       [['s3:GetObject', 's3:GetObjectVersion', 's3:GetObjectRetention'], [objects]],
-      [['kms:Decrypt'], [bucketKey.keyArn], via('s3')],
+      [['kms:Decrypt'], listBucketKeyArns(bucketKey), via('s3')],
       [['kms:GetPublicKey'], [signingKey.keyArn]],
       [['kms:DescribeKey'], [formatAnyKeyArn(storage)]],
       [['states:ListExecutions'], [machines]],

@@ -19,6 +19,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
 import { Watch } from '../alarms/watch.ts';
+import { setUploadEncryption } from '../bucket-encryption.ts';
 import { SecondVault } from '../copies/second-vault.ts';
 import { getStackMachineArn } from '../grants.ts';
 import type { ResourceProps } from '../props.ts';
@@ -63,6 +64,8 @@ export interface LedgerBackupProps {
   readonly namedRegion?: string | undefined;
   /** The bucket, keys and topics of your own app. Default: new ones. */
   readonly own?: ResourceProps;
+  /** The encryption header of uploads to the vault. Default: none. */
+  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | { readonly kmsKey: string } | undefined;
   /** Who gets alarms. Default: nobody. */
   readonly listeners?: Listeners;
   /** The `Watch` of the first group. Default: a new watchdog with topics and a dashboard. */
@@ -135,6 +138,7 @@ export class LedgerBackup extends Construct {
     this.storage =
       props.storage ??
       new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion, props.own, rolePath);
+    setUploadEncryption(this.storage.bucket, this.storage.bucketKey, props.serverSideEncryption);
     this.identities = new IdentitiesSecrets(this, 'Identities', this.storage, captures);
     const places = { storage: this.storage, captures, fargate, recipients };
     this.dumps = Object.keys(fargate).length === 0 ? undefined : new DumpTasks(this, 'Dumps', places);

@@ -52,7 +52,7 @@ export function groupNodesIntoStacks(config: Config): readonly NodeGroup[] {
     };
     const at = groups.findLastIndex(({ nodes }) => getGroupKey(nodes[0]?.run.node) === getGroupKey(name));
     const together = groups[at] && mergeGroups(groups[at], alone);
-    if (together !== undefined && fitsInStack(config.network, together)) groups[at] = together;
+    if (together !== undefined && fitsInStack(config, together)) groups[at] = together;
     else groups.push(alone);
   }
   return groups.length === 0 ? [{ nodes: [], captures: {}, vpc: undefined, fargate: {}, probes: [] }] : groups;
@@ -66,11 +66,15 @@ const mergeGroups = (group: NodeGroup, { nodes, captures, vpc, fargate, probes }
   probes: [...group.probes, ...probes],
 });
 
-function fitsInStack(network: string, group: NodeGroup): boolean {
+/** The variable that `aws.serverSideEncryption` adds to the environment, with the ARN of a key. */
+const ENCRYPTION_BYTES = 110;
+
+function fitsInStack({ network, aws }: Config, group: NodeGroup): boolean {
+  const reservedBytes = aws?.serverSideEncryption === undefined ? 0 : ENCRYPTION_BYTES;
   const { captures, fargate } = group;
   const vpcs = Object.fromEntries(Object.entries(fargate).map(([node, { vpc }]) => [node, vpc]));
   return (
-    computeCaptureEnvironmentBytes(network, captures, vpcs) <= ENVIRONMENT_LIMIT &&
+    computeCaptureEnvironmentBytes(network, captures, vpcs) + reservedBytes <= ENVIRONMENT_LIMIT &&
     estimateEnvironmentBytes(captures, Object.keys(fargate).length) <= ROUGH_LIMIT &&
     estimateStackResourceCount(group) <= MAX_NODE_RESOURCES
   );
