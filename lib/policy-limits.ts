@@ -10,7 +10,8 @@ const MANAGED_LIMIT = 6_144;
 const USE_OWN_ROLE =
   'Give the grant to a role of this app, and let people assume that role: see "Identity Center" in docs/cdk.md.';
 
-const DIVIDE_NODES = 'This is a role of Ledgerhold: divide the nodes between more stacks or networks, as in docs/fleet.md.';
+const DIVIDE_NODES =
+  'This is a role of Ledgerhold: divide the nodes between more stacks or networks, as in docs/fleet.md.';
 
 /** The usual length of what CloudFormation puts in. */
 const PSEUDO_PARAMETERS: Readonly<Record<string, number>> = {

@@ -21,8 +21,8 @@ import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { getDashboardName, getRecoveryMachineName } from '../../src/core/deployed-names.ts';
 import { buildStateMachineUrl } from '../../src/core/executions.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
-import { isInCrowdedStack } from '../stacks/crowded.ts';
 import type { NetworkName } from '../../src/core/names.ts';
+import { isInCrowdedStack } from '../stacks/crowded.ts';
 import { findShownParts, type ShownParts } from './shown-parts.ts';
 
 export interface LedgerDashboardProps {
@@ -125,9 +125,7 @@ function createRecoveryWidget(scope: Construct, { network }: LedgerDashboardProp
 
 function createAlarmWidgets(arns: readonly string[], limit: number): IWidget[] {
   // The widget reads only the ARN, which older and newer CDKs take from different fields.
-  const alarms = arns
-    .slice(0, limit)
-    .map((alarmArn) => ({ alarmArn, alarmRef: { alarmArn } }) as unknown as IAlarm);
+  const alarms = arns.slice(0, limit).map((alarmArn) => ({ alarmArn, alarmRef: { alarmArn } }) as unknown as IAlarm);
   return Array.from({ length: Math.ceil(alarms.length / MAX_ALARMS_PER_WIDGET) }, (_, index) => {
     const some = alarms.slice(index * MAX_ALARMS_PER_WIDGET, (index + 1) * MAX_ALARMS_PER_WIDGET);
     return new AlarmStatusWidget({

@@ -42,6 +42,8 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   #earlierKeys: readonly string[] | undefined;
   /** The KMS keys of all groups. The first group's schedule checks them all, including those of groups added later. */
   readonly #keys = new Set<string>();
+  /** The nodes of all groups. The first group's schedule reports damage of every other node in the vault. */
+  readonly #watched = new Set<string>();
 
   constructor(scope: Construct, storage: Storage) {
     super(scope, 'Watchdog', {
@@ -71,6 +73,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   expect({ group, nodes, snapshots, snapshotQuotas, ofNetwork, keys = [], earlierKeys }: WatchedGroup): CfnSchedule {
     this.#earlierKeys ??= earlierKeys;
     this.#allowDescribingSecrets(nodes);
+    for (const { node } of nodes) this.#watched.add(node);
     for (const key of keys) this.#keys.add(key);
     if (snapshots && !this.#canDescribeSnapshots) allowDescribingSnapshots(this.role);
     this.#canDescribeSnapshots ||= snapshots;
@@ -91,6 +94,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
           nodes,
           earlierKeys: this.#earlierKeys,
           keys: ofNetwork ? Lazy.any({ produce: () => [...this.#keys] }) : [],
+          watched: ofNetwork ? Lazy.any({ produce: () => [...this.#watched] }) : undefined,
         }),
         retryPolicy: { maximumRetryAttempts: 0, maximumEventAgeInSeconds: 300 },
       },

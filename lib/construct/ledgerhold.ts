@@ -1,4 +1,4 @@
-import { Annotations, type App, Duration, Stack, Stage, Token } from 'aws-cdk-lib';
+import { Annotations, type App, Duration, type IResource, Stack, Stage, Token } from 'aws-cdk-lib';
 import { Alarm, type IMetric, MathExpression, Metric, type MetricOptions } from 'aws-cdk-lib/aws-cloudwatch';
 import type { Connections, IConnectable } from 'aws-cdk-lib/aws-ec2';
 import type { Grant, IGrantable } from 'aws-cdk-lib/aws-iam';
@@ -179,10 +179,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.pagingAlarms = created.flatMap((each) => (each instanceof Alarms ? each.paging : []));
     this.stateMachines = created.filter((each) => each instanceof StateMachine);
     createSchedulesLast(this);
-    enforceTemplateLimits(stack, 'construct');
-    for (const each of stacks.values()) enforceTemplateLimits(each, 'nodes');
-    if (tests !== undefined) enforceTemplateLimits(tests, 'tests');
-    for (const each of [...secrets, ...databases, ...services]) enforceTemplateLimits(each.stack, 'sources');
+    enforceStackLimits(stack, stacks.values(), tests, [...secrets, ...databases, ...services]);
     this.node.addValidation({ validate: () => explainLifecycleRules(bucket, network) });
     this.node.addValidation({ validate: () => explainRemovalPolicies(props, databases) });
   }
@@ -306,4 +303,16 @@ function pinGroups(document: Settings, config: Config): Settings {
     return merge(node, { ...pin(node.name), ...(archive && { archive: { vpc: pin(archive.name) } }) });
   });
   return { ...document, nodes };
+}
+
+function enforceStackLimits(
+  own: Stack,
+  ofNodes: Iterable<Stack>,
+  ofTests: Stack | undefined,
+  sources: readonly Pick<IResource, 'stack'>[],
+): void {
+  enforceTemplateLimits(own, 'construct');
+  for (const stack of ofNodes) enforceTemplateLimits(stack, 'nodes');
+  if (ofTests !== undefined) enforceTemplateLimits(ofTests, 'tests');
+  for (const { stack } of sources) enforceTemplateLimits(stack, 'sources');
 }

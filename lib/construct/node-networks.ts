@@ -1,6 +1,7 @@
 import { Annotations, CfnResource } from 'aws-cdk-lib';
 import {
-  CfnRoute, CfnVPCEndpoint,
+  CfnRoute,
+  CfnVPCEndpoint,
   Connections,
   type IConnectable,
   type ISubnet,
@@ -112,7 +113,9 @@ export class NodeNetworks extends Construct {
   /** Warns at synthesis, because an app may add routes and endpoints until then. */
   warnOfDeadEnds(config: Config): void {
     const validate = (): string[] => {
-      const all = this.node.root.node.findAll().filter((each) => each instanceof CfnRoute || each instanceof CfnVPCEndpoint);
+      const all = this.node.root.node
+        .findAll()
+        .filter((each) => each instanceof CfnRoute || each instanceof CfnVPCEndpoint);
       for (const node of config.nodes) {
         const { vpc, subnets = [] } = this.#places.get(node.name) ?? {};
         if (vpc === undefined || subnets.every((subnet) => hasRoute(vpc, subnet, all))) continue;

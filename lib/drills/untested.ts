@@ -42,6 +42,8 @@ export function listUntestedRemarks(config: Config, hasProps: boolean): Remark[]
     ...warn('untested', untested, 'no test on AWS restores', `Set ${tasks}`),
     ...warn('untested-dumps', mixed, 'tests on AWS do not restore the dumps of', 'Keep a node’s databases of one kind'),
     ...warn('idle-tests', ignored, 'the requested restore tests leave out', 'Test in Fargate, or with `serve`'),
-    ...(canTestCopies ? warn('untested-copies', copied, 'no test restores the second vault’s copies of', `Set ${copies}`) : [TOO_MANY_COPIES]),
+    ...(canTestCopies
+      ? warn('untested-copies', copied, 'no test restores the second vault’s copies of', `Set ${copies}`)
+      : [TOO_MANY_COPIES]),
   ];
 }

@@ -26,7 +26,13 @@ import type { SecondPlace } from '../second-vault-location.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
 import type { Storage } from '../storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
-import { findArnCharacters, listConfigFilePatterns, listLivePatterns, listSharedOldPatterns, shortenToPrefixes } from './fleet-grants.ts';
+import {
+  findArnCharacters,
+  listConfigFilePatterns,
+  listLivePatterns,
+  listSharedOldPatterns,
+  shortenToPrefixes,
+} from './fleet-grants.ts';
 import { listMonitoringPermissions } from './monitoring.ts';
 import {
   buildStackTagPatterns,
@@ -206,7 +212,10 @@ function chooseLayout(storage: Storage, context: GrantContext): PolicyLayout {
   const savesPolicies = forStack.policies.length < forConfigFile.policies.length;
   if (forConfigFile.policies.length <= MAX_MANAGED_POLICIES || !savesPolicies) return forConfigFile;
 
-  note('restore-by-stack', 'the recovery workflow and `grantRestore` allow only recoveries that begin in the workflow or with `--stack`');
+  note(
+    'restore-by-stack',
+    'the recovery workflow and `grantRestore` allow only recoveries that begin in the workflow or with `--stack`',
+  );
   return forStack;
 }
 
@@ -245,7 +254,10 @@ const listSecretArns = ({ logins, secretArns = [] }: GrantContext): string[] => 
 ];
 
 /** A name that 0.3.0 has shortened does not say whose database it is. */
-function listPermissionsByTags(storage: Storage, { databases }: GrantContext): [created: Permission, restored: Permission] {
+function listPermissionsByTags(
+  storage: Storage,
+  { databases }: GrantContext,
+): [created: Permission, restored: Permission] {
   const toArns = (...names: string[]) =>
     ['db', 'cluster'].flatMap((kind) => names.map((name) => formatArn(storage, 'rds', `${kind}:${name}`)));
   const created = buildStackTagPatterns(databases);

@@ -9,7 +9,7 @@ import type { Settings } from '../props.ts';
 
 /** A node's alarms, schedule and policies take about as much of the template as this many references in the config. */
 const REFERENCES_PER_NODE = 10;
-/** About 44 validators with probes, with which the template approaches 1 MB even without indentation. */
+/** About 40 validators with probes, with which the template approaches 1 MB even without indentation. */
 const MAX_REFERENCES = 1_050;
 
 const crowdedStacks = new WeakSet<Stack>();
