@@ -121,7 +121,7 @@ const noVariantNames: Rule = {
 };
 
 /** The functions that list a node's backups or their files. */
-const BACKUP_LISTINGS = ['listSetObjects', 'listObjectSizes', 'listOpenSeqs', 'verifyOpenLog', 'listCopiedFiles'];
+const BACKUP_LISTINGS = ['listSetObjects', 'listOpenSeqs'];
 /** A prefix with the files of backups. */
 const BACKUP_PREFIX = /\/runs\/|\/pieces\/|getChunksPrefix|getAttemptPrefix(?!.*receipts)/;
 
@@ -135,7 +135,8 @@ const noBackupListings: Rule = {
       },
       CallExpression(node) {
         const [prefix] = node.arguments;
-        if (prefix === undefined || !/\.list$|^listObjects$/.test(context.sourceCode.getText(node.callee))) return;
+        if (prefix === undefined || !/\.list$|^listObject(s|Sizes)$/.test(context.sourceCode.getText(node.callee)))
+          return;
         if (BACKUP_PREFIX.test(context.sourceCode.getText(prefix))) context.report({ node, message });
       },
     };

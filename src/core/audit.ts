@@ -32,7 +32,7 @@ export const Loss = z.strictObject({
 export type Loss = z.infer<typeof Loss>;
 
 /** Numbers, as the first and the last of each run. */
-const Ranges = z.array(z.tuple([z.int(), z.int()]));
+export const Ranges = z.array(z.tuple([z.int(), z.int()]));
 export type Ranges = z.infer<typeof Ranges>;
 
 /** The numbers and total size of a log's records. `knownBytes`: of those that the audit before has seen too. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { toCanonicalBytes } from '../core/canonical.ts';
-import { assertStoreOfNetwork } from '../core/deletion-gate.ts';
 import { ignoreError, ignoreViolation } from '../core/errors.ts';
+import { assertStoreOfNetwork } from '../core/foreign-vault.ts';
 import { NetworkName } from '../core/names.ts';
 import { createUnknownFinding, type Finding } from '../core/proof.ts';
 import { ColdObject, type Vault } from '../core/vault.ts';

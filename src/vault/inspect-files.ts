@@ -1,11 +1,11 @@
-import type { StoredBackup } from '../core/deletion-gate.ts';
+import type { Backup } from '../core/decision/facts.ts';
 import type { Manifest } from '../core/sets/manifest.ts';
 import { type Vault, VaultUnavailable } from '../core/vault.ts';
 import { memoize } from '../io/async/memoize.ts';
 import { type CitedObject, hashObject, listCitedObjects } from './copies/cited-objects.ts';
 
 /** What reading every byte of a backup has shown. */
-export interface InspectedFiles extends Pick<StoredBackup, 'isWholeElsewhere'> {
+export interface InspectedFiles extends Pick<Backup, 'isWholeElsewhere'> {
   readonly whole: readonly CitedObject[];
   /** The files that are missing or have changed. */
   readonly damaged: readonly CitedObject[];

@@ -17,7 +17,7 @@ export interface KnownBackup extends NodeLog {
 }
 
 /** A person's decision to do without backups that have left the vault. */
-const AcceptedLoss = z.object({
+const VaultLossRecord = z.object({
   format: z.literal('ledgerhold/loss/1'),
   network: NetworkName,
   /** The digests of the remembered manifests. */
@@ -31,15 +31,18 @@ const AcceptedLoss = z.object({
 
 const LOSSES = toLog('losses/');
 
-async function readAcceptedLosses(vault: Vault, trust: Trust) {
-  const records = await readLog(vault, LOSSES.prefix, AcceptedLoss);
+async function readVaultLossRecords(vault: Vault, trust: Trust) {
+  const records = await readLog(vault, LOSSES.prefix, VaultLossRecord);
   const signed = await filterConcurrent(records, (each) => isSignedByTrustedKey(vault, trust, each));
   return signed.map(({ value }) => value);
 }
 
 /** The store's time up to which deletions and overwrites are accepted, in milliseconds. */
 export const readAcceptedUntil = async (vault: Vault, trust: Trust): Promise<number> =>
-  Math.max(0, ...(await readAcceptedLosses(vault, trust)).map(({ hiddenUntil = '' }) => Date.parse(hiddenUntil) || 0));
+  Math.max(
+    0,
+    ...(await readVaultLossRecords(vault, trust)).map(({ hiddenUntil = '' }) => Date.parse(hiddenUntil) || 0),
+  );
 
 /** The remembered backups that have left the vault, and whose loss is not accepted. */
 export async function findLostKnownBackups(
@@ -48,7 +51,7 @@ export async function findLostKnownBackups(
   readTrust: () => Promise<Trust>,
 ): Promise<KnownBackup[]> {
   const gone = await filterConcurrent(known, (each) => isGone(vault, each));
-  const accepted = gone.length === 0 ? [] : await readAcceptedLosses(vault, await readTrust());
+  const accepted = gone.length === 0 ? [] : await readVaultLossRecords(vault, await readTrust());
   return gone.filter(({ sha256 }) => !accepted.some(({ manifests }) => manifests.includes(sha256)));
 }
 
@@ -62,9 +65,9 @@ async function isGone(vault: Vault, { name, kind, seq, sha256 }: KnownBackup): P
 export async function acceptLosses(
   { vault, signer, clock }: SigningPorts,
   { known, hiddenUntil }: { readonly known: readonly KnownBackup[]; readonly hiddenUntil?: number | undefined },
-  about: Pick<z.infer<typeof AcceptedLoss>, 'network' | 'by'>,
+  about: Pick<z.infer<typeof VaultLossRecord>, 'network' | 'by'>,
 ): Promise<void> {
-  const record = AcceptedLoss.parse({
+  const record = VaultLossRecord.parse({
     format: 'ledgerhold/loss/1',
     ...about,
     manifests: known.map(({ sha256 }) => sha256),

@@ -24,6 +24,8 @@ export interface TaskState<State> {
   read(): Promise<State>;
   /** Stores the changed state, unless it is the same. `n` is the number of the new record. */
   update(change: (state: State, n: number) => State): Promise<State>;
+  /** Stores the initial state, unless the log has a record. */
+  ensureStored(): Promise<void>;
   /** When the store received a record, by its own clock. Undefined if the record is gone. */
   readWriteTime(n: number): Promise<Date | undefined>;
   /** Stores the state again, because a store tells its time only by dating an object. */
@@ -79,6 +81,9 @@ export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>
     async update(change) {
       const { n, state } = await readKnown();
       return isDeepStrictEqual(change(state, n + 1), state) ? state : (await append(change)).state;
+    },
+    async ensureStored() {
+      if ((await readKnown()).n === 0) await append((state) => state);
     },
     readWriteTime,
     readStoreTime: async () => readWriteTime((await append((state) => state)).n),

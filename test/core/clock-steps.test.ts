@@ -8,10 +8,10 @@ import {
   toEpochDay,
 } from '../../src/core/members/read-back.ts';
 import { verifyReadBackFollowsPrevious } from '../../src/core/members/verify-receipts.ts';
-import { decideRetention } from '../../src/core/retention/retention.ts';
 import type { Lease } from '../../src/core/sets/manifest.ts';
 import { decideSlotClaim, needsRenewal } from '../../src/core/sets/slot.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
+import { decideRetention } from '../support/decision/policy.ts';
 
 const NOW = new Date('2026-11-21T09:00:00Z');
 const inDays = (days: number) => new Date(NOW.getTime() + days * 86_400_000);

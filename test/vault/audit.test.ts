@@ -16,6 +16,8 @@ import { acceptGap } from '../../src/vault/gaps.ts';
 import { getManifestKey, getTombstoneKey } from '../../src/vault/layout.ts';
 import { acceptLosses } from '../../src/vault/losses.ts';
 import { readManifest } from '../../src/vault/manifests.ts';
+import { applyRetention, planRetention } from '../../src/vault/retention/retain.ts';
+import { openOwnRemovalLog, openRemovalLog, recordRemovals } from '../../src/vault/sets/removals.ts';
 import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { CountingVault, KEYS_PER_PAGE } from '../fakes/counting-vault.ts';
@@ -129,6 +131,13 @@ describe.each([
     expect(await audit()).toEqual(['FILE_MISSING 1 participant']);
     const { damage } = await readEvidence({ vault, network: NETWORK, trust }, node, now);
     expect(damage).toMatchObject([{ vault: 'first', seq: 1, file: dump }]);
+  });
+
+  test('a truncated dump is damage, also without an earlier version', async () => {
+    const { dump } = await readBackup(1);
+    vault.overwrite(dump, vault.objects.get(dump)!.subarray(1));
+    vault.purge(dump, { keepsCurrent: true });
+    expect(await audit()).toEqual(['FILE_CHANGED 1 participant']);
   });
 
   test('a forged tombstone hides no deletion', async () => {
@@ -269,6 +278,83 @@ describe.each([
       await audit(ofSecond({ keepLast: 2 }));
       await second.removeAll((await readBackup(1)).files);
       expect(await audit(ofSecond({ keepLast: 9 }))).toEqual([]);
+    });
+
+    test('a change of the policy does not excuse what both policies want', async () => {
+      await audit(ofSecond({ keepLast: 3 }));
+      await second.removeAll((await readBackup(1)).files);
+      expect(await audit(ofSecond({ daily: 7 }))).toEqual(['BACKUP_LOST 1']);
+    });
+
+    const pruneSecond = async (firstVault: Vault = vault) => {
+      const request = { vault: second, firstVault, network: NETWORK, node, timeZone: 'UTC', now };
+      const plan = await planRetention({ ...request, publicKeys: [keys.publicKey], keep: { keepLast: 1 } });
+      await applyRetention(plan, { vault: second, janitor: second, signer, clock });
+    };
+
+    test('what its retention has removed is no loss, whatever policy the audits see', async () => {
+      await audit(ofSecond({ keepLast: 9 }));
+      await pruneSecond();
+      expect(second.objects.has((await readBackup(1)).dump)).toBe(false);
+      expect(await audit(ofSecond({ keepLast: 9 }))).toEqual([]);
+    });
+
+    test('its retention deletes nothing that it cannot record', async () => {
+      const putOnce = () => Promise.reject(new VaultUnavailable('it is denied', 'Allow it.'));
+      await expect(pruneSecond({ ...forwardVault(vault), putOnce })).rejects.toThrow('denied');
+      expect(second.objects.has((await readBackup(1)).dump)).toBe(true);
+    });
+
+    test('a forged or withdrawn record of a removal excuses no loss', async () => {
+      await audit(ofSecond({ keepLast: 9 }));
+      await recordRemovals(openRemovalLog(vault, node, { trust, signer }), [1]);
+      await recordRemovals(openRemovalLog(vault, node, { trust, signer }), [], [1]);
+      await recordRemovals(openRemovalLog(vault, node, { trust, signer: generateKeys().signer }), [1]);
+      await recordRemovals(openOwnRemovalLog(second, node), [1]);
+
+      await second.removeAll((await readBackup(1)).files);
+      expect(await audit(ofSecond({ keepLast: 9 }))).toEqual(['BACKUP_LOST 1']);
+    });
+
+    test('the second account trusts only its own record of removals', async () => {
+      const own = { ...ofSecond({ keepLast: 9 }), role: 'own', firstVault: undefined } as const;
+      await recordAudit(own, { isForced: true });
+      await recordRemovals(openRemovalLog(second, node, { trust, signer }), [1]);
+      await recordRemovals(openOwnRemovalLog(second, node), [2]);
+
+      for (const seq of [1, 2]) await second.removeAll((await readBackup(seq)).files);
+      expect((await recordAudit(own, { isForced: true }))?.audit?.losses).toMatchObject([{ seq: 1 }]);
+    });
+
+    test('a mirror that has everything is whole, and a lifecycle rule may go on there', async () => {
+      await audit(ofSecond());
+      for (const [key, body] of [...second.objects]) {
+        second.purge(key);
+        await second.putOnce(key, body);
+      }
+
+      await second.removeAll((await readBackup(1)).files);
+      expect(await audit(ofSecond())).toEqual([]);
+    });
+
+    test('a refill before the next audit hides nothing', async () => {
+      await audit(ofSecond());
+      await second.removeAll();
+      await copyMissingVaultObjects(vault, second);
+
+      const emptied = hasVersions ? ['VAULT_EMPTIED sets/bank/manifests/'] : [];
+      expect(await audit(ofSecond())).toEqual(['BACKUP_LOST 1', 'BACKUP_LOST 2', ...emptied]);
+    });
+
+    test('no lifecycle rule explains expired backups that vanish together with a kept one', async () => {
+      await audit(ofSecond());
+      const before = new Map(second.objects);
+      const kept = (await readBackup(3)).files;
+      for (const seq of [1, 3]) await second.removeAll((await readBackup(seq)).files);
+
+      // Delete markers outlast a refill.
+      if (hasVersions) for (const [key, body] of before) if (kept.test(key)) await second.putOnce(key, body);
+      expect(await audit(ofSecond())).toContain('BACKUP_LOST 1');
     });
 
     test('the account that owns it audits it without a key', async () => {

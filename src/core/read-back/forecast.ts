@@ -1,5 +1,6 @@
+import { decideBackups } from '../decision/decide.ts';
+import type { Backup } from '../decision/facts.ts';
 import type { VaultRole } from '../evidence/record.ts';
-import { decideRetention, type RetainableSet } from '../retention/retention.ts';
 import { keepsAll, type RetentionPolicy } from '../sets/retention-policy.ts';
 import { createCalendar } from '../time/calendar.ts';
 import { DAY_MS } from '../time/day.ts';
@@ -78,12 +79,19 @@ interface Forecast extends ReadLoad {
   readonly now: Date;
 }
 
-interface DatedSet extends RetainableSet {
+interface DatedSet extends Backup {
   readonly createdMs: number;
 }
 
 function toDatedSet({ from, createdMs }: TrackedBackup): DatedSet {
-  return { seq: from, createdMs, sealedAt: new Date(createdMs).toISOString(), reason: 'schedule', verdict: 'proven' };
+  return {
+    seq: from,
+    createdMs,
+    sealedAt: new Date(createdMs).toISOString(),
+    reason: 'schedule',
+    verdict: 'proven',
+    condition: 'whole',
+  };
 }
 
 /** When each backup of one vault expires, by its number. */
@@ -95,9 +103,9 @@ function forecastExpiry(
   const expiry = new Map([...present, ...future].map(({ from }) => [from, Infinity]));
   if (keepsAll(policy)) return expiry;
 
-  const rules = { ...policy, ...createCalendar(policies.timeZone) };
+  const terms = { place: 'first-vault', calendar: createCalendar(policies.timeZone), maxGapHours } as const;
   const decide = (sets: readonly DatedSet[], ms: number, keepLast = policy.keepLast) =>
-    decideRetention(sets, { ...rules, keepLast }, new Date(ms), { inUse: new Map(), maxGapHours });
+    decideBackups({ ...terms, backups: sets, policy: { ...policy, keepLast }, now: new Date(ms) }).sets;
 
   // An old backup that has outlived the policy is pinned or part of the history, and is expected to stay.
   let kept = decide(present.map(toDatedSet), now.getTime()).flatMap(({ set, keep }): DatedSet[] => {

@@ -1,7 +1,7 @@
-import { listDeletionRefusals } from '../deletion-gate.ts';
-import { type Evidence, NO_EVIDENCE } from '../evidence/record.ts';
+import { decideBackups } from '../decision/decide.ts';
+import type { Backup } from '../decision/facts.ts';
 import { RDS } from '../kinds/rds.ts';
-import { ComponentName, toInstant } from '../names.ts';
+import { createCalendar } from '../time/calendar.ts';
 
 /** Backups of a node in RDS, each by its age: the number of backups after it. */
 export interface ProvenBackups {
@@ -17,17 +17,30 @@ const NEWEST_SEQ = 10_000_000;
 
 /** Asks the rules of retention which of these backups stay, whatever the policy says. Returns their ages. */
 export function listProtectedAges({ tested, read, held }: ProvenBackups): number[] {
-  const toSeqs = (...ages: (number | undefined)[]) =>
-    [...new Set(ages)].flatMap((age) => (age === undefined ? [] : NEWEST_SEQ - age));
-  const at = toInstant(new Date(0));
-  const evidence = {
-    ...NO_EVIDENCE,
-    restores: toSeqs(tested).map((seq) => ({ seq, at })),
-    read: { ...NO_EVIDENCE.read, first: toSeqs(read).map((seq) => ({ from: seq, to: seq, at })) },
-  } as Evidence;
-  const data = [{ kind: RDS, id: 'snapshot', key: 'snapshot', component: ComponentName.parse('database') }];
-  const backups = toSeqs(0, tested, read, held).map((seq) => ({ seq, isWhole: true, data }));
+  const now = new Date(0);
+  const ages = new Set([0, tested, read, held].filter((age) => age !== undefined));
 
-  const refusals = listDeletionRefusals({ network: '', store: { name: '', network: undefined }, backups, evidence });
-  return [...new Set([...refusals.keys(), ...toSeqs(held)])].map((seq) => NEWEST_SEQ - seq);
+  const backups = Array.from(
+    ages,
+    (age): Backup => ({
+      seq: NEWEST_SEQ - age,
+      sealedAt: now.toISOString(),
+      reason: 'schedule',
+      verdict: 'proven',
+      condition: 'whole',
+      readers: [RDS.readBy],
+      passedRestoreTest: age === tested,
+      wereFilesRead: age === read,
+      neededBy: age === held ? 'a restore test' : undefined,
+    }),
+  );
+
+  const { sets } = decideBackups({
+    place: 'first-vault',
+    backups,
+    policy: { keepLast: 1 },
+    calendar: createCalendar('UTC'),
+    now,
+  });
+  return sets.flatMap(({ set, keep }) => (keep ? NEWEST_SEQ - set.seq : []));
 }

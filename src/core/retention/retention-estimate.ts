@@ -1,6 +1,7 @@
+import { decideBackups } from '../decision/decide.ts';
+import type { Backup } from '../decision/facts.ts';
 import { getAnchoringRules, keepsAll, PERIODS, type RetentionPolicy } from '../sets/retention-policy.ts';
 import { createCalendar } from '../time/calendar.ts';
-import { decideRetention, type RetainableSet } from './retention.ts';
 
 const DAY = 86_400;
 
@@ -102,16 +103,18 @@ function simulateRetention(
     age = age < anchoredAge ? Math.min(dayBefore, age + gapAge) : dayBefore;
   }
   const sets = [...ages].map(
-    (age): RetainableSet => ({
+    (age): Backup => ({
       seq: taken - age,
       sealedAt: new Date(END_MS - age * everySeconds * 1000).toISOString(),
       reason: 'schedule',
       verdict: 'proven',
+      condition: 'whole',
       pinned: age === pinnedAge,
     }),
   );
-  const policy = { ...keep, keepLast: [...ages].filter((age) => age < keepLast).length, ...createCalendar('UTC') };
-  const decided = decideRetention(sets, policy, new Date(END_MS), { inUse: new Map(), maxGapHours });
+  const policy = { ...keep, keepLast: [...ages].filter((age) => age < keepLast).length };
+  const terms = { policy, calendar: createCalendar('UTC'), now: new Date(END_MS), maxGapHours };
+  const decided = decideBackups({ ...terms, place: 'first-vault', backups: sets }).sets;
   // `keepLast` and `within` also keep the recent backups that the rule did not see.
   const recent = Math.min(taken, Math.max(keepLast, within === undefined ? 0 : toAge(within) + 1));
   const keptAges = decided.filter((each) => each.keep).map(({ set }) => taken - set.seq);

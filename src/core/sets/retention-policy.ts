@@ -67,15 +67,6 @@ export const getAddingRules = ({ within, monthly, yearly }: RetentionPolicy): Re
   yearly,
 });
 
-/** What differs between the stores that apply a policy. */
-export interface PolicySubject<Backup> {
-  /** ISO 8601. */
-  readonly getTime: (backup: Backup) => string;
-  readonly pickLast: (newestFirst: readonly Backup[], count: number) => readonly Backup[];
-  /** Picks the backups that stand for one period. */
-  readonly pickOfPeriod: (newestFirst: readonly Backup[]) => readonly Backup[];
-}
-
 /** The rule that keeps a backup. */
 export type PolicyReason =
   | { readonly code: 'last'; readonly count: number }
@@ -85,34 +76,6 @@ export type PolicyReason =
 export function describePolicyReason(reason: PolicyReason): string {
   if (reason.code === 'last') return `one of the last ${reason.count}`;
   return reason.code === 'within' ? `within ${formatPeriod(reason.seconds)}` : `the last of ${reason.period}`;
-}
-
-/**
- * Yields each backup that a rule keeps, with the reason. Only periods with a backup count, and `within` ends at the
- * newest backup, so nothing expires while backups fail.
- */
-export function* applyPolicy<Backup>(
-  newestFirst: readonly Backup[],
-  policy: RetentionPolicy,
-  names: PeriodNames,
-  { getTime, pickLast, pickOfPeriod }: PolicySubject<Backup>,
-): Generator<readonly [Backup, PolicyReason]> {
-  const { keepLast = 0, within } = policy;
-  const [newest] = newestFirst;
-  if (newest === undefined) return;
-  for (const backup of pickLast(newestFirst, keepLast)) yield [backup, { code: 'last', count: keepLast }];
-  if (within !== undefined) {
-    const since = Date.parse(getTime(newest)) - within * 1000;
-    const reason = { code: 'within', seconds: within } as const;
-    for (const backup of newestFirst) if (Date.parse(getTime(backup)) >= since) yield [backup, reason];
-  }
-  for (const { rule, format } of PERIODS) {
-    const count = policy[rule];
-    if (count === undefined) continue;
-    const periods = Map.groupBy(newestFirst, (backup) => format(names, getTime(backup)));
-    for (const [name, backups] of [...periods].slice(0, count))
-      for (const backup of pickOfPeriod(backups)) yield [backup, { code: 'period', period: name }];
-  }
 }
 
 /** Formats a duration of a policy as it was written, such as `7 years`. */
@@ -128,3 +91,28 @@ export const formatRetention = (policy: RetentionPolicy): string =>
     const isDuration = typeof value === 'number' && (rule === 'within' || rule === 'history');
     return value === undefined ? [] : `${rule}: ${isDuration ? formatPeriod(value) : value}`;
   }).join(', ');
+
+const UNIT_SECONDS: Readonly<Record<string, number>> = {
+  year: YEAR_SECONDS,
+  month: MONTH_SECONDS,
+  day: 86_400,
+  h: 3600,
+  min: 60,
+  s: 1,
+};
+
+/** Reads what `formatRetention` has written into an audit's record. A duration has only its two largest units. */
+export function parseRetention(text: string | undefined): RetentionPolicy | undefined {
+  if (text === undefined) return undefined;
+
+  const parseValue = (value: string): number | string => {
+    const parts = [...value.replaceAll(',', '').matchAll(/(\d+) ?(year|month|day|h|min|s)?/g)];
+    if (parts.length === 0) return value;
+
+    return parts.reduce((sum, [, count, unit = 's']) => sum + Number(count) * (UNIT_SECONDS[unit] ?? 1), 0);
+  };
+
+  const rules = text === '' ? [] : text.split(', ').map((rule) => rule.split(': '));
+  return RetentionPolicy.safeParse(Object.fromEntries(rules.map(([name, value = '']) => [name, parseValue(value)])))
+    .data;
+}

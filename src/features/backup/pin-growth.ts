@@ -1,12 +1,12 @@
 import { getIntervalSeconds } from '../../config/every.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { getPruningWindows } from '../../config/restore-policy.ts';
+import { isPinningReason } from '../../core/decision/rules/needed.ts';
 import { formatCount } from '../../core/format-count.ts';
-import { isPinningReason } from '../../core/retention/retention.ts';
 import { countYearlyGrowthFromPin } from '../../core/retention/retention-estimate.ts';
 import { keepsAll } from '../../core/sets/retention-policy.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getMaxGapHours } from '../../vault/retention/decide.ts';
+import { getMaxGapHours } from '../../vault/retention/gather.ts';
 import { readHoldStatements } from '../../vault/sets/hold-statements.ts';
 import { readKeptSetsNewestFirst } from '../../vault/sets/kept.ts';
 import { listReleasedSlots } from '../../vault/sets/user-holds.ts';

@@ -4,7 +4,7 @@ import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { AUDITS_PREFIX } from '../../core/audit.ts';
 import { advise, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { ForeignVault } from '../../core/deletion-gate.ts';
+import { ForeignVault } from '../../core/foreign-vault.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { readFreeBytes } from '../../local/disk.ts';

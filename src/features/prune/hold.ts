@@ -1,12 +1,13 @@
 import * as z from 'zod';
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
+import type { KeptSet } from '../../core/decision/decide.ts';
+import { describeKeepReason } from '../../core/decision/keep-reasons.ts';
+import { isPinningReason } from '../../core/decision/rules/needed.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { toInstant } from '../../core/names.ts';
 import { toPrintableLine } from '../../core/printable.ts';
 import { getIfChecked } from '../../core/restore/faults.ts';
-import { describeKeepReason } from '../../core/retention/keep-reasons.ts';
-import { isPinningReason, type KeptSet } from '../../core/retention/retention.ts';
 import { MAX_HOLD_REASON_LENGTH, RELEASE_DELAY_DAYS } from '../../core/sets/hold.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';

@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
+import { describeKeepReason } from '../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { describeKeepReason } from '../../core/retention/keep-reasons.ts';
+import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { formatGap, type Gap } from '../../core/sets/gap.ts';
 import { listEarlierIdentities } from '../../core/sets/node-identities.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
@@ -30,6 +30,7 @@ import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { PruneContext } from './context.ts';
 import { findDamage } from './find-damage.ts';
+import { giveUpDamagedCopies } from './give-up-copies.ts';
 import { describeHistoryOfPlan } from './history.ts';
 import { BackupDamaged } from './outcome.ts';
 import { endPolicyWaits } from './policy-wait.ts';
@@ -194,7 +195,8 @@ async function pruneByPlan(
   });
   const isNewlyGivenUp = ({ set }: Decision) => plan.givenUp.includes(set) && inspect !== undefined;
   const staying = plan.sets.filter((each) => isNewlyGivenUp(each) && (each.keep || isOnAws));
-  const notes = [...describeHistoryOfPlan(plan), ...staying.map(describeGivenUp)];
+  const ofCopies = request.damaged === true ? await giveUpDamagedCopies(ctx, name, dryRun) : [];
+  const notes = [...describeHistoryOfPlan(plan), ...staying.map(describeGivenUp), ...ofCopies];
   const planned = {
     node: name,
     ...(isOnAws && { skipped: 'aws' as const }),

@@ -1,19 +1,17 @@
 import { isSetNode } from '../../config/order.ts';
 import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
-import { assertStoreOfNetwork, ForeignVault } from '../../core/deletion-gate.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { assertStoreOfNetwork, ForeignVault } from '../../core/foreign-vault.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import type { Vault } from '../../core/vault.ts';
 import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
-import { ignoreNodeError } from '../../protocols/answers.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
 import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
 import type { NodeFailureHandler } from '../../vault/copies/copy-vault.ts';
-import { readEvidenceWithKeys } from '../../vault/evidence.ts';
 import { readVaultFormat } from '../../vault/format.ts';
 import type { InspectedFiles } from '../../vault/inspect-files.ts';
 import { toRetentionFailure, toRetentionResults } from '../../vault/retention/results.ts';
@@ -24,7 +22,6 @@ import {
   type RetentionRequest,
   type RetentionResult,
 } from '../../vault/retention/retain.ts';
-import { listEndedDamage } from '../../vault/sets/stored.ts';
 import { buildRetentionRequest, type RetentionSubject } from '../backup/retention-request.ts';
 import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
@@ -177,7 +174,6 @@ async function prepareRetention(
   const { clock } = ctx;
   const { vault, firstVault, node } = subject;
   const signer = await openSigner(ctx);
-  const { secondVault } = ctx.config;
   const { request, janitors } = await buildRetentionRequest(ctx, subject, signer);
   const { plan, fileResults } = await planRetentionWithReads(ctx, maxReadBytes, { ...request, ...reads });
   const janitor = await openJanitor(location, ctx);
@@ -189,7 +185,7 @@ async function prepareRetention(
     signer,
     clock,
     ...janitors,
-    // Like a tombstone, the record comes first, so that nobody takes the missing files for a loss.
+    // Ends the copy's reads and damage, which is all that an earlier release knows of a removal.
     beforeExpiry:
       firstVault &&
       ((seq: number) => tryRecordResults(ctx, 'serve', new Map([[node, [{ kind: 'deleted', vault: 'second', seq }]]]))),
@@ -200,11 +196,6 @@ async function prepareRetention(
       if (fileResults.length > 0) await tryRecordResults(ctx, 'prune', new Map([[node, fileResults]]));
       const result = await applyRetention(plan, ports, signal);
       const learned = [...(reads.repositoryResults ?? []), ...toRetentionResults(plan)];
-      if (reads.inspected && secondVault) {
-        const evidence = await readEvidenceWithKeys(vault, request.publicKeys, node, clock.now());
-        const pair = { first: vault, second: await openVault(secondVault, ctx), evidence };
-        learned.push(...((await ignoreNodeError(listEndedDamage(pair, node, true))) ?? []));
-      }
       if (firstVault === undefined) await tryRecordResults(ctx, 'prune', new Map([[node, learned]]));
       if (folder !== undefined) await refillReserveFile(folder);
       return result;

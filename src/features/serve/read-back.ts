@@ -1,6 +1,6 @@
 import { isChainNode } from '../../config/order.ts';
-import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../core/evidence/due.ts';
+import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { withHangingDiskGuard } from '../../local/hanging-disk.ts';

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { ForeignVault } from '../../core/deletion-gate.ts';
+import { ForeignVault } from '../../core/foreign-vault.ts';
 import { type NetworkName, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import {

@@ -1,15 +1,17 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { COLD } from '../../core/cold.ts';
+import { listDamage } from '../../core/evidence/queries.ts';
 import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import type { SecondVaultReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { memoize } from '../../io/async/memoize.ts';
+import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
 import { readEvidenceWithKeys } from '../../vault/evidence.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
-import { isCopyExpected } from '../../vault/sets/stored.ts';
+import { isCopyGivenUp, readAcceptedLosses } from '../../vault/sets/accepted-losses.ts';
+import { createCopyReader, hasDataOutside, type VaultPair } from '../../vault/sets/presence.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { reportDamagedFiles } from '../../vault/verify/recorded-damage.ts';
 import { type VerifyOptions, verifyVault } from '../../vault/verify/verify.ts';
@@ -42,16 +44,20 @@ export async function verifySecondVault(
     const endorsed = await resolveTrustedKeys(options.vault, options.publicKeys);
     const publicKeys = [...options.publicKeys, ...endorsed.values()];
     const first = options.vault;
-    const read = memoize((node: string) => readEvidenceWithKeys(first, publicKeys, node, ctx.clock.now()));
+    const openRecords = memoize(async (node: string) => {
+      const evidence = await readEvidenceWithKeys(first, publicKeys, node, ctx.clock.now());
+      return createVerifiedCopyReader(
+        { first, second, evidence, trust: endorsed },
+        node,
+        isSecondVaultCopiedOnAws(loaded.config),
+      );
+    });
     const { findings, sets, chains, members } = await verifyVault({
       ...options,
       vault: second,
       publicKeys,
       revivesExpired: true,
-      // The second account's retention leaves no record here.
-      isExpected: async (set) =>
-        !isSecondVaultCopiedOnAws(loaded.config) &&
-        isCopyExpected({ first, second, evidence: await read(set.node) }, set),
+      readCopy: async (manifest, tombstone, files) => (await openRecords(manifest.node))(manifest, tombstone, files),
     });
     reportDamagedFiles(second, { sets, chains });
     const inSecond = [findings, ...[...sets, ...chains, ...members].map((each) => each.findings)].flat();
@@ -71,6 +77,24 @@ export async function verifySecondVault(
     const level = isSecondVaultCopiedOnAws(loaded.config) ? 'note' : 'unknown';
     return skip(level, 'SECOND_VAULT_UNREACHABLE', `the second vault was not verified: ${error.message}`);
   }
+}
+
+function createVerifiedCopyReader(
+  pair: VaultPair,
+  node: string,
+  isSecondAccount: boolean,
+): NonNullable<VerifyOptions['readCopy']> {
+  const readCopy = createCopyReader(pair, node);
+  const readAccepted = memoizeFirstCall(() => readAcceptedLosses(pair.first, node, pair.trust));
+
+  return async (manifest, tombstone, files) => {
+    const damaged = listDamage(pair.evidence, manifest, 'second').map(({ file }) => file);
+    const isGivenUp = damaged.length > 0 && isCopyGivenUp(await readAccepted(), tombstone, damaged);
+
+    // The second account's retention leaves no record here, and references to snapshots go with the original.
+    if (isSecondAccount || hasDataOutside(manifest)) return { isGivenUp };
+    return { ...(await readCopy(manifest.seq, files)), isGivenUp };
+  };
 }
 
 async function compareHeads(vault: Vault, second: Vault): Promise<Finding[]> {

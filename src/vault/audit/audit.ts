@@ -1,6 +1,14 @@
 /** The daily audit: what should exist, the complete listing, and the losses. `spec/formats/audit-v1.md` has the rules. */
 
-import { type Audit, type AuditProgress, isFileLoss, joinRanges, type Loss, listOpenLosses } from '../../core/audit.ts';
+import {
+  type Audit,
+  type AuditProgress,
+  hasNumber,
+  isFileLoss,
+  joinRanges,
+  type Loss,
+  listOpenLosses,
+} from '../../core/audit.ts';
 import { createFirstOccurrenceFilter } from '../../core/checks/results.ts';
 import { ignoreViolation } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
@@ -13,6 +21,7 @@ import { getManifestLog } from '../chain/history.ts';
 import { mapNodes } from '../concurrency.ts';
 import { FORKS_PREFIX, getHoldsPrefix } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
+import { parseKey } from '../parse-key.ts';
 import { withRequestLimit } from '../request-limit.ts';
 import { readHoldStatements } from '../sets/hold-statements.ts';
 import { readPlainHolds } from '../sets/holds.ts';
@@ -83,10 +92,12 @@ async function loadExplanations(
     const forkedAt = setAsideAt.get(changedAt === undefined ? getLogName(key) : key) ?? -Infinity;
     const since = changedAt ?? (code === 'HOLD_INCOMPLETE' ? 0 : (previous?.seenUntil ?? 0));
     if (forkedAt > since - DAY_MS && forkedAt < (changedAt ?? Infinity) + DAY_MS) return true;
-    const [, name, seq] = /^sets\/([^/]+)\/(?:manifests|tombstones)\/(\d{8})/.exec(key) ?? [];
-    const node = nodes.find((each) => each.kind === 'sets' && each.name === name);
+
+    const parsed = parseKey(key);
+    const seq = parsed.kind === 'manifest' || parsed.kind === 'tombstone' ? parsed.seq : undefined;
+    const node = nodes.find(({ kind, name }) => kind === 'sets' && parsed.folder === kind && name === parsed.owner);
     if (node?.isInAcceptedGap(Number(seq)) === true) return true;
-    const isOfExpiredBackup = key.includes('/receipts/') || node?.expired.has(Number(seq)) === true;
+    const isOfExpiredBackup = parsed.kind === 'receipt' || node?.expired.has(Number(seq)) === true;
     return role !== 'first' && retention === undefined && code === 'RECORD_MISSING' && isOfExpiredBackup;
   };
 }
@@ -108,7 +119,7 @@ async function completeAudit(listing: Listing, listed: AuditProgress, accepts: b
     // Each kind has its own limit, so that accepted losses leave room for new damage.
     ...ofBackups.filter(isFileLoss).slice(-MAX_LOSSES),
     ...ofBackups.filter((loss) => !isFileLoss(loss)).slice(-MAX_LOSSES),
-    ...(await findLossesOfNodes(listing, hasVersions)),
+    ...(await findLossesOfNodes(listing, judged, hasVersions)),
     ...keepEarliest(listed.losses),
     ...ofLogs.losses.slice(0, MAX_LOSSES),
   ].filter(createFirstOccurrenceFilter(({ key }) => key));
@@ -118,8 +129,12 @@ async function completeAudit(listing: Listing, listed: AuditProgress, accepts: b
   const isClean = hasVersions && listOpenLosses({ losses }, role).length === 0;
   const cleanUntil = isClean ? (previous?.seenUntil ?? 0) - 1 : 0;
   const remember = ({ node, whole, losses: own }: JudgedNode) => {
-    // A damaged copy may expire. In the first vault, the next audit must verify its tombstone.
-    const lost = own.filter((loss) => (isFileLoss(loss) ? role === 'first' : !accepts)).flatMap(({ seq }) => seq ?? []);
+    // A copy that was never whole has not arrived. In the first vault, the next audit must verify the tombstone.
+    const staysExpected = (loss: Loss): boolean => {
+      if (!isFileLoss(loss)) return !accepts;
+      return role === 'first' || (!accepts && hasNumber(node.before?.stored, loss.seq ?? 0));
+    };
+    const lost = own.filter(staysExpected).flatMap(({ seq }) => seq ?? []);
     const stored = joinRanges([...(node.kind === 'sets' ? whole : []), ...lost].map((seq) => [seq, seq]));
     return [getManifestLog(node).getPrefix(node.name), { head: node.head, stored }] as const;
   };
@@ -163,7 +178,11 @@ function compareLogs({ previous, isExplained }: Listing, listed: AuditProgress, 
   return { logs, losses };
 }
 
-async function findLossesOfNodes(listing: Listing, hasVersions: boolean): Promise<Loss[]> {
+async function findLossesOfNodes(
+  listing: Listing,
+  judged: readonly JudgedNode[],
+  hasVersions: boolean,
+): Promise<Loss[]> {
   const { role, nodes, previous, isExplained } = listing;
   const open = listOpenLosses(previous);
   // Later audits see a missing record of a hold in the logs.
@@ -173,9 +192,11 @@ async function findLossesOfNodes(listing: Listing, hasVersions: boolean): Promis
   const limited = { ...listing, vault: withRequestLimit(listing.vault) };
   const holds = await mapNodes(withHolds, (node) => findIncompleteHolds(limited, node));
   // A folder without older files may be a new disk. A bucket's versions prove the deletion, even after a refill.
-  const emptied = nodes
-    .filter(({ wasEmptied }) => wasEmptied && hasVersions)
-    .map((node): Loss => ({ code: 'VAULT_EMPTIED', key: getManifestLog(node).getPrefix(node.name), node: node.name }));
+  const emptied = judged
+    .filter(({ hasLostAllManifests }) => hasLostAllManifests && hasVersions)
+    .map(
+      ({ node }): Loss => ({ code: 'VAULT_EMPTIED', key: getManifestLog(node).getPrefix(node.name), node: node.name }),
+    );
   const found = [...holds.flat(), ...emptied].filter((loss) => !isExplained(loss));
   return [...open.filter(({ code }) => code === 'VAULT_EMPTIED'), ...found];
 }

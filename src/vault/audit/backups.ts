@@ -1,11 +1,11 @@
 /** Which backups a vault should have, and the files that they need. */
 
-import { hasNumber } from '../../core/audit.ts';
+import { type Audit, hasNumber } from '../../core/audit.ts';
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { ignoreError, ignoreViolation } from '../../core/errors.ts';
 import { coversSeq } from '../../core/sets/gap.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import type { StoredObject, Vault } from '../../core/vault.ts';
+import { ColdObject, type StoredObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getManifestLog } from '../chain/history.ts';
 import { listCitedObjects } from '../copies/cited-objects.ts';
@@ -41,8 +41,12 @@ export interface ExpectedNode extends NodeLog {
   /** The numbers with a tombstone. Nothing has verified these yet. */
   readonly expired: ReadonlySet<number>;
   readonly isInAcceptedGap: (seq: number) => boolean;
-  /** Of the manifests that the audit before saw in this second vault, none is left: any that it has were copied again. */
-  readonly wasEmptied: boolean;
+  /** What the last audit remembers of the node. */
+  readonly before: Audit['nodes'][string] | undefined;
+  /** The numbers of its manifests. */
+  readonly listedSeqs: readonly number[];
+  /** The last audit saw manifests, and none that is here now is as old as that audit. */
+  readonly isRewritten: boolean;
 }
 
 /** A single stray manifest may have an arbitrarily high number. */
@@ -68,6 +72,7 @@ export async function readExpectedNode(request: AuditRequest, node: NodeLog): Pr
   const tombstones = await mapConcurrent(withTombstones, (each) => listByNumber(each, getTombstonesPrefix(node.name)));
   const expired = new Set(tombstones.flatMap((each) => [...each.keys()]));
   const head = [...listed.keys()].at(-1) ?? 0;
+
   const missing: number[] = [];
   const last = Math.max(head, before?.head ?? 0, before?.stored.at(-1)?.[1] ?? 0);
   for (let seq = 1; seq <= last && missing.length < MAX_MISSING_MANIFESTS; seq += 1)
@@ -80,20 +85,33 @@ export async function readExpectedNode(request: AuditRequest, node: NodeLog): Pr
     role === 'first' && hasNumber(before?.stored, seq) && Date.parse(at) < Date.parse(previous?.completedAt ?? '');
   const isInAcceptedGap = (seq: number) =>
     gaps.some(({ value }) => coversSeq(value, seq) && !hasReturnedSince(seq, value.at));
+
   const isDue = (seq: number): boolean => {
     if (listed.get(seq)?.isArchived === true || (!listed.has(seq) && isInAcceptedGap(seq))) return false;
     if (hasNumber(before?.stored, seq)) return true;
+
     // A chain's older files never expire, so the memory of its log covers them.
-    if (node.kind === 'chain') return seq > (before?.head ?? 0);
-    return !expired.has(seq) || (seq > (before?.head ?? 0) && (before !== undefined || role !== 'first'));
+    const isNew = seq > (before?.head ?? 0);
+    if (node.kind === 'chain') return isNew;
+
+    const isStillToBeCopied = role !== 'first' && isNew && seq > head;
+    if (isStillToBeCopied) return false;
+    if (!expired.has(seq)) return true;
+
+    // An expired backup is read once: its tombstone may be forged, and a second vault may still have its files.
+    const isFirstAuditOfFirstVault = before === undefined && role === 'first';
+    return isNew && !isFirstAuditOfFirstVault;
   };
+
   const seqs = [...listed.keys(), ...missing].filter(isDue).sort((a, b) => a - b);
   const backups = await mapConcurrent(seqs, (seq) => readExpectedBackup(request, node, seq));
-  const isCopiedAgain = [...listed.values()].every(
+
+  const hasOnlyNewDates = [...listed.values()].every(
     ({ modifiedAt }) => modifiedAt.getTime() > (previous?.seenUntil ?? 0),
   );
-  const wasEmptied = role !== 'first' && (before?.head ?? 0) > 0 && isCopiedAgain;
-  return { ...node, head, backups, expired, isInAcceptedGap, wasEmptied };
+  const isRewritten = (before?.head ?? 0) > 0 && hasOnlyNewDates;
+
+  return { ...node, head, backups, expired, isInAcceptedGap, before, listedSeqs: [...listed.keys()], isRewritten };
 }
 
 async function readExpectedBackup(request: AuditRequest, node: NodeLog, seq: number): Promise<ExpectedBackup> {
@@ -111,6 +129,6 @@ async function readExpectedBackup(request: AuditRequest, node: NodeLog, seq: num
     const seal: ExpectedFile = own ? { key: getSignatureKey(key, own.sha256) } : { key, isUnreadable: true };
     return { seq, manifest: toSetManifest(found), files: [seal, ...cited] };
   };
-  // The manifest of a newer release is no damage.
-  return (await readFiles().catch(ignoreError(UnknownFormat))) ?? { seq, files: [] };
+  // The manifest of a newer release is no damage, and neither is a cold document.
+  return (await readFiles().catch(ignoreError(UnknownFormat)).catch(ignoreError(ColdObject))) ?? { seq, files: [] };
 }

@@ -1,8 +1,10 @@
 /** The complete listing of a vault. It keeps only what is expected and what is wrong, however many versions there are. */
 
 import { AUDITS_PREFIX, type AuditProgress, type Loss } from '../../core/audit.ts';
-import type { KeyHistory } from '../../core/vault.ts';
+import { ignoreError } from '../../core/errors.ts';
+import { ColdObject, type KeyHistory } from '../../core/vault.ts';
 import { parseKeyNumber } from '../layout.ts';
+import { isKeyOfKind, parseKey } from '../parse-key.ts';
 import { findReplacement, getVersionTime, hashVersion, hasSameEtag, isPutBack, listKeyHistories } from '../versions.ts';
 import type { ExpectedFile, ExpectedNode } from './backups.ts';
 import { addToTally, isPermanentKey } from './logs.ts';
@@ -66,7 +68,9 @@ async function checkFile(listing: Listing, file: ExpectedFile, history: KeyHisto
   const isInDoubt = isRewritten || previous?.losses.some((loss) => loss.key === key && loss.code === 'FILE_CHANGED');
   const isReadable = current.isArchived !== true && (readsOnlyDocuments !== true || key.endsWith('.json'));
   if (isInDoubt !== true || !isReadable || sha256 === undefined || vault.versions === undefined) return [];
-  return (await hashVersion(vault.versions, current)) === sha256 ? [] : changed;
+
+  const isWhole = await hashVersion(vault.versions, current).then((found) => found === sha256, ignoreError(ColdObject));
+  return isWhole === false ? changed : [];
 }
 
 /** Compares a record with its earlier versions. A first listing looks only for kept backups, and for deleted audits. */
@@ -82,11 +86,14 @@ async function checkRecord(listing: Listing, history: KeyHistory, settledUntil: 
   const mayRead = current.isArchived !== true && (readsOnlyDocuments !== true || !/\.(html|rlp)[^/]*$/.test(key));
   const hasOldSize = !current.isDeleteMarker && originals.some(({ size }) => size === current.size);
   if (listing.isExplained(loss) || (hasOldSize && !mayRead)) return [];
-  return (await isPutBack(vault.versions, replaced)) ? [] : [loss];
+
+  // A cold version of the same size cannot be compared, which proves no loss.
+  const isBack = await isPutBack(vault.versions, replaced).catch(ignoreError(ColdObject));
+  return (isBack ?? hasOldSize) ? [] : [loss];
 }
 
 function isKeptManifest(nodes: readonly ExpectedNode[], key: string): boolean {
-  const [kind, name, folder] = key.split('/');
-  const seq = folder === 'manifests' ? parseKeyNumber(key) : undefined;
+  const { folder: kind, owner: name } = parseKey(key);
+  const seq = isKeyOfKind(key, 'manifest') ? parseKeyNumber(key) : undefined;
   return seq !== undefined && !nodes.some((node) => node.kind === kind && node.name === name && node.expired.has(seq));
 }

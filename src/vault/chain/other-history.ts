@@ -1,5 +1,5 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { ForeignVault } from '../../core/deletion-gate.ts';
+import { ForeignVault } from '../../core/foreign-vault.ts';
 import { createUnknownFinding, type Finding } from '../../core/proof.ts';
 import type { Seal, SeenLog } from '../../core/seen.ts';
 import type { Vault } from '../../core/vault.ts';

@@ -1,9 +1,11 @@
+import type { BackupAnswers } from '../../core/decision/condition.ts';
+import type { LedgerFacts } from '../../core/decision/facts.ts';
+import { toHistoryEntry } from '../../core/decision/history.ts';
 import { getDataReadAt, STALE_SECONDS } from '../../core/evidence/queries.ts';
 import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
-import type { ComponentState, HistoryBackup, Recovery } from '../../core/history/facts.ts';
-import type { BackupAnswers } from '../../core/inventory.ts';
+import type { HistoryBackup, Recovery } from '../../core/history/facts.ts';
 import { parseSetSeq } from '../../core/names.ts';
-import { type Fact, listRecordedFaults } from '../../core/restore/faults.ts';
+import { listRecordedFaults } from '../../core/restore/faults.ts';
 import { listComponentRestores, type RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
@@ -17,28 +19,26 @@ export interface ReadRecord {
 /** An inventory's row. The second account verifies no signature, and has no `isVerified`. */
 type Row = BackupAnswers & { readonly manifest: Manifest; readonly isVerified?: boolean };
 
-export const toHistoryBackup = (row: Row, record: ReadRecord): HistoryBackup => ({
-  manifest: row.manifest,
-  hasDefect: row.isWhole === false,
-  isOpened: row.opens === true,
-  getState: (component) => judgeComponent(row, component, record),
-  isRead: (component) => {
-    const data = row.components.filter((each) => each.component === component);
-    const at = getDataReadAt(record.evidence, row.manifest, data, record.role);
-    return at !== undefined && getAgeSeconds(at, record.now) <= STALE_SECONDS.read;
-  },
-});
+export const toHistoryBackup = (row: Row, record: ReadRecord): HistoryBackup =>
+  toHistoryEntry(describeLedger(row, record));
 
-/** Damage to the data of another component does not count. */
-function judgeComponent(row: Row, component: string, { evidence, role }: ReadRecord): Fact<ComponentState> {
-  const data = row.components.filter((each) => each.component === component);
-  const isWhole = data[0]?.isWhole ?? false;
-  if (isWhole === false || row.isVerified === false) return 'damaged';
-  const faults = listRecordedFaults(evidence, { seq: row.manifest.seq, data, role });
-  const hasFailedRestore = faults.some(({ cause }) => cause === 'test-failed');
-  const hasDamagedReceipt = row.defects.some((defect) => defect.component === undefined);
-  if (hasFailedRestore || hasDamagedReceipt || row.opens === false) return 'doubtful';
-  return isWhole === true ? 'good' : isWhole;
+export function describeLedger(row: Row, { evidence, role, now }: ReadRecord): LedgerFacts {
+  const { manifest, opens } = row;
+
+  const components = row.components.map((data) => {
+    const readAt = getDataReadAt(evidence, manifest, [data], role);
+    const faults = listRecordedFaults(evidence, { seq: manifest.seq, data: [data], role });
+
+    return {
+      component: data.component,
+      isWhole: row.isVerified === false ? false : data.isWhole,
+      hasFailedRestore: faults.some(({ cause }) => cause === 'test-failed'),
+      isRead: readAt !== undefined && getAgeSeconds(readAt, now) <= STALE_SECONDS.read,
+    };
+  });
+
+  const hasDamagedReceipt = row.defects.some(({ component }) => component === undefined);
+  return { manifest, opens, hasDefect: row.isWhole === false, hasDamagedReceipt, components };
 }
 
 /** The recoveries in a node's restore log. */

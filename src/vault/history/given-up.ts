@@ -3,6 +3,7 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
 import { readTombstone } from '../manifests.ts';
+import { isKeyOfKind } from '../parse-key.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 
 /** Whether `prune --damaged` gave the backup up. */
@@ -16,7 +17,7 @@ export const tryReadTombstone = async (vault: Vault, node: string, seq: number):
 /** The tombstones of the backups that were given up as damaged at or after a time, oldest first. */
 export async function listGivenUpSince(vault: Vault, node: string, sinceMs: number): Promise<Tombstone[]> {
   const objects = await Array.fromAsync(vault.list(getTombstonesPrefix(node)));
-  const isRecent = (key: string, at: Date) => at.getTime() >= sinceMs && key.split('/').length === 4;
+  const isRecent = (key: string, at: Date) => at.getTime() >= sinceMs && isKeyOfKind(key, 'tombstone');
   const seqs = objects.flatMap(({ key, modifiedAt }) => (isRecent(key, modifiedAt) ? (parseKeyNumber(key) ?? []) : []));
   const tombstones = await mapConcurrent(seqs, (seq) => tryReadTombstone(vault, node, seq));
   return tombstones.flatMap((each) => (each && isGivenUp(each) && Date.parse(each.expiredAt) >= sinceMs ? each : []));

@@ -37,7 +37,7 @@ export async function listDueSets(pass: Pass, source: SurveySource): Promise<Due
   const listNeeds = (role: VaultRole) => (surveys[role] && retention[role].readBack?.needs) ?? [];
   const inFirst = new Set(first.backups.map(({ from }) => from));
 
-  const pair = pass.ports.second && { first: vault, second: pass.ports.second.vault, evidence };
+  const pair = pass.ports.second && { first: vault, second: pass.ports.second.vault, evidence, trust };
   if (pair) pass.results.push(...((await attempt(pass, 'second', () => listEndedDamage(pair, node))) ?? []));
 
   const units: DueUnit[] = [];

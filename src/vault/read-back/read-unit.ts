@@ -85,7 +85,7 @@ async function isGone(pass: Pass, { extent, role }: ReadUnit): Promise<boolean> 
   const { ports, node } = pass;
   if (role === 'first') return (await vault.stat(getTombstoneKey(node, extent.seq))) !== undefined;
   const evidence = await readEvidence(ports, node, ports.clock.now());
-  return hasCopyExpired({ first: ports.vault, second: vault, evidence }, node, extent.seq);
+  return hasCopyExpired({ first: ports.vault, second: vault, evidence, trust: ports.trust }, node, extent.seq);
 }
 
 async function repair(pass: Pass, role: VaultRole, file: CitedObject): Promise<boolean> {

@@ -96,7 +96,10 @@ export async function surveyCopiesIfDue(source: SurveySource, first: VaultSurvey
   const isDue = isListingDue(source, 'second') || evidence.damage.some(({ vault }) => vault === 'second');
   if (second === undefined || !isDue) return undefined;
 
-  const listed = await listCopiedSeqs({ first: source.vault, second: withResolvedTiers(second.vault), evidence }, node);
+  const listed = await listCopiedSeqs(
+    { first: source.vault, second: withResolvedTiers(second.vault), evidence, trust: source.trust },
+    node,
+  );
   const coldKeys = new Set([...listed.coldKeys, ...(await listColdKeys(second.vault, getChunksPrefix(node)))]);
   const seqs = new Set([...listCopiedKeptSeqs(source, first), ...listed.seqs]);
   const survey = await surveySets(source, 'second', [...seqs], coldKeys);
@@ -125,7 +128,7 @@ export async function updateCopies(source: SurveySource, first: VaultSurvey): Pr
   const { second, node, evidence, register } = source;
   if (second === undefined) return undefined;
 
-  const pair = { first: source.vault, second: second.vault, evidence };
+  const pair = { first: source.vault, second: second.vault, evidence, trust: source.trust };
   const justExpired = new Set(first.gone.map(({ from }) => from));
   const known = listTrackedBackups(register, 'second').map(({ from }) => from);
   const remaining = await filterConcurrent(known, async (seq) => !justExpired.has(seq) || hasCopy(pair, node, seq));

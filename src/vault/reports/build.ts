@@ -1,4 +1,4 @@
-import { assertStoreOfNetwork } from '../../core/deletion-gate.ts';
+import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { toInstant } from '../../core/names.ts';
 import { createTimeFormatter, type Period } from '../../core/report/period.ts';
 import {

@@ -1,10 +1,10 @@
+import { selectByDataTime, selectByPolicy } from '../../core/decision/periods.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/report/report.ts';
 import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import {
-  applyPolicy,
   describePolicyReason,
   formatRetention,
   type PolicyReason,
@@ -15,7 +15,7 @@ import { ColdObject } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { isGivenUp, listGivenUpSince, tryReadTombstone } from '../history/given-up.ts';
 import { readManifestIfIntact } from '../manifests.ts';
-import { listKeptByData } from '../policy/further-kept.ts';
+import { readDataTime } from '../retention/receipts.ts';
 import type { BackupRow } from '../sets/inventory.ts';
 import {
   buildNodeRows,
@@ -95,13 +95,7 @@ async function judgeRetention(facts: ReportFacts, node: ReportedNode, keep: Rete
 async function chooseBackups(facts: ReportFacts, node: ReportedNode, keep: RetentionPolicy, made: MadeBackup[]) {
   const { vault, policy, period } = facts;
   const calendar = createCalendar(policy?.timeZone ?? 'UTC');
-  const chosen = new Map(
-    applyPolicy(made.toReversed(), keep, calendar, {
-      getTime: ({ sealedAt }) => sealedAt,
-      pickLast: (backups, count) => backups.slice(0, count),
-      pickOfPeriod: (backups) => [backups.find(mayBeIntact) ?? backups.slice(0, 1)].flat(),
-    }),
-  );
+  const chosen = new Map(selectByPolicy(made.toReversed(), keep, calendar, mayBeIntact));
   if (keep.monthly === undefined && keep.yearly === undefined) return chosen;
   const givenUp = await mapConcurrent(await listGivenUpSince(vault, node.node, period.from), ({ seq }) =>
     readManifestIfIntact(vault, node.node, seq).catch(ignoreError(ColdObject)),
@@ -110,9 +104,20 @@ async function chooseBackups(facts: ReportFacts, node: ReportedNode, keep: Reten
     ...listKeptRows(node).map((row) => ({ manifest: row.manifest, isSound: isIntact(row) !== false })),
     ...givenUp.flatMap((each) => (each ? { manifest: each.value, isSound: false } : [])),
   ].sort((a, b) => b.manifest.seq - a.manifest.seq);
-  const byData = new Map<number, PolicyReason>(
-    await listKeptByData({ vault, keep, calendar, now: new Date(facts.now) }, newestFirst),
+
+  const scheduled = newestFirst.filter(({ manifest }) => !isExtraBackup(manifest));
+  const dated = await mapConcurrent(scheduled, async ({ manifest, isSound }) => ({
+    ...manifest,
+    isSound,
+    dataTime: await readDataTime({ vault, keep, calendar }, manifest).catch(ignoreError(ColdObject)),
+  }));
+  const selected = selectByDataTime(
+    dated,
+    { policy: keep, calendar, now: new Date(facts.now) },
+    ({ isSound }) => isSound,
   );
+
+  const byData = new Map<number, PolicyReason>(selected.map(([{ seq }, reason]) => [seq, reason]));
   for (const backup of made) {
     const reason = byData.get(parseSetSeq(backup.id));
     if (reason !== undefined) chosen.set(backup, reason);

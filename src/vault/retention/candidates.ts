@@ -1,15 +1,12 @@
 import { listData } from '../../core/kinds/kinds.ts';
-import { getIfChecked } from '../../core/restore/faults.ts';
-import type { RetainableSet } from '../../core/retention/retention.ts';
-import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
-import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { ExternalSnapshot, SetWithSnapshots } from '../sets/expire.ts';
 import type { BackupRow } from '../sets/inventory.ts';
 import { getRdsSnapshotId } from '../sets/outside.ts';
 
-/** A row of the inventory, with what the policy asks about it and what deleting it takes. */
-export interface LiveSet extends RetainableSet, SetWithSnapshots {
+/** A row of the inventory, with what deleting it takes. */
+export interface LiveSet extends SetWithSnapshots {
+  readonly seq: number;
   readonly row: BackupRow;
   /** Size of the set's artifacts when the set was sealed. */
   readonly bytes: number;
@@ -18,15 +15,9 @@ export interface LiveSet extends RetainableSet, SetWithSnapshots {
 /** `snapshots`: the node's, in RDS and of volumes. */
 export function toLiveSet(row: BackupRow, snapshots: readonly ExternalSnapshot[]): LiveSet {
   const { manifest, stored } = row;
-  const { seq, sealedAt, reason, verdict, components } = manifest;
+  const { seq, components } = manifest;
   return {
     seq,
-    sealedAt,
-    reason,
-    verdict: verdict.status,
-    identities: getIdentitiesState(manifest)?.state,
-    isExtra: isExtraBackup(manifest),
-    isReleased: getIfChecked(row.holds)?.isReleased === true,
     row,
     stored,
     snapshots: matchSnapshots(manifest, snapshots),

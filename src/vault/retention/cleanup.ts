@@ -1,4 +1,4 @@
-import type { KeptSet } from '../../core/retention/retention.ts';
+import type { KeptSet } from '../../core/decision/decide.ts';
 import type { Leftover } from '../../core/sets/leftovers.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';

@@ -1,21 +1,25 @@
 /**
- * One pass of retention, in order: take the inventory, decide (`../retention/decide.ts`), explain (each decision has
- * its `KeepReason`s), delete. `planRetention` does the first three and writes nothing, so a preview is the same call.
+ * One pass of retention: gather the facts, ask `src/core/decision`, and delete. `planRetention` does the first two and
+ * writes nothing, so a preview is the same call.
  */
 
+import { COLD, isColdFinding } from '../../core/cold.ts';
+import { type Decision, decideBackups, type KeptSet } from '../../core/decision/decide.ts';
+import type { NodeFacts } from '../../core/decision/facts.ts';
+import type { RetainedHistory } from '../../core/decision/history.ts';
+import { describeKeepReason, type KeepReason } from '../../core/decision/keep-reasons.ts';
 import { defineError } from '../../core/errors.ts';
+import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { findBase } from '../../core/kinds/kinds.ts';
-import { describeKeepReason, type KeepReason } from '../../core/retention/keep-reasons.ts';
-import type { KeptSet } from '../../core/retention/retention.ts';
 import { coversSeq, formatGap, GAP_ACCEPTED } from '../../core/sets/gap.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { listWithRetained } from '../../core/sets/volumes.ts';
 import { isSnapshotAvailable } from '../../core/snapshots/janitor.ts';
+import type { Vault } from '../../core/vault.ts';
 import { UnknownFormat } from '../documents.ts';
 import { listGaps } from '../gaps.ts';
 import { recordNewGaps } from '../history/new-gaps.ts';
-import type { RetainedHistory } from '../history/retain.ts';
 import { parseKeyNumber } from '../layout.ts';
 import { readTombstone } from '../manifests.ts';
 import { acceptLoss } from '../sets/accepted-losses.ts';
@@ -23,12 +27,13 @@ import { type ExpirePorts, expireSet, sweepLeftovers } from '../sets/expire.ts';
 import { readActiveHolds } from '../sets/holds.ts';
 import { type BackupRow, type Inventory, takeInventory, withHolds } from '../sets/inventory.ts';
 import { putRetentionSummary } from '../sets/put-summary.ts';
+import { openRemovalLog, recordRemovals } from '../sets/removals.ts';
 import { deleteUnreferencedChunks } from '../sets/sweep-chunks.ts';
-import { resolveTrustedKeys } from '../trust.ts';
+import { resolveTrustedKeys, type Trust } from '../trust.ts';
 import { SIGNER_UNTRUSTED } from '../verify-log.ts';
 import { type LiveSet, toLiveSet } from './candidates.ts';
 import { type Cleanup, isSummaryStale, planCleanup } from './cleanup.ts';
-import { decideBackups, type RetentionRequest } from './decide.ts';
+import { findChosenByRestore, type GatheredSet, gatherFacts, type RetentionRequest } from './gather.ts';
 
 export type { RetentionRequest };
 
@@ -39,11 +44,17 @@ export interface RetentionPlan extends Cleanup {
   readonly sets: readonly KeptSet<LiveSet>[];
   /** The kept sets with a loss that raises an alarm. `key` is what its first defect is about. */
   readonly damaged: readonly { readonly set: LiveSet; readonly key: string }[];
-  /** The damaged sets that a person gives up, as far as the gate allows. Some may stay for a hold or a whole part. */
+  /** The damaged sets that a person gives up, as far as the safeguards allow. Some may stay for a hold or a whole part. */
   readonly givenUp: readonly LiveSet[];
   /** The damaged sets that the policy would have dropped. They stay, but their alarm ends. */
   readonly outlived: readonly LiveSet[];
   readonly history: RetainedHistory;
+  /** Whether new gaps of the history are recorded. In a second vault, ranges only add backups. */
+  readonly recordsGaps: boolean;
+  /** Set for a second vault: where its removals are recorded. */
+  readonly removals: { readonly firstVault: Vault; readonly trust: Trust } | undefined;
+  /** The key of a cold document, because of which nothing expires. */
+  readonly coldRecord: string | undefined;
   /** Whether the evidence has a failure of retention, which a finished one ends. */
   readonly hasFailedBefore: boolean;
   /** The summary whose expired sets were not read. */
@@ -74,17 +85,20 @@ async function takeVerifiedInventory(request: RetentionRequest, scope: 'open' | 
     scope,
     trust: await resolveTrustedKeys(vault, publicKeys),
     verifiesLinks: true,
+    hasRetention: true,
     listAvailable: available && (async () => available),
     listPlaces: volumes && (async () => [volumes]),
   });
   await assertLogVerified(inventory);
+  assertStoreOfNetwork({ name: vault.url, network: inventory.network }, request.network);
+
   return withHolds(inventory);
 }
 
-/** Rejects for any problem of the manifests but an unknown signer or an accepted gap. */
+/** Rejects for any problem of the manifests but an unknown signer, an accepted gap or a cold document. */
 async function assertLogVerified({ request: { vault, node }, log }: Inventory): Promise<void> {
   const findings = [...log.findings, ...log.entries.flatMap((entry) => entry.findings)];
-  const problem = findings.find(({ code }) => code !== SIGNER_UNTRUSTED && code !== GAP_ACCEPTED);
+  const problem = findings.find(({ code }) => code !== SIGNER_UNTRUSTED && code !== GAP_ACCEPTED && code !== COLD);
   if (problem === undefined) return;
   if (problem.code === 'FORMAT_UNKNOWN') throw new UnknownFormat(`nothing of ${node} expires: ${problem.text}`);
   const seq = problem.code === 'MANIFEST_MISSING' ? (parseKeyNumber(problem.about) ?? 0) : 0;
@@ -109,20 +123,34 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
   const all = rows.map((row) =>
     toLiveSet(row.seq === request.released ? withoutUserHolds(row) : row, row.isVerified ? snapshots : []),
   );
-  const { live = [], expired = [], foreign = [], copied = [] } = Object.groupBy(all, (set) => classify(set, inventory));
-  const { decided, history, givenUp, outlived } = await decideBackups(request, inventory, live);
+  const { live = [], expired = [], foreign = [], copied = [] } = Object.groupBy(all, classify);
+
+  const facts = await gatherFacts(request, inventory, live);
+  const { givenUp, outlived, history, ...decision } = await decideWithReads(facts, inventory);
+  const { decided = [], interrupted = [] } = Object.groupBy(decision.sets, ({ set, keep }) =>
+    !keep && inventory.role === 'first' && !set.row.shouldExist ? 'interrupted' : 'decided',
+  );
+
   const keepFor = (set: LiveSet, reason: KeepReason) => ({ set, keep: true, reasons: [reason] });
   const sets = [
     ...decided,
-    ...foreign
-      .filter(({ row }) => hasFiles(row, inventory))
-      .map((set) => keepFor(set, { code: 'unknown-signer', signer: set.row.manifest.signer })),
+    ...foreign.filter(({ row }) => row.files !== 'none').map((set) => keepFor(set, explainUnverified(set.row))),
     ...copied.map((set) => keepFor(set, { code: 'snapshots-copied' })),
   ];
+
+  // Without all of its documents, nobody knows which files and chunks a backup still needs.
+  const { coldRecord } = facts;
+  const leaving = [...expired, ...interrupted.map(({ set }) => set)];
+  const cleanup =
+    coldRecord === undefined ? await planCleanup(inventory, { expired: leaving, decided, snapshots }) : NO_CLEANUP;
+
   const alarming = decided
     .flatMap(({ set, keep }) => (keep && set.stored.tombstone === undefined ? set : []))
-    .filter((set) => !givenUp.includes(set) && !outlived.includes(set));
+    .filter((set) => !givenUp.includes(set) && !outlived.includes(set) && !request.forgotten?.has(set.seq));
   const listFirstLoss = ({ row }: LiveSet) => row.defects.filter(({ isAccepted }) => isAccepted !== true).slice(0, 1);
+  const { firstVault, forgotten } = request;
+  const isCompletePass = coldRecord === undefined && forgotten === undefined;
+
   return {
     node: request.node,
     sets: sets.sort((a, b) => b.set.seq - a.set.seq),
@@ -130,29 +158,43 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
     givenUp,
     outlived,
     history,
+    recordsGaps: isCompletePass && firstVault === undefined && history.cover !== undefined,
+    removals: firstVault && { firstVault, trust: inventory.request.trust },
+    coldRecord,
     hasFailedBefore: evidence.failures.some(({ task }) => task === 'retention'),
     summary,
-    ...(await planCleanup(inventory, { expired, decided, snapshots })),
+    ...cleanup,
   };
+}
+
+const NO_CLEANUP: Cleanup = { unfinished: [], leftovers: [], hasChunks: false };
+
+async function decideWithReads(facts: NodeFacts<GatheredSet>, inventory: Inventory): Promise<Decision<GatheredSet>> {
+  const decision = decideBackups(facts);
+  if (decision.needs === undefined) return decision;
+
+  const backups = facts.backups.map((backup) => ({ ...backup, manifest: backup.row.manifest }));
+  return decideBackups({
+    ...facts,
+    chosenByRestore: await findChosenByRestore(inventory.request.vault, inventory, backups),
+  });
+}
+
+function explainUnverified({ findings, manifest }: BackupRow): KeepReason {
+  const cold = findings.find(isColdFinding);
+  return cold ? { code: 'record-cold', key: cold.about } : { code: 'unknown-signer', signer: manifest.signer };
 }
 
 /**
  * `copied` are in a second vault that has become the first. The original snapshots are missing, and a tombstone is the
  * lost vault's, but a restore of the copies needs the set's files.
  */
-function classify({ row, snapshots }: LiveSet, inventory: Inventory): 'live' | 'expired' | 'foreign' | 'copied' {
+function classify({ row, snapshots }: LiveSet): 'live' | 'expired' | 'foreign' | 'copied' {
   if (!row.isVerified) return 'foreign';
   if (row.hasSnapshotCopies && snapshots.size === 0) return 'copied';
-  if (row.shouldExist) return 'live';
 
-  // In the second vault, a lost file looks like an interrupted deletion. So the policy decides about the other files.
-  const hasDataOutside = row.components.some(({ kind }) => kind.outside);
-  const isPartialCopy = inventory.role === 'second' && !hasDataOutside && hasFiles(row, inventory);
-  return isPartialCopy ? 'live' : 'expired';
+  return row.presence.answer === 'no' ? 'expired' : 'live';
 }
-
-const hasFiles = ({ manifest }: BackupRow, { objects }: Inventory): boolean =>
-  manifest.components.some(({ artifacts }) => artifacts.some(({ key }) => objects.sizes.has(key)));
 
 const withoutUserHolds = (row: BackupRow): BackupRow => ({
   ...row,
@@ -212,6 +254,8 @@ export async function applyRetention(
   const busy: string[] = [];
   const expired: string[] = [];
   const remaining = new Set<number>(work.map(({ set }) => set.stored.manifest.value.seq));
+  const recordRemoval = createRemovalRecorder(plan, ports);
+
   for (const { set, reasons } of work) {
     signal?.throwIfAborted();
     // A restore may have begun since the plan. In a second vault, a set with a tombstone can still be whole.
@@ -219,6 +263,8 @@ export async function applyRetention(
       ? undefined
       : await readActiveHolds(ports.vault, plan.node, ports.clock.now(), plan.summary);
     if (holds?.has(set.stored.manifest.value.seq) === true) continue;
+
+    await recordRemoval(set.stored.manifest.value.seq);
     const gone = await expireSet(set, reasons, ports);
     if (gone.busy.length === 0) remaining.delete(set.stored.manifest.value.seq);
     if (set.stored.tombstone === undefined) expired.push(set.stored.id);
@@ -226,6 +272,7 @@ export async function applyRetention(
     snapshots.push(...gone.snapshots);
     busy.push(...gone.busy);
   }
+
   const kept = new Set(plan.sets.flatMap(({ set, keep }) => (keep ? set.seq : [])));
   const { vault, janitor, signer, clock } = ports;
   if (plan.hasChunks)
@@ -237,7 +284,7 @@ export async function applyRetention(
     await putRetentionSummary(vault, signer, content, clock.now());
   }
   for (const { row } of plan.outlived) await acceptLoss(ports, row);
-  if (plan.history.recordsGaps) await recordNewGaps(vault, plan.node, plan.history.facts, clock.now());
+  if (plan.recordsGaps) await recordNewGaps(vault, plan.node, plan.history.facts, clock.now());
   const goneLater = await findExpiredWithDependents(busy, plan.node, ports);
   return {
     expired,
@@ -246,6 +293,14 @@ export async function applyRetention(
     swept: sweptWrites + swept.objects,
     snapshots: [...goneLater, ...snapshots, ...swept.snapshots],
   };
+}
+
+/** In the first vault, the tombstone is the record. */
+function createRemovalRecorder({ removals, node, sets }: RetentionPlan, { signer }: ExpirePorts) {
+  const log = removals && openRemovalLog(removals.firstVault, node, { trust: removals.trust, signer });
+  const staying = sets.flatMap(({ set, keep }) => (keep && set.row.files === 'whole' ? set.seq : []));
+
+  return async (seq: number): Promise<void> => log && recordRemovals(log, [seq], staying);
 }
 
 /** A pgBackRest backup that was busy goes with the last one that depends on it. */

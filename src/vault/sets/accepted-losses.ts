@@ -1,8 +1,8 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import type { BackupAnswers } from '../../core/inventory.ts';
+import type { Defect } from '../../core/decision/condition.ts';
 import { toInstant } from '../../core/names.ts';
-import { ACCEPTED_LOSSES_PREFIX, AcceptedLoss } from '../../core/sets/accepted-loss.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import { ACCEPTED_LOSSES_PREFIX, AcceptedLoss, isLossAccepted } from '../../core/sets/accepted-loss.ts';
+import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
@@ -13,7 +13,7 @@ import { readIfTrusted, type SigningPorts, storeSignerPublicKey, type Trust } fr
 /** Accepts the defects that a backup has now. */
 export async function acceptLoss(
   { vault, signer, clock }: SigningPorts,
-  { manifest, defects }: BackupAnswers & { readonly manifest: Manifest },
+  { manifest, defects }: { readonly manifest: Manifest; readonly defects: readonly Pick<Defect, 'about'>[] },
   by?: string,
 ) {
   const { network, node, seq } = manifest;
@@ -36,4 +36,18 @@ export async function readAcceptedLosses(vault: Vault, node: string, trust: Trus
   const keys = (await listKeys(vault, `${ACCEPTED_LOSSES_PREFIX}${node}/`)).filter((key) => key.endsWith('.json'));
   const read = (key: string) => readIfTrusted({ vault, trust }, key, AcceptedLoss, (value) => value.node === node);
   return (await mapConcurrent(keys, read)).filter((statement) => statement !== undefined);
+}
+
+/** A statement names no vault. One from before the backup's tombstone is about the first, and gives up no copy. */
+export const selectAboutCopy = (accepted: readonly AcceptedLoss[], tombstone: Tombstone | undefined): AcceptedLoss[] =>
+  tombstone === undefined ? [] : accepted.filter(({ at }) => Date.parse(at) >= Date.parse(tombstone.expiredAt));
+
+/** Whether a person has accepted the loss of these files, of which there is at least one, in the second vault. */
+export function isCopyGivenUp(
+  accepted: readonly AcceptedLoss[],
+  tombstone: Tombstone,
+  files: readonly string[],
+): boolean {
+  const byPerson = selectAboutCopy(accepted, tombstone).filter(({ by }) => by !== undefined);
+  return files.length > 0 && files.every((file) => isLossAccepted(byPerson, tombstone.seq, file));
 }

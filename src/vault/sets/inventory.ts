@@ -1,11 +1,13 @@
+import { isColdFinding } from '../../core/cold.ts';
+import { findTimeForHolds } from '../../core/decision/clock.ts';
+import { assessBackup, type BackupAnswers, type Observations } from '../../core/decision/condition.ts';
+import { decidePresence, type FilesLeft, findFilesLeft, type Presence } from '../../core/decision/presence.ts';
 import { addResults } from '../../core/evidence/add-results.ts';
 import type { Result, VaultRole } from '../../core/evidence/record.ts';
-import { assessBackup, type BackupAnswers, type Observations } from '../../core/inventory.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
 import type { Finding } from '../../core/proof.ts';
 import type { Fact, NotChecked } from '../../core/restore/faults.ts';
-import { findTimeForHolds } from '../../core/retention/retention.ts';
 import { type AcceptedLoss, isLossAccepted } from '../../core/sets/accepted-loss.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
@@ -22,14 +24,15 @@ import type { StoredSet } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-files.ts';
 import { type LogEntry, type VerifiedLog, verifyLogEntry, withoutAcceptedGaps } from '../verify-log.ts';
-import { readAcceptedLosses } from './accepted-losses.ts';
+import { readAcceptedLosses, selectAboutCopy } from './accepted-losses.ts';
 import { type Catalogue, openCatalogue } from './catalogue.ts';
+import { hasColdTombstone, listArtifacts } from './files.ts';
 import { readHoldStatements } from './hold-statements.ts';
 import { isRestoreHold, readHolders, readPlainHolds } from './holds.ts';
 import { listOpenSeqs } from './kept.ts';
 import { listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { lookUpOutside, type OutsideListings, toUnseenInRds } from './outside.ts';
-import { isCopyExpected } from './stored.ts';
+import { type CopyReader, createCopyReader, describeTombstone, hasDataOutside } from './presence.ts';
 import { readRetentionSummary } from './summary.ts';
 import { listReleasedSlots, listUserHolds, type UserHold } from './user-holds.ts';
 
@@ -37,6 +40,8 @@ export interface InventoryRequest extends OutsideListings {
   readonly vault: Vault;
   /** Given if `vault` is the second vault. The evidence and the users' holds are read from it. */
   readonly firstVault?: Vault | undefined;
+  /** Whether Ledgerhold's retention is known to delete in that second vault. */
+  readonly hasRetention?: boolean | undefined;
   readonly node: string;
   readonly trust: Trust;
   readonly now: Date;
@@ -63,6 +68,8 @@ export interface BackupRow extends BackupAnswers {
   readonly isVerified: boolean;
   /** From looking for its data outside the vault. */
   readonly outside: readonly Finding[];
+  readonly files: FilesLeft;
+  readonly presence: Presence;
   /** False once it has expired and left this vault. If true, each of its `defects` is a loss. */
   readonly shouldExist: boolean;
   /** Whether a person has accepted all of its defects. */
@@ -116,11 +123,17 @@ export async function takeInventory(request: InventoryRequest): Promise<Inventor
     await readEvidence({ vault: firstVault ?? vault, network, trust }, node, now),
     request,
   );
-  const read = await mapConcurrent(log.entries, (entry) => readRow(entry, { request, role, objects, evidence }));
-  const found = read.flatMap((row) => row ?? []);
-  const hasLoss = role === 'first' && found.some((row) => row.shouldExist && row.isWhole === false);
-  const accepted = hasLoss ? await readAcceptedLosses(vault, node, trust) : [];
-  const rows = found.map((row) => markAcceptedLosses(row, accepted));
+
+  const pair = firstVault && { ...request, first: firstVault, second: vault, evidence };
+  const listed = { request, role, objects, evidence, readCopy: pair && createCopyReader(pair, node) } as const;
+  const found = (await mapConcurrent(log.entries, (entry) => readRow(entry, listed))).flatMap((row) => row ?? []);
+
+  const hasLoss = found.some((row) => row.presence.answer !== 'no' && row.isWhole === false);
+  const accepted = hasLoss ? await readAcceptedLosses(firstVault ?? vault, node, trust) : [];
+  const rows = found.map((row) =>
+    markAcceptedLosses(row, role === 'first' ? accepted : selectAboutCopy(accepted, row.stored.tombstone?.value)),
+  );
+
   const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
   return { request, role, network, rows, log, summary, objects, evidence, catalogue };
 }
@@ -177,7 +190,9 @@ function addFreshResults(onRecord: StoredEvidence, { fileResults = [], repositor
   return addResults({ ...withFiles, repositoryRead: [] }, repositoryResults, toInstant(now));
 }
 
-type Listed = Pick<Inventory, 'request' | 'role' | 'objects' | 'evidence'>;
+type Listed = Pick<Inventory, 'request' | 'role' | 'objects' | 'evidence'> & {
+  readonly readCopy: CopyReader | undefined;
+};
 
 const HOLDS_UNREAD: NotChecked = { notChecked: 'its holds were not read' };
 const LOCK_UNREAD: NotChecked = { notChecked: 'the store was not asked for its lock' };
@@ -188,22 +203,28 @@ async function readRow(entry: LogEntry, listed: Listed): Promise<BackupRow | und
   const { request, role, objects, evidence } = listed;
   const { seq, tombstone, findings } = entry;
   const manifest = entry.manifest.value;
-  const hasFile: Observations['hasFile'] = ({ key, size }) => objects.sizes.get(key) === size;
+
   // Data outside the vault is deleted with the original, whichever vault the tombstone is from.
-  const hasLeft = tombstone !== undefined && listData(manifest).some(({ kind }) => kind.outside);
+  const hasLeft = tombstone !== undefined && hasDataOutside(manifest);
   const hasSnapshotCopies = areSnapshotsCopied(manifest, objects);
   const outside = await lookUpOutside(manifest, hasLeft ? {} : request);
   for (const { id } of hasSnapshotCopies ? listData(manifest, 'aws') : [])
     if (outside.has(id))
       outside.set(id, toUnseenInRds(id, 'this vault has copies of them, which its workflow watches'));
-  const answers = assessBackup(manifest, {
-    role,
-    evidence,
-    hasFile,
-    outside,
-    chunks: hasLeft ? new Map() : await readChunks(request.vault, manifest, hasFile),
-    damagedNow: request.inspected?.get(seq)?.damaged.map(({ key }) => key),
+
+  const chunks: Chunks = hasLeft ? new Map() : await readChunks(request.vault, manifest, objects);
+  const damagedNow = request.inspected?.get(seq)?.damaged.map(({ key }) => key);
+  const answers = assessBackup(manifest, { ...objects, role, evidence, outside, chunks, damagedNow });
+
+  const listedChunks = [...chunks.values()].flatMap((each) => (each === 'damaged' ? [] : each));
+  const files = findFilesLeft(listArtifacts(manifest), listedChunks, objects.sizes, answers.isWhole === false);
+  const presence = decidePresence({
+    tombstone: hasColdTombstone(findings) ? 'expired' : describeTombstone(tombstone),
+    files,
+    sharesDataWithFirst: hasLeft,
+    copy: tombstone && (await listed.readCopy?.(seq, files)),
   });
+
   return {
     ...answers,
     seq,
@@ -212,21 +233,15 @@ async function readRow(entry: LogEntry, listed: Listed): Promise<BackupRow | und
     findings,
     isVerified: findings.every(({ level }) => level === 'note'),
     outside: [...outside.values()],
-    shouldExist: tombstone === undefined || (!hasLeft && (await outlivesTombstone(manifest, answers, listed))),
+    files,
+    presence,
+    // Retention soon records the removal of a vanished copy that it does not want.
+    shouldExist: presence.answer === 'yes' || presence.answer === 'if-wanted',
     isGivenUp: false,
     hasSnapshotCopies,
     holds: HOLDS_UNREAD,
     lock: LOCK_UNREAD,
   };
-}
-
-/** A tombstone may be another vault's, also in a second vault that has become the first. */
-async function outlivesTombstone(manifest: Manifest, { isWhole, defects }: BackupAnswers, listed: Listed) {
-  const { request, objects, evidence } = listed;
-  if (isWhole !== false) return true;
-  if (request.firstVault === undefined) return false;
-  const hasAllFiles = defects.every(({ code, about }) => code !== 'FILE_MISSING' || objects.sizes.has(about));
-  return hasAllFiles || isCopyExpected({ first: request.firstVault, second: request.vault, evidence }, manifest);
 }
 
 function areSnapshotsCopied(manifest: Manifest, { sizes }: SetObjects): boolean {
@@ -235,12 +250,14 @@ function areSnapshotsCopied(manifest: Manifest, { sizes }: SetObjects): boolean 
   return references.length > 0 && references.every(({ key }) => sizes.has(key) && isCopied(key));
 }
 
-async function readChunks(vault: Vault, manifest: Manifest, hasFile: Observations['hasFile']) {
+type Chunks = NonNullable<Observations['chunks']>;
+
+async function readChunks(vault: Vault, manifest: Manifest, { sizes }: SetObjects): Promise<Chunks> {
   const chunks = new Map<string, Awaited<ReturnType<typeof readChunksOrAddFinding>> | 'damaged'>();
-  for (const artifact of manifest.components.flatMap(({ artifacts }) => artifacts).filter(hasFile)) {
+  for (const artifact of listArtifacts(manifest).filter(({ key, size }) => sizes.get(key) === size)) {
     const found: Finding[] = [];
     const listed = await readChunksOrAddFinding(vault, artifact, found);
-    chunks.set(artifact.key, found.length === 0 ? listed : 'damaged');
+    chunks.set(artifact.key, found.every(isColdFinding) ? listed : 'damaged');
   }
   return chunks;
 }

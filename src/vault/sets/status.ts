@@ -1,8 +1,9 @@
+import { isColdFinding } from '../../core/cold.ts';
+import { decidePresence } from '../../core/decision/presence.ts';
 import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { Finding } from '../../core/proof.ts';
-import { isChunked } from '../../core/sets/chunks.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
@@ -12,12 +13,13 @@ import { sha256 } from '../../io/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { readVaultFormat } from '../format.ts';
 import { findAcceptedGap } from '../gaps.ts';
-import { FORMAT_KEY, getAttemptPrefix, getChunksPrefix, getManifestKey } from '../layout.ts';
+import { FORMAT_KEY, getManifestKey } from '../layout.ts';
 import type { StoredManifest } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
-import { listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
 import { type LogEntry, readLogEntry, readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
-import { listObjects, listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
+import { type FileListing, listOwnFiles, mayHaveUnreadTombstone, openFileListing } from './files.ts';
+import { verifyOpenLog } from './open-log.ts';
+import { describeTombstone } from './presence.ts';
 import { readRetentionSummary } from './summary.ts';
 import { type SetVerification, verifyBackupContents, verifyReceiptContents } from './verify-set.ts';
 
@@ -60,7 +62,7 @@ export async function verifySetWithoutReadingArtifacts(
     seq === 1 ? {} : await readLogEntry(vault, key, Manifest, 'MANIFEST_MISSING', 'manifests');
   const entry = await verifyLogEntry(context, seq, before);
   const isGapAccepted = findings.length > 0 && (await findAcceptedGap(context, node, seq - 1)) !== undefined;
-  const ofLog = isGapAccepted ? entry.findings : [...findings, ...entry.findings];
+  const ofLog = isGapAccepted || findings.every(isColdFinding) ? entry.findings : [...findings, ...entry.findings];
   return verifyEntry(vault, { ...entry, findings: ofLog }, lookupProtocol);
 }
 
@@ -85,33 +87,36 @@ export async function verifyStoredSets(
   const breaks = others === 'history' ? (summary?.breaks ?? []) : [];
   const log = await verifyOpenLog({ vault, node, network, trust }, summary, [...named, ...breaks]);
   const entries = log.entries.filter(({ seq }) => others !== 'none' || named.includes(seq));
-  const objects = await listSetObjects(vault, node, entries);
-  return mapConcurrent(entries, (entry) => verifyEntry(vault, entry, lookupProtocol, objects));
+  const listing = await openFileListing(vault, node, entries);
+  return mapConcurrent(entries, (entry) => verifyEntry(vault, entry, lookupProtocol, listing));
 }
 
-/** `listed`: the node's objects, if the caller has listed them. */
+/** `listing`: the node's files, if the caller has listed them. */
 async function verifyEntry(
   vault: Vault,
   { seq, manifest, tombstone, findings: ofLog }: LogEntry,
   lookupProtocol: SetStatusOptions['lookupProtocol'],
-  listed?: SetObjects,
+  listing?: FileListing,
 ): Promise<SetStatus> {
   if (manifest === undefined) {
-    const nothing = { sealedAt: undefined, documents: undefined, files: [], archived: [], receipts: new Map() };
+    const nothing = {
+      sealedAt: undefined,
+      documents: undefined,
+      files: [],
+      archived: listColdKeys(ofLog),
+      receipts: new Map(),
+    };
     return { ...nothing, seq, manifest, findings: ofLog, expired: tombstone !== undefined };
   }
   const { value } = manifest;
   const proof = await verifyBackupContents(vault, manifest, lookupProtocol);
-  const { sizes, archived } = listed ?? (await listOwnObjects(vault, value, proof));
-  const isRemoved = tombstone !== undefined && !proof.artifacts.some(({ artifact }) => sizes.has(artifact.key));
-  const missing: Finding[] = [];
-  const parts = isRemoved ? [] : await listArtifactsWithTheirChunks(vault, proof.artifacts, missing);
-  missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, sizes)));
-  // A second vault may still have all files of a set that has expired in the first.
-  const expired = isRemoved || (tombstone !== undefined && missing.length > 0);
-  // A tombstone of a newer format may explain why files are missing.
-  const isExplained = expired || ofLog.some(({ code }) => code === 'FORMAT_UNKNOWN');
-  const files = parts.map(({ artifact }) => artifact.key);
+  const { left, parts, missing, cold } = await (listing?.(proof.artifacts) ??
+    listOwnFiles(vault, value, proof.artifacts));
+
+  const expired = decidePresence({ tombstone: describeTombstone(tombstone), files: left }).answer !== 'yes';
+  const isExplained = expired || mayHaveUnreadTombstone(ofLog);
+  const files = expired && left === 'none' ? [] : parts.map(({ artifact }) => artifact.key);
+
   const ended = [...proof.receipts].flatMap(([component, { end }]) => (end ? [[component, end.value] as const] : []));
   return {
     seq,
@@ -120,16 +125,14 @@ async function verifyEntry(
     findings: [...ofLog, ...proof.findings, ...verifyReceiptContents(proof), ...(isExplained ? [] : missing)],
     expired,
     files,
-    archived: files.filter((key) => archived.has(key)),
+    archived: [...cold, ...listColdKeys([...ofLog, ...proof.findings])],
     receipts: new Map(ended),
     documents: { manifest, proof },
   };
 }
 
-function listOwnObjects(vault: Vault, { node, slot, fence }: Manifest, { artifacts }: SetVerification) {
-  const hasChunks = artifacts.some(({ artifact }) => isChunked(artifact));
-  return listObjects(vault, [getAttemptPrefix(node, slot, fence), ...(hasChunks ? [getChunksPrefix(node)] : [])]);
-}
+const listColdKeys = (findings: readonly Finding[]): string[] =>
+  findings.filter(isColdFinding).map(({ about }) => about);
 
 /** Finds the RDS snapshots of a set whose ids are not among the available ones. */
 export function findMissingRdsSnapshots(manifest: Manifest, available: ReadonlySet<string>): Finding[] {

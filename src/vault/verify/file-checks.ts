@@ -5,8 +5,8 @@ import type { FileCheck, Vault } from '../../core/vault.ts';
 import { mapNodes } from '../concurrency.ts';
 import { getAttemptPrefix } from '../layout.ts';
 import { isKeyOfKind, RUN_KINDS } from '../parse-key.ts';
+import { readUndeletedSets } from '../sets/files.ts';
 import { readKeptSetsNewestFirst } from '../sets/kept.ts';
-import { readUndeletedSets } from '../sets/stored.ts';
 import { readChunksOrAddFinding } from '../verify-files.ts';
 
 const CHAIN_FILE = /^chain\/[^/]+\/[^/]+-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;

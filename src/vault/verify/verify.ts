@@ -1,5 +1,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/checkpoint.ts';
+import { createColdFinding } from '../../core/cold.ts';
+import { type CopyFacts, decidePresence, type FilesLeft } from '../../core/decision/presence.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { VerifiedChain } from '../../core/members/copy-checkpoint.ts';
@@ -13,7 +15,7 @@ import {
   getWorstFindingStatus,
 } from '../../core/proof.ts';
 import type { SeenLog } from '../../core/seen.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Limit, MemberReport, SetReport, Status } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -33,12 +35,11 @@ import {
   verifyRegistryOfUndeliveredMembers,
 } from '../members/verify-deliveries.ts';
 import { withRequestLimit } from '../request-limit.ts';
-import { listSetObjects } from '../sets/open-log.ts';
+import { type FileListing, mayHaveUnreadTombstone, openFileListing } from '../sets/files.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, verifyBackupContents, verifyReceiptContents } from '../sets/verify-set.ts';
 import { type EvidenceReader, resolveTrustedKeys } from '../trust.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
-import { listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
 import {
   type CheckpointBaseline,
   type LogEntry,
@@ -69,8 +70,8 @@ export interface VerifyOptions extends ChainFileOptions {
   readonly sets?: readonly string[];
   /** An expired set whose files are all still there, as in a second vault, counts as kept. Default: if `sets` names it. */
   readonly revivesExpired?: boolean;
-  /** Whether an expired set counts as kept although it lacks files. */
-  readonly isExpected?: (manifest: Manifest) => Promise<boolean>;
+  /** For a second vault: the first vault's records about a set that has expired there. */
+  readonly readCopy?: (manifest: Manifest, tombstone: Tombstone, files: FilesLeft) => Promise<CopyFacts>;
   /** Verifies only the newest set of each node and the newest chain files. Without sets, reads all files. */
   readonly newest?: boolean;
   /** `structure` does not read the artifacts' bytes. */
@@ -269,8 +270,7 @@ async function verifySetsOfNode(
     (options.sets === undefined || options.sets.includes(formatSetId(node, entry.seq)));
   const wanted = log.entries.filter(isSetSelectedForVerification);
 
-  const { sizes } = await listSetObjects(vault, node, wanted);
-  const stored: StoredBytes = { sizes, read: new Map(), limit };
+  const stored: StoredBytes = { listing: await openFileListing(vault, node, wanted), read: new Map(), limit };
   const reportOnEntry = (entry: LogEntry) => buildSetReport(formatSetId(node, entry.seq), entry, stored, options);
   return {
     node,
@@ -379,9 +379,9 @@ const collectAllFindings = (report: Pick<VerifyReport, 'findings' | 'sets' | 'ch
 export const getLogHeads = (trails: readonly SeenLog[]): VerifyReport['heads'] =>
   trails.flatMap(({ node, seals }) => seals.slice(-1).map(({ seq, sha256 }) => ({ node, seq, sha256 })));
 
-/** The sizes of a node's stored objects, and cached results of reading them. */
+/** The listing of a node's stored objects, and cached results of reading them. */
 interface StoredBytes {
-  readonly sizes: ReadonlyMap<string, number>;
+  readonly listing: FileListing;
   /** By object key: the cached findings from reading that object, because several sets may share it. */
   readonly read: Map<string, Promise<Finding[]>>;
   /** Shared by all nodes, for reading a set's data. */
@@ -402,30 +402,9 @@ async function buildSetReport(
     return { ...brief, status: getWorstFindingStatus(findings), expired: false, comparisons: [], findings, bytes: 0 };
   }
   const proof = await verifyBackupContents(options.vault, manifest, options.lookupProtocol);
-  const { revivesExpired = options.sets !== undefined } = options;
-  const expired =
-    entry.tombstone !== undefined &&
-    !(revivesExpired && (await hasAllFiles(options.vault, proof, stored.sizes))) &&
-    (await options.isExpected?.(manifest.value)) !== true;
-  const findings = [...entry.findings, ...proof.findings, ...verifyReceiptContents(proof)];
-  let bytes = 0;
-  if (expired) {
-    findings.push(createNote('EXPIRED', setId, `${setId} expired: ${entry.tombstone.value.reasons.join('; ')}`));
-  } else {
-    const missing: Finding[] = [];
-    const parts = await listArtifactsWithTheirChunks(options.vault, proof.artifacts, missing);
-    missing.push(...parts.flatMap(({ artifact }) => verifySize(artifact, stored.sizes)));
-    // Do not report missing artifacts if a tombstone has a newer, unreadable format: it may explain their removal.
-    if (!entry.findings.some(({ code }) => code === 'FORMAT_UNKNOWN')) findings.push(...missing);
-    const readArtifacts = () => verifyArtifactsAtRequestedDepth(proof, parts, manifest, stored, options);
-    const read = missing.length > 0 ? undefined : await stored.limit(readArtifacts);
-    // Data outside the vault is deleted when the first vault's backup expires.
-    const isOutsideDue = read !== undefined && (entry.tombstone === undefined || options.sets !== undefined);
-    findings.push(...(read?.findings ?? []));
-    if (isOutsideDue && options.findOutsideData)
-      findings.push(...(await stored.limit(options.findOutsideData, manifest.value)));
-    bytes = read?.bytes ?? 0;
-  }
+  const { expired, bytes, ...ofFiles } = await verifyFilesOfSet(setId, { ...entry, manifest }, proof, stored, options);
+  const findings = [...entry.findings, ...proof.findings, ...verifyReceiptContents(proof), ...ofFiles.findings];
+
   return {
     ...brief,
     status: getWorstFindingStatus(findings),
@@ -436,11 +415,38 @@ async function buildSetReport(
   };
 }
 
-async function hasAllFiles(vault: Vault, { artifacts }: SetVerification, sizes: StoredBytes['sizes']) {
-  if (artifacts.length === 0 || artifacts.some(({ artifact }) => !sizes.has(artifact.key))) return false;
-  const unread: Finding[] = [];
-  const parts = await listArtifactsWithTheirChunks(vault, artifacts, unread);
-  return unread.length === 0 && parts.every(({ artifact }) => sizes.has(artifact.key));
+async function verifyFilesOfSet(
+  setId: string,
+  { manifest, tombstone, findings: ofLog }: LogEntry & { readonly manifest: StoredManifest },
+  proof: SetVerification,
+  stored: StoredBytes,
+  options: VerifyOptions,
+): Promise<Pick<SetReport, 'expired' | 'findings' | 'bytes'>> {
+  const { revivesExpired = options.sets !== undefined, readCopy, findOutsideData } = options;
+  const { left, parts, missing, cold } = await stored.listing(proof.artifacts);
+
+  if (tombstone !== undefined) {
+    const copy = (await readCopy?.(manifest.value, tombstone.value, left)) ?? {};
+    const { answer } = decidePresence({ tombstone: 'expired', files: revivesExpired ? left : 'not-checked', copy });
+    const note = createNote('EXPIRED', setId, `${setId} expired: ${tombstone.value.reasons.join('; ')}`);
+    if (answer !== 'yes') return { expired: true, findings: [note], bytes: 0 };
+  }
+
+  const findings = [...(mayHaveUnreadTombstone(ofLog) ? [] : missing), ...cold.map(createColdFinding)];
+  if (missing.length > 0) return { expired: false, findings, bytes: 0 };
+
+  // A set with a cold file cannot be opened, but its other files can still be compared with their digests.
+  const warm = parts.filter(({ artifact }) => !cold.includes(artifact.key));
+  const { deep: _, ...unopened } = options;
+  const depth = cold.length === 0 ? options : unopened;
+  const read = await stored.limit(() => verifyArtifactsAtRequestedDepth(proof, warm, manifest, stored, depth));
+  findings.push(...read.findings);
+
+  // Data outside the vault is deleted when the first vault's backup expires.
+  const isOutsideDue = tombstone === undefined || options.sets !== undefined;
+  if (isOutsideDue && findOutsideData) findings.push(...(await stored.limit(findOutsideData, manifest.value)));
+
+  return { expired: false, findings, bytes: read.bytes };
 }
 
 async function verifyArtifactsAtRequestedDepth(

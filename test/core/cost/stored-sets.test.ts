@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { countStoredSets, HIDDEN_VERSION_DAYS } from '../../../src/core/cost/stored-sets.ts';
-import { decideRetention, type RetainableSet } from '../../../src/core/retention/retention.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import { decideRetention, type RetainableSet } from '../../support/decision/policy.ts';
 
 const HOUR = 3600;
 const DAY = 86_400;

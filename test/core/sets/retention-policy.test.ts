@@ -1,13 +1,19 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { describeKeepReason } from '../../../src/core/retention/keep-reasons.ts';
-import { decideRetention, type RetainableSet, type RetentionGuards } from '../../../src/core/retention/retention.ts';
+import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
+import { selectCopiesByPolicy } from '../../../src/core/decision/periods.ts';
 import { countMaxSets, countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
 import { chooseDefaultRetention, computeSnapshotBudgets } from '../../../src/core/retention/snapshot-budget.ts';
-import { formatRetention, keepsAll, type RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
-import { type BackupCopy, selectExpiredCopies } from '../../../src/core/snapshots/copy-retention.ts';
+import {
+  formatRetention,
+  keepsAll,
+  parseRetention,
+  type RetentionPolicy,
+} from '../../../src/core/sets/retention-policy.ts';
+import type { BackupCopy } from '../../../src/core/snapshots/copy-retention.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { Retention } from '../../../src/protocols/retention.ts';
+import { decideRetention, type RetainableSet, type RetentionGuards } from '../../support/decision/policy.ts';
 import * as released from '../../support/released-retention.ts';
 
 const HOUR = 3600;
@@ -100,7 +106,8 @@ describe('a policy that 0.6.0 accepts', () => {
           return { kind: 'instance', source, copiedAt: takenAt, takenAt, node: 'n', seq, slot: '', isPinned: false };
         });
         const kept = new Set(released.selectKeptCopies(copies, keep, UTC));
-        expect(selectExpiredCopies(copies, keep, UTC, atHour(1e6))).toEqual(copies.filter((copy) => !kept.has(copy)));
+        const selected = selectCopiesByPolicy(copies, keep, UTC).map(([{ seq }]) => seq);
+        expect(new Set(selected)).toEqual(new Set([...kept].map(({ seq }) => seq)));
       }),
     );
   });
@@ -133,7 +140,7 @@ describe('within, monthly, yearly and added backups', () => {
         const before = decideRetention(sets, { ...rules, ...UTC }, now, guards);
         const after = decideRetention(sets, { ...rules, ...more, ...UTC }, now, {
           ...guards,
-          added: [[held, { code: 'pinned' }]],
+          held: [held],
         });
         const listClosers = (all: typeof after) =>
           all.map(({ reasons }) => reasons.some(({ code }) => code === 'closes-gap'));
@@ -166,15 +173,6 @@ describe('within, monthly, yearly and added backups', () => {
     const policy = { within: 2 * DAY, monthly: 2, yearly: 1 };
     const kept = listKept(listEvery(24, 70), policy);
     expect(listKept([...kept, sealed(71, 3 * 365 * 24)], policy).slice(1)).toEqual(kept);
-  });
-
-  test('the gap rule keeps nothing inside a proven stretch whose ends are kept', () => {
-    const sets = listEvery(24, 21).map((set) => ({ ...set, pinned: set.seq === 1 }));
-    const guards = { maxGapHours: 48, provenStretches: [{ from: 1, to: 12 }] };
-    expect(listKeptSeqs(sets, { keepLast: 1 }, { ...guards, added: [[12, { code: 'pinned' }]] })).toEqual([
-      21, 19, 17, 15, 13, 12, 1,
-    ]);
-    expect(listKept(sets, { keepLast: 1 }, guards)).toHaveLength(11);
   });
 });
 
@@ -233,4 +231,13 @@ describe('a policy in the config', () => {
   ])('%j is refused', (policy, message) => {
     expect(Retention.safeParse(policy).error?.issues[0]?.message).toMatch(message);
   });
+});
+
+test.each<RetentionPolicy>([
+  {},
+  { keepLast: 10_000, daily: 7, history: 'forever' },
+  { within: 2 * DAY + HOUR, history: 7 * 366 * DAY },
+  { within: 90, history: 62 * DAY },
+])('the policy %j is read back from an audit’s record', (policy) => {
+  expect(parseRetention(formatRetention(policy))).toEqual(policy);
 });

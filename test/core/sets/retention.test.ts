@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { describeKeepReason } from '../../../src/core/retention/keep-reasons.ts';
-import { decideRetention, type RetainableSet, type RetentionGuards } from '../../../src/core/retention/retention.ts';
+import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import { decideRetention, type RetainableSet, type RetentionGuards } from '../../support/decision/policy.ts';
 
 const HOUR = 3_600_000;
 const START = Date.parse('2026-11-01T00:00:00.000Z');

@@ -1,5 +1,4 @@
 import { describe, expect, test } from '@jest/globals';
-import { decideRetention, type RetainableSet } from '../../../src/core/retention/retention.ts';
 import { countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
 import {
   chooseDefaultRetention,
@@ -9,6 +8,7 @@ import {
   findQuotaRequest,
 } from '../../../src/core/retention/snapshot-budget.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
+import { decideRetention, type RetainableSet } from '../../support/decision/policy.ts';
 
 const HOUR = 3600;
 const validator = { everySeconds: 4 * HOUR, instance: 2, cluster: 0 };

@@ -2,8 +2,9 @@ import { expect, test } from '@jest/globals';
 import { countMaxSets } from '../../../src/core/retention/retention-estimate.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { explainWhyNotCopyable } from '../../../src/core/snapshots/copies.ts';
-import { type StoredCopy, selectExpiredCopies } from '../../../src/core/snapshots/copy-retention.ts';
+import type { StoredCopy } from '../../../src/core/snapshots/copy-retention.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { selectExpiredCopies } from '../../support/decision/policy.ts';
 
 const atHour = (hour: number) => new Date(Date.UTC(2026, 0, 5, hour));
 const calendar = createCalendar('UTC');

@@ -15,6 +15,7 @@ import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.
 import { readManifest } from '../../../src/vault/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
+import { openOwnRemovalLog } from '../../../src/vault/sets/removals.ts';
 import { placeUserHold, releaseBackup } from '../../../src/vault/sets/user-holds.ts';
 import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { createTwoAccounts, KEY, keys, seal } from '../../support/snapshots/copies.ts';
@@ -108,6 +109,28 @@ describe('retention in the second account', () => {
     expect(await prune()).toMatchObject({ kept: 2, removed: 2 });
     expect(fixture.there.state.snapshots.has('second-own')).toBe(true);
     expect(await listUncopiedSnapshots(fixture.vault, fixture.second, 100)).toEqual([]);
+  });
+
+  test('off-site retention records each removal, and deletes nothing that it cannot record', async () => {
+    await liveDays('manual', 'manual');
+    const putOnce = fixture.second.putOnce.bind(fixture.second);
+    fixture.second.putOnce = (key, body) =>
+      key.startsWith('copy-drills/all.retention/removals/') ? Promise.reject(new Error('denied')) : putOnce(key, body);
+    await expect(prune()).rejects.toThrow('denied');
+    expect(listCopiedBackups()).toEqual(['toy-1/1', 'toy-1/2']);
+
+    fixture.second.putOnce = putOnce;
+    await prune();
+    expect(await openOwnRemovalLog(fixture.second, 'toy-1').read()).toEqual({ removed: [[1, 1]] });
+  });
+
+  test('a node whose manifest cannot be read does not stop the retention of another', async () => {
+    await liveDays('manual', 'manual');
+    for (const key of ['sets/a/runs/one/1/app.bin', 'sets/a/manifests/00000001.json', 'leases/a/one/00000001.json'])
+      await fixture.second.putOnce(key, Buffer.from('junk'));
+
+    await expect(prune()).rejects.toThrow('/a/');
+    expect(listCopiedBackups()).toEqual(['toy-1/2']);
   });
 
   test('off-site retention keeps daily backups even if all were copied on the same day', async () => {

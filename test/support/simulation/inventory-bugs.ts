@@ -1,4 +1,4 @@
-import type { BackupAnswers } from '../../../src/core/inventory.ts';
+import type { BackupAnswers } from '../../../src/core/decision/condition.ts';
 import { takeNodeInventory } from '../../../src/features/shared/inventory.ts';
 import { toReadableSet } from '../../../src/features/status/sets/list.ts';
 import { recordAudit } from '../../../src/vault/audit/schedule.ts';
@@ -8,7 +8,7 @@ import { listKeptRows } from '../../../src/vault/reports/backups.ts';
 import { toLiveSet } from '../../../src/vault/retention/candidates.ts';
 import { replaceFunction } from './replace-function.ts';
 
-const WHOLE = { exists: true, isWhole: true } as const;
+const WHOLE = { condition: 'whole', exists: true, isWhole: true } as const;
 
 const asWhole = <Row extends BackupAnswers>(row: Row): Row => ({
   ...row,

@@ -1,7 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { listProtectedBackups } from '../../../lambdas/prune-copies/protected-backups.ts';
+import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
 import { listHistoryGaps } from '../../../src/core/history/gaps.ts';
-import { describeKeepReason } from '../../../src/core/retention/keep-reasons.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { describeHistoryOfPlan } from '../../../src/features/prune/history.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
@@ -9,6 +8,7 @@ import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts
 import { readNewGaps, recordNewGaps } from '../../../src/vault/history/new-gaps.ts';
 import { planRetention } from '../../../src/vault/retention/retain.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
+import { listProtectedBackups } from '../../support/decision/second-account.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
 import { createPruningNode, DAY_MS, type LedgerState } from '../../support/history/node.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

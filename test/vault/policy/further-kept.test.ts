@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { listProtectedBackups } from '../../../lambdas/prune-copies/protected-backups.ts';
 import { toInstant } from '../../../src/core/names.ts';
 import { findFirstStuckBackup } from '../../../src/core/retention/standstill.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
+import { listProtectedBackups } from '../../support/decision/second-account.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
 import { createPruningNode, DAY_MS } from '../../support/history/node.ts';
 import { buildReading, generateKeys } from '../../support/sets/toy-sets.ts';

@@ -170,6 +170,21 @@ test.each([
   expect(findControl(report, 'locks')?.result).toBe(result);
 });
 
+test('if one backup is locked in governance mode, the report does not say compliance', async () => {
+  const { vault, report } = await createDay([0, 4, 8]);
+  const readLock = async (key: string) => ({
+    mode: key === 'sets/toy-1/manifests/00000002.json' ? 'governance' : 'compliance',
+    until: new Date(START + 99 * HOUR),
+  });
+  const versions = { canList: async () => false, readLock } as unknown as VaultVersions;
+  const options = {
+    ...withNode({}, { locks: { days: 14, renew: true } }),
+    vault: { ...forwardVault(vault), versions },
+  };
+
+  expect(JSON.stringify(findControl(await report(options), 'locks'))).toContain('in governance mode');
+});
+
 const LOCKED = {
   canList: async () => false,
   readLock: async () => ({ mode: 'compliance', until: new Date(8e15) }),

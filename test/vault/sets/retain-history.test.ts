@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
-import { listProtectedBackups } from '../../../lambdas/prune-copies/protected-backups.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { requireSetBySelector } from '../../../src/vault/manifests.ts';
 import { giveUpIdentities } from '../../../src/vault/rollbacks.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { listProtectedBackups } from '../../support/decision/second-account.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 test('both vaults keep the last backup of an earlier identity until a person gives it up', async () => {

@@ -1,10 +1,10 @@
+import { describeKeepReason, type KeepReason } from '../../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { hasPruned } from '../../../core/history/range.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { createViolation } from '../../../core/proof.ts';
 import { getIfChecked, listFaults } from '../../../core/restore/faults.ts';
-import { describeKeepReason, type KeepReason } from '../../../core/retention/keep-reasons.ts';
 import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getComponentBytes, getSetBytes } from '../../../core/sets/chunks.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';

@@ -1,8 +1,8 @@
 import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
-import { ForeignVault } from '../../../core/deletion-gate.ts';
+import { describeKeepReason } from '../../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { describeKeepReason } from '../../../core/retention/keep-reasons.ts';
+import { ForeignVault } from '../../../core/foreign-vault.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';

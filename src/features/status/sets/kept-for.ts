@@ -1,6 +1,6 @@
+import { describeKeepReason } from '../../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { getIfChecked } from '../../../core/restore/faults.ts';
-import { describeKeepReason } from '../../../core/retention/keep-reasons.ts';
 import { keepsAll } from '../../../core/sets/retention-policy.ts';
 import { type Inventory, withHolds } from '../../../vault/sets/inventory.ts';
 import { findRetentionPolicy } from '../../backup/snapshot-budget.ts';

@@ -1,4 +1,4 @@
-import { glob, rm, truncate } from 'node:fs/promises';
+import { glob, rename, rm, truncate } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { createFolderVault } from '../../../../src/local/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
@@ -71,8 +71,8 @@ test('the policy decides about the rest of a last copy that loses a file before 
   }
 });
 
-async function expireAfterRead() {
-  await folder.load([SET_NODE], { more: `${KEEP_ONE}\nsecondVault: { folder: ./second }` });
+async function expireAfterRead(retention = '') {
+  await folder.load([SET_NODE], { more: `${KEEP_ONE}\nsecondVault: { folder: ./second, ${retention} }` });
   const firstVault = folder.openVault();
   const copy = () => copyMissingVaultObjects(firstVault, createFolderVault(folder.resolve('second')));
   for (const slot of ['one', 'two']) await folder.sealSet(slot);
@@ -87,20 +87,48 @@ async function expireAfterRead() {
   return { firstVault, copy, listDamaged };
 }
 
-test.each(['app.bin', '*.bin'])('losing %s in a second folder is damage until `prune --damaged`', async (name) => {
-  const { firstVault, listDamaged } = await expireAfterRead();
-  for await (const file of glob(folder.resolve(`second/sets/*/runs/one/1/${name}`))) await rm(file);
-  const vault = createFolderVault(folder.resolve('second'));
-  const request = { vault, firstVault, network: 'toy-net', node: 'toy-1', timeZone: 'UTC', now: readTestTime() };
-  expect(await planRetention({ ...request, publicKeys: [folder.keys.publicKey], keep: { keepLast: 2 } })).toMatchObject(
-    {
-      sets: [{ keep: true }, { keep: true }],
-      unfinished: [],
-    },
-  );
+const KEEP_TWO = 'retention: { keepLast: 2 }';
+
+async function listKeptInSecond(): Promise<number[]> {
+  const vaults = { vault: createFolderVault(folder.resolve('second')), firstVault: folder.openVault() };
+  const request = { ...vaults, network: 'toy-net', node: 'toy-1', timeZone: 'UTC', now: readTestTime() };
+  const { sets } = await planRetention({ ...request, publicKeys: [folder.keys.publicKey], keep: { keepLast: 2 } });
+
+  return sets.flatMap(({ set, keep }) => (keep ? set.seq : []));
+}
+
+test.each([
+  ['loses a file', 'app.bin', (file: string) => rm(file)],
+  ['loses all files', '*.bin', (file: string) => rm(file)],
+  ['has a changed file', 'app.bin', changeBytes],
+  ['has a truncated file', 'app.bin', (file: string) => truncate(file, 3)],
+])('a last copy that %s stays, and fails `verify`, until `prune --damaged`', async (_, name, spoil) => {
+  await expireAfterRead(KEEP_TWO);
+  for await (const file of glob(folder.resolve(`second/sets/*/runs/one/1/${name}`))) await spoil(file);
+  expect(JSON.stringify(await run('verify', '--all'))).toContain('"violation"');
+
+  expect(JSON.stringify(await run('prune', '--damaged', '--dry-run'))).toContain('would be given up');
+  expect(await listKeptInSecond()).toEqual([2, 1]);
+
+  expect(JSON.stringify(await run('prune', '--damaged'))).toContain('toy-1/1 is damaged in the second vault');
+  expect(JSON.stringify(await run('verify', '--all'))).not.toContain('"violation"');
+  expect(JSON.stringify(await run('status', '--check'))).not.toMatch(/SET_DAMAGED|VAULT_BEHIND/);
+  expect(await listKeptInSecond()).toEqual([2]);
+});
+
+test('`prune --damaged` gives up no copy that was repaired, or whose disk is away', async () => {
+  const { listDamaged } = await expireAfterRead(KEEP_TWO);
+  const file = folder.resolve('second/sets/toy-1/runs/one/1/app.bin');
+  await rename(file, folder.resolve('saved'));
   expect(await listDamaged()).toEqual(new Set([1]));
-  await run('prune', '--damaged');
-  expect(await listDamaged()).toEqual(new Set());
+  await rename(folder.resolve('saved'), file);
+
+  await rename(folder.resolve('second'), folder.resolve('away'));
+  expect(JSON.stringify(await run('prune', '--damaged'))).toContain('is not given up');
+  await rename(folder.resolve('away'), folder.resolve('second'));
+
+  expect(JSON.stringify(await run('prune', '--damaged'))).toContain('is whole again');
+  expect(await listKeptInSecond()).toEqual([2, 1]);
 });
 
 test('a new second disk has not lost the backups that expired before it', async () => {

@@ -15,6 +15,13 @@ const TEXTS = {
   standstill: ({ component, since }: { component: string; since: string }) =>
     `${component} has stood still since ${since}: kept until it is too old to restore`,
 
+  // Nodes that have left the config.
+  'node-retired': ({ node }: { node: string }) =>
+    `the node is retired, so only \`ledgerhold prune --node ${node}\` removes it`,
+  'node-elsewhere': () => 'another machine backs up this node, and applies its own policy',
+  forgotten: () => 'removed with `prune --forget`',
+  'not-named': () => '`prune --forget` does not name it',
+
   // Clocks.
   'after-pause': () => 'for a week after a long pause, in case the clock is ahead',
   'in-future': () => 'dated in the future',
@@ -33,6 +40,10 @@ const TEXTS = {
   'snapshots-copied': () => 'its snapshots were copied here from another account or Region',
   'kept-in-first': () => 'the first vault keeps it',
   'evidence-unusable': ({ key }: { key: string }) => `${key} cannot be used: run \`ledgerhold verify --all\``,
+  'record-cold': ({ key }: { key: string }) => `${key} is in an archive class: nothing expires until it is thawed`,
+  'data-time-unknown': () => 'its receipt is in an archive class, so the month of its data is not known',
+  'just-copied': () => 'it was copied within the last two hours',
+  'no-manifest': () => 'its manifest has not arrived',
 
   // The last good copy of something.
   'newest-in-order': () => 'the newest backup that is in order',

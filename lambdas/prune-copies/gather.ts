@@ -1,0 +1,192 @@
+import { hasNumber } from '../../src/core/audit.ts';
+import { sortNewestFirst } from '../../src/core/decision/clock.ts';
+import { assessBackup, type BackupAnswers } from '../../src/core/decision/condition.ts';
+import type { Backup, NodeFacts } from '../../src/core/decision/facts.ts';
+import { isDamaged, isUsable } from '../../src/core/decision/view.ts';
+import { type Evidence, NO_EVIDENCE, type RestoreTest } from '../../src/core/evidence/record.ts';
+import { listData } from '../../src/core/kinds/kinds.ts';
+import { parseSetSeq, toInstant } from '../../src/core/names.ts';
+import type { Journal } from '../../src/core/ports.ts';
+import { getIfChecked } from '../../src/core/restore/faults.ts';
+import { getDeployedAgeLimitHours } from '../../src/core/retention/standstill.ts';
+import { RELEASE_DELAY_DAYS, RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
+import type { Manifest } from '../../src/core/sets/manifest.ts';
+import { listIdentities } from '../../src/core/sets/node-identities.ts';
+import { findPruningWindowHours, type PruningWindows } from '../../src/core/sets/pruning-windows.ts';
+import type { PeriodNames, RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import { formatBackup, type StoredCopy } from '../../src/core/snapshots/copy-retention.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
+import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
+import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts';
+import { listRecoveries, type ReadRecord } from '../../src/vault/history/backups.ts';
+import { readManifest } from '../../src/vault/manifests.ts';
+import { describeBackup } from '../../src/vault/retention/describe.ts';
+import { findChosenByRestore, HELD_ANYWAY } from '../../src/vault/retention/gather.ts';
+import { readDataTime, readStandstills } from '../../src/vault/retention/receipts.ts';
+import { readGivenUpIdentities } from '../../src/vault/rollbacks.ts';
+import { type Catalogue, openCatalogue } from '../../src/vault/sets/catalogue.ts';
+import { readHoldStatements } from '../../src/vault/sets/hold-statements.ts';
+import { isRestoreHold, readHolders, readPlainHolds } from '../../src/vault/sets/holds.ts';
+import { openOwnRemovalLog } from '../../src/vault/sets/removals.ts';
+import { listReleasedSlots, listUserHolds } from '../../src/vault/sets/user-holds.ts';
+import { resolveTrustedKeys } from '../../src/vault/trust.ts';
+
+export type Copy = StoredCopy | CopiedFiles;
+
+export interface CopiesRequest {
+  readonly vault: Vault;
+  readonly now: Date;
+  readonly journal: Journal;
+  readonly pruningWindows: PruningWindows | undefined;
+  readonly longestSetAgeHours?: number | undefined;
+  readonly keep: RetentionPolicy;
+  readonly calendar: PeriodNames;
+}
+
+export interface CopiedBackup extends Backup {
+  /** The files come last, because they name the snapshots. */
+  readonly copies: readonly Copy[];
+  readonly manifest: Manifest | undefined;
+}
+
+/** Reads the facts of one node in the second account. The first account's evidence and acceptances do not count. */
+export async function gatherCopies(
+  node: string,
+  copies: readonly Copy[],
+  request: CopiesRequest,
+): Promise<NodeFacts<CopiedBackup>> {
+  const { vault, now, pruningWindows, keep: policy, calendar } = request;
+  const evidence = await readOwnTests(vault, node);
+  const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
+
+  const bySeq = Map.groupBy(copies, ({ seq }) => seq);
+  const described = await mapConcurrent(bySeq, async ([seq, own]) =>
+    describeCopy(seq, own, (await readManifest(vault, node, seq))?.value, { evidence, role: 'second', now }),
+  );
+  const backups = await addRecords(node, described, catalogue, request);
+
+  const usable = sortNewestFirst(backups.filter(isUsable)).flatMap(({ manifest }) => manifest ?? []);
+  const maxAgeHours = getDeployedAgeLimitHours(request.longestSetAgeHours);
+  return {
+    place: 'second-account',
+    backups,
+    policy,
+    calendar,
+    now,
+    maxGapHours: findPruningWindowHours(pruningWindows, node, usable[0]),
+    maxAgeHours,
+    standstills: await readStandstills(vault, usable, { policy, now, maxAgeHours }),
+    recoveries: policy.history === undefined ? [] : listRecoveries(node, await catalogue.readRestoreLog()),
+    pruningWindows,
+    chosenByRestore: await findChosenByRestore(vault, { role: 'second', catalogue }, backups),
+  };
+}
+
+function describeCopy(
+  seq: number,
+  copies: readonly Copy[],
+  manifest: Manifest | undefined,
+  record: ReadRecord,
+): CopiedBackup {
+  if (manifest === undefined) {
+    const sealedAt = toInstant(record.now);
+    return {
+      seq,
+      copies,
+      manifest,
+      sealedAt,
+      reason: 'schedule',
+      verdict: 'unknown',
+      condition: 'missing',
+      hasNoManifest: true,
+    };
+  }
+
+  // This account cannot read dumps or repositories, so no rule may wait for a read. Snapshots prove no history.
+  const { ledger, ...backup } = describeBackup({ ...assessCopy(manifest, copies, record.evidence), manifest }, record);
+  const asRead = ledger && { ...ledger, components: ledger.components.map((each) => ({ ...each, isRead: true })) };
+  const isInRds = listData(manifest, 'aws').length > 0;
+
+  return { ...backup, copies, manifest, readers: [], ledger: isInRds ? undefined : asRead };
+}
+
+async function addRecords(
+  node: string,
+  backups: readonly CopiedBackup[],
+  catalogue: Catalogue,
+  request: CopiesRequest,
+): Promise<CopiedBackup[]> {
+  const { vault, now } = request;
+  const manifests = backups.flatMap(({ manifest }) => manifest ?? []);
+  const givenUpIdentities = await readGivenUpIdentities(vault, manifests);
+  const removals = backups.some(isDamaged) ? await openOwnRemovalLog(vault, node).read() : undefined;
+
+  const plain = await readPlainHolds(vault, node, now);
+  const holders = await readHolders(vault, node, plain.filter(isRestoreHold));
+  const statements = await readEffectiveStatements(request, node, manifests);
+  const holds = listUserHolds({ statements, plain }, manifests, now);
+  const released = listReleasedSlots(statements);
+
+  return mapConcurrent(backups, async (backup): Promise<CopiedBackup> => {
+    const { seq, manifest } = backup;
+    if (manifest === undefined) return backup;
+
+    const { discarded } = await catalogue.describe(manifest, HELD_ANYWAY);
+    return {
+      ...backup,
+      dataTime: await readDataTime(request, manifest),
+      isOfUndoneRestore: getIfChecked(discarded) !== undefined,
+      isPartlyRemoved: isDamaged(backup) && hasNumber(removals?.removed, seq),
+      holds: holds.filter((hold) => hold.seq === seq).map(({ text }) => text),
+      neededBy: holders.get(seq),
+      isReleased: released.has(manifest.slot),
+      identityIds: listIdentities(manifest, givenUpIdentities),
+    };
+  });
+}
+
+/** All holds, and the releases that S3 received long enough ago. Logs those of the last day, which raises an alarm. */
+async function readEffectiveStatements(
+  { vault, now, journal }: CopiesRequest,
+  node: string,
+  manifests: readonly Manifest[],
+) {
+  const trust = await resolveTrustedKeys(vault, [...new Set(manifests.map(({ signer }) => signer))]);
+  const statements = await readHoldStatements(vault, node, trust);
+  const getAgeDays = (receivedAt: Date) => (now.getTime() - receivedAt.getTime()) / 86_400_000;
+  for (const { act, seq, by, reason, receivedAt } of statements)
+    if (act === 'release' && getAgeDays(receivedAt) < 1)
+      journal.note(RELEASE_RECEIVED, { backup: formatBackup({ node, seq }), by, reason });
+  return statements.filter(({ act, receivedAt }) => act === 'hold' || getAgeDays(receivedAt) >= RELEASE_DELAY_DAYS);
+}
+
+/** The newest result of this account's restore tests for each backup, oldest first. */
+async function readOwnTests(vault: Vault, node: string): Promise<Evidence> {
+  const tests = new Map<number, RestoreTest>();
+  for await (const { record } of readCopyDrillsNewestFirst(vault, node)) {
+    if (record === undefined) continue;
+    const seq = parseSetSeq(record.set);
+    const test = {
+      seq,
+      at: record.endedAt,
+      ...(record.outcome === 'failed' && { failure: 'its restore test failed' }),
+    };
+    if (!tests.has(seq)) tests.set(seq, test);
+  }
+  return { ...NO_EVIDENCE, restores: [...tests.values()].reverse() };
+}
+
+/** The inventory's answers from what this account has seen itself: the first account's evidence does not count. */
+function assessCopy(manifest: Manifest, parts: readonly Copy[], evidence: Evidence): BackupAnswers {
+  const sizes = parts.find((part) => part.kind === 'files')?.sizes;
+  const references = new Set(listData(manifest, 'aws').map(({ id }) => id));
+  const uncopied = parts.filter(({ kind }) => kind !== 'files').length < references.size ? [...references] : [];
+  return assessBackup(manifest, {
+    role: 'second',
+    evidence,
+    sizes: sizes ?? new Map(),
+    archived: new Set(),
+    outside: new Map(uncopied.map((id) => [id, { level: 'violation', text: 'a snapshot has no copy here' }])),
+  });
+}

@@ -1,0 +1,185 @@
+import { isColdFinding } from '../../core/cold.ts';
+import { findTimeForHolds, sortNewestFirst } from '../../core/decision/clock.ts';
+import type { Backup, NodeFacts, UnlistedData } from '../../core/decision/facts.ts';
+import { isDamaged, isInOrder } from '../../core/decision/view.ts';
+import type { Finding } from '../../core/proof.ts';
+import { getIfChecked, listFaults } from '../../core/restore/faults.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { listIdentities } from '../../core/sets/node-identities.ts';
+import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
+import { OWN_RETENTION_FACT, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import { type VolumeListing, wasLocationListed } from '../../core/sets/volumes.ts';
+import type { ManagedSnapshot } from '../../core/snapshots/janitor.ts';
+import { createCalendar } from '../../core/time/calendar.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { listRecoveries } from '../history/backups.ts';
+import { readGivenUpIdentities } from '../rollbacks.ts';
+import type { BackupRow, Inventory, InventoryRequest } from '../sets/inventory.ts';
+import { loadCitedReceipts } from '../sets/verify-set.ts';
+import type { LiveSet } from './candidates.ts';
+import { describeBackup } from './describe.ts';
+import { readDataTime, readStandstills } from './receipts.ts';
+
+/** With `inspected`, damaged sets expire too, as far as the safeguards allow. */
+export interface RetentionRequest extends Pick<InventoryRequest, 'inspected' | 'fileResults' | 'repositoryResults'> {
+  readonly vault: Vault;
+  /** Given if `vault` is the second vault. There a set goes only once it has expired in the first, and by `keep`. */
+  readonly firstVault?: Vault;
+  readonly network: string;
+  readonly node: string;
+  readonly keep: RetentionPolicy;
+  /** False if `keep` is the network's policy. */
+  readonly isOwnPolicy?: boolean;
+  readonly timeZone: string;
+  /** PEM. Only manifests signed by these keys count, so nobody can make us delete sets with a forged manifest. */
+  readonly publicKeys: readonly string[];
+  readonly now: Date;
+  /** The node's snapshots in RDS. Absent if RDS cannot be reached; then sets with snapshots are kept. */
+  readonly snapshots?: readonly ManagedSnapshot[];
+  /** The node's snapshots of volumes. Absent if the config names no such volume; then sets with them are kept. */
+  readonly volumes?: VolumeListing;
+  /** The longest gap between kept sets that a protocol allows. Retention makes no gap longer than that. */
+  readonly maxGapHours?: (protocol: string) => number | undefined;
+  /** For a preview: the number of a set whose holds and pin count as released. */
+  readonly released?: number | undefined;
+  /** The backups of a retired node that a person removes. All others then stay. */
+  readonly forgotten?: ReadonlySet<number> | undefined;
+  /** The config's own limits. The shorter one counts. */
+  readonly pruningWindows?: PruningWindows | undefined;
+  /** The age up to which a standstill keeps backups. Default: `maxGapHours`. */
+  readonly maxSetAgeHours?: number | undefined;
+}
+
+/** A backup with its facts, and with what deleting it takes. */
+export interface GatheredSet extends Backup, LiveSet {}
+
+/** Reads the facts of a node in a vault, except `chosenByRestore`. `live` is oldest first. */
+export async function gatherFacts(
+  request: RetentionRequest,
+  inventory: Inventory,
+  live: readonly LiveSet[],
+): Promise<NodeFacts<GatheredSet>> {
+  const { vault, node, keep: policy, timeZone, now, pruningWindows, forgotten } = request;
+  const { role, evidence, catalogue, log } = inventory;
+
+  const all = live.map(({ row }) => row.manifest);
+  const undamaged = live.flatMap(({ row }) => (row.isWhole === false ? [] : row.manifest));
+  const newest = undamaged.at(-1);
+  const maxAgeHours = request.maxSetAgeHours ?? (newest && request.maxGapHours?.(newest.protocol));
+
+  // A damaged backup may be the only one from before a standstill, but must not hide one either.
+  const searched = all.length === undamaged.length ? [all] : [undamaged, all];
+  const search = (manifests: readonly Manifest[]) =>
+    readStandstills(vault, manifests, { policy, maxAgeHours, now: findTimeForHolds(manifests, now) });
+  const standstills = await catchCold(mapConcurrent(searched, search, 1));
+
+  const ofLog = [...log.findings, ...log.entries.flatMap(({ findings }) => findings)];
+  const hadOwnPolicy = all.at(-1)?.facts[OWN_RETENTION_FACT] !== undefined;
+  return {
+    place: role === 'first' ? 'first-vault' : 'second-vault',
+    backups: await gatherBackups(request, inventory, live),
+    policy,
+    calendar: createCalendar(timeZone),
+    now,
+    maxGapHours: getMaxGapHours(request, newest),
+    maxAgeHours,
+    standstills: standstills.value?.flat() ?? [],
+    recoveries: policy.history === undefined ? [] : listRecoveries(node, await catalogue.readRestoreLog()),
+    pruningWindows,
+    hasLostOwnPolicy: role === 'first' && request.isOwnPolicy === false && hadOwnPolicy,
+    unreadableEvidence: evidence.unreadable,
+    coldRecord: ofLog.find(isColdFinding)?.about ?? standstills.coldKey,
+    forgotten,
+    chosenByRestore: 'not-checked',
+  };
+}
+
+async function gatherBackups(
+  request: RetentionRequest,
+  inventory: Inventory,
+  live: readonly LiveSet[],
+): Promise<GatheredSet[]> {
+  const { vault, firstVault = vault, keep, timeZone, now, inspected } = request;
+  const { role, evidence, catalogue } = inventory;
+  const manifests = live.map(({ row }) => row.manifest);
+  const givenUpIdentities = await readGivenUpIdentities(firstVault, manifests);
+
+  return mapConcurrent(live, async (set): Promise<GatheredSet> => {
+    const { row, stored } = set;
+    const { users = [], neededBy, isReleased = false } = getIfChecked(row.holds) ?? {};
+    const dataTime = await catchCold(readDataTime({ vault, keep, calendar: createCalendar(timeZone) }, row.manifest));
+    const { discarded } = await catalogue.describe(row.manifest, HELD_ANYWAY);
+
+    return {
+      ...set,
+      ...describeBackup(row, { evidence, role, now }),
+      dataTime: dataTime.value,
+      hasUnknownDataTime: dataTime.coldKey !== undefined,
+      hasTombstone: stored.tombstone !== undefined,
+      isOfUndoneRestore: getIfChecked(discarded) !== undefined,
+      isGivenUp: inspected !== undefined || row.isGivenUp,
+      isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
+      holds: users.map(({ text }) => text),
+      neededBy,
+      isReleased,
+      unlisted: findUnlistedData(row, request),
+      identityIds: listIdentities(row.manifest, givenUpIdentities),
+    };
+  });
+}
+
+async function catchCold<T>(reading: Promise<T>): Promise<{ readonly value?: T; readonly coldKey?: string }> {
+  try {
+    return { value: await reading };
+  } catch (error) {
+    if (error instanceof ColdObject) return { coldKey: error.key };
+    throw error;
+  }
+}
+
+function findUnlistedData(
+  { components }: BackupRow,
+  { snapshots, volumes }: RetentionRequest,
+): UnlistedData | undefined {
+  const isListed = (id: string): boolean => volumes !== undefined && wasLocationListed(volumes, id);
+  const unlisted = components.find(({ kind, id }) => kind.keptBy === 'janitor' && !isListed(id));
+  if (unlisted !== undefined) return { code: 'place-unlisted', id: unlisted.id };
+
+  const isInRds = components.some(({ kind }) => kind.keptBy === 'aws');
+  return isInRds && snapshots === undefined ? { code: 'rds-unlisted' } : undefined;
+}
+
+/** The limit of the gap rule: the shortest of the ledger's, the config's, and what the newest set has noted. */
+export function getMaxGapHours(
+  { node, maxGapHours, pruningWindows }: Pick<RetentionRequest, 'node' | 'maxGapHours' | 'pruningWindows'>,
+  newest: Manifest | undefined,
+): number | undefined {
+  const ofLedger = newest === undefined ? undefined : maxGapHours?.(newest.protocol);
+  const own = findPruningWindowHours(pruningWindows, node, newest);
+  return own === undefined ? ofLedger : Math.min(own, ofLedger ?? own);
+}
+
+export const HELD_ANYWAY = { replaced: { notChecked: 'a replaced source puts all earlier backups on hold' } };
+
+/** Neither the config nor a backup's age counts here. Reads receipts, which a listing cannot vouch for. */
+export async function findChosenByRestore(
+  vault: Vault,
+  { role, catalogue }: Pick<Inventory, 'role' | 'catalogue'>,
+  backups: readonly (Backup & { readonly manifest: Manifest | undefined })[],
+): Promise<number | undefined> {
+  for (const backup of sortNewestFirst(backups)) {
+    const { manifest, condition } = backup;
+    if (manifest === undefined || isDamaged(backup) || condition === 'cold' || !isInOrder(backup)) continue;
+
+    // Damage on record is dated. A backup that is whole in spite of it has just been read again.
+    const faults = listFaults(await catalogue.describe(manifest, { role, ...HELD_ANYWAY }));
+    if (faults.some(({ at }) => at === undefined)) continue;
+
+    const findings: Finding[] = [];
+    await loadCitedReceipts(vault, manifest, findings);
+    if (findings.length === 0) return backup.seq;
+  }
+
+  return undefined;
+}
