@@ -2,7 +2,7 @@ import { createLambdaExecutionsClient, fetchMachineCreationDate } from '../../sr
 import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
-import { requireUsableSource } from '../../src/aws/snapshots/source.ts';
+import { requireSourceUsableInTurn } from '../../src/aws/snapshots/source.ts';
 import { createGuardedHttp } from '../../src/io/http.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -18,7 +18,7 @@ export const handler = serve(startMissingBackups, run, (env, journal) => {
     machine: createLambdaExecutionsClient(env.BACKUP_MACHINE),
     readKeys: async () => [await signer.publicKeyPem()],
     fetchDeployedAt: () => fetchMachineCreationDate(env.BACKUP_MACHINE),
-    inspectSource: (kind, id) => requireUsableSource(kind, id, { rds }),
+    inspectSource: (kind, id) => requireSourceUsableInTurn(kind, id, { rds }),
     fetchQuotaPercent: () => fetchHighestSnapshotQuotaPercent(rds),
     answers: (url) =>
       createGuardedHttp({ origins: [], hosts: [new URL(url).hostname] })(url).then(

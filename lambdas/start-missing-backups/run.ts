@@ -37,7 +37,7 @@ export interface StartMissingBackupsPorts extends LeasePorts {
   readonly readKeys: () => Promise<readonly string[]>;
   /** When the backup workflow was created. */
   readonly fetchDeployedAt: () => Promise<Date>;
-  /** Rejects if no snapshot can be taken now. */
+  /** Rejects if no snapshot can be taken, even after waiting for a turn. */
   readonly inspectSource: (kind: SnapshotKind, id: string) => Promise<{ readonly resourceId?: string | undefined }>;
   readonly fetchQuotaPercent: () => Promise<number>;
   /** Whether a public server answers at all. Sends no credentials. */

@@ -13,7 +13,7 @@ import { type AnyNodeProps, isChain, merge } from './document.ts';
 
 /** Turns `adoptedVault` into the props that it stands for, and drops those of the lost account. Throws `PropsInvalid`. */
 export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): LedgerholdProps {
-  const { adoptedVault, bucket: _, secondVault, retention, retained, settings = {}, ...others } = props;
+  const { adoptedVault, bucket: _, secondVault, retention, retained, snapshotQuota, settings = {}, ...others } = props;
   if (adoptedVault === undefined) return props;
   const { bucket, key, accessLogs, earlierKeys, regionInNames } = adoptedVault;
   if (!KEY_ARN.test(key) || !Array.isArray(earlierKeys as unknown) || earlierKeys.length === 0)
@@ -35,8 +35,10 @@ export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): Led
       `${bucket} is now the only vault, and \`retention\` is off so that its backups stay. After the recovery, name a new \`secondVault\`, which turns it on`,
     );
   const kept = isUnreviewed ? { ...settings, secondVault: undefined, retention: undefined } : settings;
+  const quota = isUnreviewed ? secondVault?.snapshotQuota : snapshotQuota;
   return {
     ...others,
+    ...(quota !== undefined && { snapshotQuota: quota }),
     ...(isUnreviewed && { nodes: props.nodes.map(withoutRetention) }),
     ...(!isUnreviewed && { ...(secondVault && { secondVault }), ...(retention && { retention }) }),
     earlierKeys: [...new Set([...earlierKeys, ...(props.earlierKeys ?? [])])],

@@ -15,7 +15,7 @@ import { createRestoreWindowReader } from './logs.ts';
 import { fetchAccountQuotas } from './quotas.ts';
 import { createSnapshotRestorer } from './restores.ts';
 import { type OnSnapshotProgress, type ServerOrder, takeRdsSnapshots } from './servers.ts';
-import { type RdsSource, requireUsableSource } from './source.ts';
+import { type RdsSource, requireSourceUsableInTurn, requireUsableSource } from './source.ts';
 
 /** The SDK's default chain supplies credentials, and the Region if absent. */
 export const openSnapshotRestorer = (region?: string): SnapshotCopies =>
@@ -33,14 +33,14 @@ export const openRestoreNeeds = fetchRestoreNeeds.bind(undefined, async (region,
   (await import('./security-group.ts')).describeSecurityGroup(region, id),
 );
 
-/** Runs the same source checks as starting a snapshot, but takes none. Rejects like `requireUsableSource`. */
+/** Runs the same source checks as starting a snapshot, but takes none. Rejects like `requireSourceUsableInTurn`. */
 export function createRdsSourceValidator(
   region?: string,
 ): (source: RdsSource, isCopiedToOtherAccount: boolean) => Promise<RdsSourceFacts> {
   const rds = createRdsClient(region);
   const isDefaultKey = createAwsManagedKeyCheck(new KMSClient(buildClientOptions(region)));
   return ({ kind, id }, isCopiedToOtherAccount) =>
-    requireUsableSource(kind, id, { rds, ...(isCopiedToOtherAccount && { isDefaultKey }) });
+    requireSourceUsableInTurn(kind, id, { rds, ...(isCopiedToOtherAccount && { isDefaultKey }) });
 }
 
 /** Takes RDS snapshots that this process itself waits for. The SDK's default chain supplies credentials and Region. */

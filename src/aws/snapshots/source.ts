@@ -2,6 +2,7 @@ import type { RDSClient } from '@aws-sdk/client-rds';
 import type { Clock } from '../../core/ports.ts';
 import {
   assertReadyForSnapshot,
+  BACKING_UP,
   RECOVER_DELETED,
   SnapshotInProgress,
   SourceUnusable,
@@ -52,6 +53,17 @@ export async function requireUsableSource(
   }
   // Check the status last, so that problems that waiting cannot fix are reported first.
   if (!isSnapshotStarted) assertReadyForSnapshot(kind, id, found.status);
+  return found;
+}
+
+/** Like `requireUsableSource`, but accepts a source whose snapshot would only have to wait for its turn. */
+export async function requireSourceUsableInTurn(
+  kind: SnapshotKind,
+  id: string,
+  deps: Pick<RdsDeps, 'rds' | 'isDefaultKey'>,
+): Promise<RdsSourceFacts> {
+  const found = await requireUsableSource(kind, id, deps, true);
+  if (found.status !== BACKING_UP) assertReadyForSnapshot(kind, id, found.status);
   return found;
 }
 

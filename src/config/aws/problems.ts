@@ -3,6 +3,8 @@ import { isUsualRegionName } from '../../core/partitions.ts';
 import { describeShortHistory } from '../../core/retention/snapshot-budget.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
 import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
+import { formatQuotaRequest, getQuotaWithRoom } from '../../core/snapshots/quota.ts';
+import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import { getCaptureSources } from '../capture-sources.ts';
 import { canLambdaReadRpcSettings, isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import { findShortLocks } from '../lock-periods.ts';
@@ -11,7 +13,13 @@ import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { describeCrowdedServers } from './shared-servers.ts';
-import { computeCopyBudgets, getSnapshotRetention, listRdsNodes, toSnapshotLimits } from './snapshots.ts';
+import {
+  computeCopyBudgets,
+  getCopyLimits,
+  getSnapshotRetention,
+  listRdsNodes,
+  toSnapshotLimits,
+} from './snapshots.ts';
 
 /** A problem of a deployment that the config alone shows. */
 export interface AwsProblem {
@@ -222,8 +230,14 @@ const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
       remedy:
         most === null
           ? `Write \`retention: { ${formatRetention(getSnapshotRetention(config) ?? { keepLast: 6, daily: 7 })} }\` into \`secondVault\`, and deploy its stack. Until then no copy is deleted.`
-          : 'Lower `secondVault.retention`, or ask Service Quotas for more manual snapshots in the second account and Region, and set `secondVault.snapshotQuota`.',
+          : describeCopyQuotaRequest(config, kind, most - limit),
     }));
+
+function describeCopyQuotaRequest(config: Config, kind: SnapshotKind, lacking: number): string {
+  const quota = getQuotaWithRoom(getCopyLimits(config)[kind] + lacking);
+  const command = formatQuotaRequest(kind, quota, config.secondVault?.s3?.region);
+  return `Lower \`secondVault.retention\`, or run \`${command}\` in the second account. Once it is granted, set \`secondVault.snapshotQuota\` to ${quota}.`;
+}
 
 /** Snapshots are copied under a key of the second account, and a chain's files are not encrypted to any key. */
 function findMissingRecipients(config: Config, captures: Readonly<Record<string, Sources>>): AwsProblem[] {

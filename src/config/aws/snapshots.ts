@@ -62,18 +62,23 @@ export function getDeclaredQuotas(config: Config): DeclaredQuotas | undefined {
   };
 }
 
+const sharesQuota = ({ aws, secondVault }: Config): boolean =>
+  secondVault?.s3?.account === aws?.account && secondVault?.s3?.region === aws?.region;
+
+/** The quotas of the second vault's account and Region. */
+export function getCopyLimits(config: Config): SnapshotLimits {
+  const inherited = sharesQuota(config) ? config.aws?.snapshotQuota : undefined;
+  return toSnapshotLimits(config.secondVault?.snapshotQuota ?? inherited);
+}
+
 /** Holds the copies of snapshots against the quota of the second vault's account. Empty if none are made. */
 export function computeCopyBudgets(config: Config): SnapshotBudget[] {
   const nodes = listRdsNodes(config);
   const keep = getSnapshotRetention(config) ?? {};
   if (!isSecondVaultCopiedOnAws(config) || nodes.length === 0) return [];
-  const { account, region } = config.secondVault?.s3 ?? {};
-  const sharesQuota = account === config.aws?.account && region === config.aws?.region;
-  const limits = toSnapshotLimits(
-    config.secondVault?.snapshotQuota ?? (sharesQuota ? config.aws?.snapshotQuota : undefined),
-  );
+  const limits = getCopyLimits(config);
   const getLimit = (kind: SnapshotBudget['kind']) =>
-    Math.max(0, limits[kind] - (sharesQuota ? countMaxSnapshots(nodes, keep, kind) : 0));
+    Math.max(0, limits[kind] - (sharesQuota(config) ? countMaxSnapshots(nodes, keep, kind) : 0));
   const own = config.secondVault?.retention;
   const tooYoung = Math.ceil(MIN_COPY_AGE_SECONDS / Math.min(...nodes.map(({ everySeconds }) => everySeconds)));
   // A node's own policy does not apply in the second account, and `history` keeps no snapshots.

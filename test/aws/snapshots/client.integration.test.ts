@@ -1,7 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
 import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { requireSourceUsableInTurn } from '../../../src/aws/snapshots/source.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
+import { holdStatus } from '../../fakes/snapshots/state.ts';
 
 test('throttling that outlasts the SDK’s three attempts is retried, and a refusal is not', async () => {
   const rds = createFakeRds({ now: () => new Date(0) });
@@ -15,4 +17,15 @@ test('throttling that outlasts the SDK’s three attempts is retried, and a refu
   rds.onCall(() => ({ code: 'AccessDenied' }));
   await expect(fetchSnapshotQuotas(client)).rejects.toThrow('AccessDenied');
   expect(rds.log).toHaveLength(5);
+});
+
+test('`doctor` and the scheduler accept a server that is taking another snapshot, but not one that is rebooting', async () => {
+  const rds = createFakeRds({ now: () => new Date(0) });
+  const inspect = (status: string) => {
+    rds.addInstance('shared', {}, holdStatus(status));
+    return requireSourceUsableInTurn('instance', 'shared', { rds: rds.client() });
+  };
+
+  await expect(inspect('backing-up')).resolves.toMatchObject({ status: 'backing-up' });
+  await expect(inspect('rebooting')).rejects.toMatchObject({ name: 'DatabaseBusy' });
 });

@@ -48,7 +48,8 @@ async function startRuns() {
     };
   };
 
-  const [a, b] = [await begin('a'), await begin('b')];
+  const a = await begin('a');
+  const b = await begin('b');
   await Promise.all([a(), b()]);
   return { server, a, b };
 }

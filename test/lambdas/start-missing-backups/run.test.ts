@@ -177,6 +177,19 @@ test.each([
   expect((await passUntil('12:00')).map((line) => line.slice(0, 5))).toEqual(times);
 });
 
+test('under a tight quota, a failed run is repeated only after retention has removed its snapshots', async () => {
+  const { world, vault, passUntil } = deploy('08:10');
+  Object.assign(world, { error: 'SnapshotFailed', quotaPercent: 60 });
+  await passUntil('08:15');
+  const reference = `sets/${node}/runs/2026-11-02T08:00:00Z/1/app.snapshot.json`;
+  await vault.putOnce(reference, Buffer.from('{}'));
+  world.error = undefined;
+
+  expect(await passUntil('09:00')).not.toContainEqual(expect.stringContaining('toy-1/1'));
+  await vault.remove(reference);
+  expect(await passUntil('09:10')).toContainEqual(expect.stringContaining('toy-1/1'));
+});
+
 test('a deployment that adds a database is followed by one extra backup', async () => {
   const { addDatabase, passUntil, vault } = await deployWithBackup();
   addDatabase();

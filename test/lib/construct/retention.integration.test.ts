@@ -9,7 +9,7 @@ import { DatabaseCluster, DatabaseInstance, DatabaseInstanceEngine } from 'aws-c
 import { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
 import { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
 import { Ledgerhold } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { RELEASE_RECEIVED } from '../../../src/core/sets/hold.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-retention-'));
@@ -66,4 +66,25 @@ test('an archive in subnets without a NAT gateway gets a warning that names the 
     '*',
     Match.stringLikeRegexp('one-archive .* no VPC endpoint for s3, .* ecr.dkr'),
   );
+});
+
+test('`snapshotQuota` ends the warning and reaches the watchdog, and nodes on one instance know of each other', () => {
+  const env = { account: '111111111111', region: 'eu-central-1' };
+  const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Fleet', { env });
+  const vpc = new Vpc(stack, 'Vpc') as IVpc;
+  const participant = new DatabaseInstance(stack, 'Db', { engine: DatabaseInstanceEngine.POSTGRES, vpc });
+  new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    retention: { keepLast: 60 },
+    snapshotQuota: 150,
+    nodes: ['one', 'two'].map((name) => ({ name, protocol: 'canton', components: { participant } })),
+  });
+
+  Annotations.fromStack(stack).hasNoWarning('*', Match.stringLikeRegexp('quota'));
+  Annotations.fromStack(stack).hasInfo('*', Match.stringLikeRegexp('at most 122 .* is 150.* --desired-value 175'));
+  expect(JSON.stringify(Template.fromStack(stack).toJSON())).toMatch(/snapshotQuotas\W+instance\W+150/);
+
+  const lists = stack.node.findAll().flatMap((each) => (each instanceof StepLambda ? [each.list] : []));
+  const server = ['one', 'two'].map((node) => ({ node, component: 'participant' }));
+  expect(lists).toContainEqual(expect.objectContaining({ sharedServers: [server] }));
 });

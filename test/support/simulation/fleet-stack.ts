@@ -28,7 +28,7 @@ import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
 import { fetchHighestSnapshotQuotaPercent, fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
 import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
-import { requireUsableSource } from '../../../src/aws/snapshots/source.ts';
+import { requireSourceUsableInTurn, requireUsableSource } from '../../../src/aws/snapshots/source.ts';
 import { listSharedServers } from '../../../src/config/aws/shared-servers.ts';
 import { getDeclaredQuotas, getSnapshotRetention } from '../../../src/config/aws/snapshots.ts';
 import { toEnabledWatchedNodes } from '../../../src/config/aws/watched-nodes.ts';
@@ -203,7 +203,7 @@ export async function deployFleet(config: Config, { clock, rds, journal, onStep 
         },
         readKeys: async () => [await publicKeyPem()],
         fetchDeployedAt: async () => deployedAt,
-        inspectSource: (kind, id) => requireUsableSource(kind, id, { rds: rds.client }),
+        inspectSource: (kind, id) => requireSourceUsableInTurn(kind, id, { rds: rds.client }),
         fetchQuotaPercent: () => fetchHighestSnapshotQuotaPercent(rds.client),
         answers: async () => true,
       },
