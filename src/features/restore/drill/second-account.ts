@@ -47,7 +47,12 @@ export async function readRecoveryConfig(ctx: VaultContext, node: string): Promi
   const vault = await ctx.openVault();
   const { current } = await readStoredConfigs(vault, await resolveTrustedKeys(vault, await ctx.readTrustedKeys()));
   const stored = current.find(({ nodes }) => nodes.some((each) => each === node));
-  return stored && (parse(stored.text) as Config);
+  if (stored === undefined) return undefined;
+
+  // The text lacks the schema's defaults, so a node without databases has no `components`.
+  const document: { readonly nodes: readonly object[] } = parse(stored.text);
+  const nodes = document.nodes.map((each): object => ({ components: {}, ...each }));
+  return { ...document, nodes } as Config;
 }
 
 const NO_CONFIG: RecoveryGap = {
