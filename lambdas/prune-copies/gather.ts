@@ -50,12 +50,17 @@ export interface CopiedBackup extends Backup {
   readonly manifest: Manifest | undefined;
 }
 
+interface GatheredCopies {
+  readonly facts: NodeFacts<CopiedBackup>;
+  readChosenByRestore(): Promise<number | undefined>;
+}
+
 /** Reads the facts of one node in the second account. The first account's evidence and acceptances do not count. */
 export async function gatherCopies(
   node: string,
   copies: readonly Copy[],
   request: CopiesRequest,
-): Promise<NodeFacts<CopiedBackup>> {
+): Promise<GatheredCopies> {
   const { vault, now, pruningWindows, keep: policy, calendar } = request;
   const evidence = await readOwnTests(vault, node);
   const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
@@ -68,7 +73,7 @@ export async function gatherCopies(
 
   const usable = sortNewestFirst(backups.filter(isUsable)).flatMap(({ manifest }) => manifest ?? []);
   const maxAgeHours = getDeployedAgeLimitHours(request.longestSetAgeHours);
-  return {
+  const facts: NodeFacts<CopiedBackup> = {
     place: 'second-account',
     backups,
     policy,
@@ -79,8 +84,10 @@ export async function gatherCopies(
     standstills: await readStandstills(vault, usable, { policy, now, maxAgeHours }),
     recoveries: policy.history === undefined ? [] : listRecoveries(node, await catalogue.readRestoreLog()),
     pruningWindows,
-    chosenByRestore: await findChosenByRestore(vault, { role: 'second', catalogue }, backups),
+    chosenByRestore: 'not-checked',
   };
+
+  return { facts, readChosenByRestore: () => findChosenByRestore(vault, { role: 'second', catalogue }, backups) };
 }
 
 function describeCopy(

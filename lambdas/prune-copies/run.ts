@@ -110,17 +110,21 @@ export async function decideNodes(
   const reasons = new Map(selected.map(([copy, reason]) => [formatBackup(copy), reason]));
   const byNode = Map.groupBy(all, ({ node }) => node);
 
-  const decided = new Map<string, Decided>();
-  for (const node of nodes) {
-    const facts = await attempt(() => gatherCopies(node, byNode.get(node) ?? [], request));
-    if (facts === undefined) continue;
-
+  const decideNode = async (node: string): Promise<Decided> => {
+    const { facts, readChosenByRestore } = await gatherCopies(node, byNode.get(node) ?? [], request);
     const backups = facts.backups.map((backup) => ({
       ...backup,
       keptAmongAllCopies: reasons.get(formatBackup({ node, seq: backup.seq })),
     }));
-    decided.set(node, decideBackups({ ...facts, backups }).sets);
-  }
+
+    const { sets, needs } = decideBackups({ ...facts, backups });
+    if (needs === undefined) return sets;
+
+    return decideBackups({ ...facts, backups, chosenByRestore: await readChosenByRestore() }).sets;
+  };
+
+  const decided = new Map<string, Decided>();
+  for (const node of nodes) decided.set(node, (await attempt(() => decideNode(node))) ?? []);
 
   return decided;
 }

@@ -1,5 +1,6 @@
 /** The third question: must a backup stay? */
 
+import { withCachedNames } from '../time/cached-names.ts';
 import { DAY_MS } from '../time/day.ts';
 import { sortNewestFirst } from './clock.ts';
 import type { Backup, NodeFacts } from './facts.ts';
@@ -33,7 +34,7 @@ export interface Decision<B extends Backup> {
 export function decideBackups<B extends Backup>(facts: NodeFacts<B>): Decision<B> {
   if (facts.forgotten !== undefined) return decideForgotten(facts, facts.forgotten);
 
-  const base = createView(facts);
+  const base = createView({ ...facts, calendar: withCachedNames(facts.calendar) });
   const view: DamageView = { ...base, wanted: findWantedIfWhole(base) };
 
   const ordinary = [...listWanted(view), applyRules(KEEP_RULES.damage, view)];
@@ -137,20 +138,21 @@ export function assumeWhole(view: View, seqs: ReadonlySet<number>): View {
     return { ...backup, condition: 'whole', hasFailedTest: false, ledger };
   });
 
-  return createView({ ...view, backups });
+  return createView({ ...view, backups, standstills: view.standstillsIfWhole ?? view.standstills });
 }
 
-/** Each round applies all rules, so this bounds the time for a vault in which thousands of backups are damaged. */
-const MAX_ROUNDS = 12;
+/** Each round applies all rules to all backups. This bounds the time if thousands of backups are damaged. */
+const MAX_BACKUPS_IN_ALL_ROUNDS = 24_000;
 
 /** The damaged backups that would stay if they were whole, and those of which the history needs a whole component. */
 function findWantedIfWhole(view: View): Set<number> {
   const { damaged, history } = view;
   const wanted = toSeqs([...listCovering(damaged, history.cover), ...listWaiting(damaged, history.cover)]);
   const undecided = toSeqs(damaged);
+  const maxRounds = MAX_BACKUPS_IN_ALL_ROUNDS / view.backups.length;
 
   // One damaged backup must not replace another, so those that a round keeps count as damaged again in the next.
-  for (let round = 0; round < MAX_ROUNDS && undecided.size > 0; round += 1) {
+  for (let round = 0; round < maxRounds && undecided.size > 0; round += 1) {
     const repaired = assumeWhole(view, undecided);
     const kept = [...listWanted(repaired).flat(), ...applyRules(KEEP_RULES.safeguards, repaired)];
 

@@ -129,7 +129,9 @@ export interface NodeFacts<B extends Backup = Backup> {
   readonly maxGapHours?: number | undefined;
   /** The age at which a backup is too old to restore. Without it, a standstill keeps nothing. */
   readonly maxAgeHours?: number | undefined;
-  readonly standstills?: readonly Standstill[];
+  readonly standstills?: readonly Standstill[] | undefined;
+  /** With those that only a damaged backup shows. Default: `standstills`. */
+  readonly standstillsIfWhole?: readonly Standstill[];
   readonly recoveries?: readonly Recovery[];
   readonly pruningWindows?: PruningWindows | undefined;
   /** The newest backup was taken under the node's own policy, and `policy` is the network's. */

@@ -45,7 +45,11 @@ test('a damaged backup that a safeguard or a month would keep stays too', () => 
 test('a damaged backup replaces neither a whole one nor another damaged one', () => {
   const terms = { ...SECOND, policy: { keepLast: 2 } };
   expect(listKept([DAMAGED, {}, DAMAGED, DAMAGED, {}], terms)).toEqual([2, 3, 4, 5]);
-  expect(listKept([...plain(20).map(() => DAMAGED), {}], terms)).toHaveLength(21);
+});
+
+test('a standstill that only a damaged backup shows keeps that backup, and no other', () => {
+  const standstillsIfWhole = [{ component: 'db', seq: 2, since: 'bank/2' }];
+  expect(listKept([DAMAGED, {}, {}], { ...SECOND, standstillsIfWhole, maxAgeHours: 720 })).toEqual([1, 3]);
 });
 
 test('keepDamagedInUse: a backup that a restore uses is not given up', () => {

@@ -24,9 +24,10 @@ test('both vaults keep the last backup of an earlier identity until a person giv
       now: new Date(vault.modifiedAt.getTime() + 86_400_000),
       pruningWindows: undefined,
     };
+    const dated = copies.map((copy) => ({ ...copy, takenAt: new Date(copy.slot!) }));
     const policy = { keep: { keepLast: 1 }, calendar: createCalendar('UTC') };
     const journal = { note: () => {}, failure: () => {} };
-    return [...(await listProtectedBackups(copies, { ...request, ...policy, journal }))].sort();
+    return [...(await listProtectedBackups(dated, { ...request, ...policy, journal }))].sort();
   };
   expect(await node.listKept()).toEqual([2, 3, 5]);
   expect(await listKeptInSecond()).toEqual(['toy-1/2', 'toy-1/3', 'toy-1/5']);

@@ -12,6 +12,7 @@ import { ComponentName, toInstant } from '../../../src/core/names.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { describeBackup } from '../../../src/vault/retention/describe.ts';
+import { DAMAGED, listKept, plain } from '../../support/decision/facts.ts';
 
 /** Applies only the safeguards, to the facts that these results give. */
 function listRefused(
@@ -82,4 +83,9 @@ test('a backup that shares its base with one that has failed replaces no other u
   ];
   expect(listRefused(backups, results)).toEqual([1, 2, 3]);
   expect(listRefused(backups, [...results, { kind: 'restore', seq: 2 }])).toEqual([2, 3]);
+});
+
+test('if too many last copies are damaged to judge each, all of them stay', () => {
+  const backups = [...plain(300).map(() => DAMAGED), {}];
+  expect(listKept(backups, { place: 'second-vault', policy: { keepLast: 2 } })).toHaveLength(301);
 });

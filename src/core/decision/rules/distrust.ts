@@ -33,6 +33,8 @@ export const keepForEachDatabase: KeepRule = ({ undamaged }) =>
 
 /** The first account can forge dates and recoveries, so `history` is also applied by the time of arrival, without them. */
 export const keepHistoryByArrival: KeepRule = (view) => {
+  if (view.history.cover === undefined) return [];
+
   const backups = view.backups.flatMap((backup): Backup[] => {
     const { ledger, copies: [copy] = [] } = backup;
     if (ledger === undefined || copy === undefined) return [];
