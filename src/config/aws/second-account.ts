@@ -14,7 +14,7 @@ export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'se
   const { account, region, endpoint } = secondVault?.s3 ?? {};
   if (aws === undefined || account === undefined || region === undefined || endpoint !== undefined) return undefined;
   if (account === aws.account && region === aws.region) return undefined;
-  const { retained: _, serverSideEncryption: ofFirst, ...settings } = aws;
+  const { retained: _, snapshotQuota: _quota, serverSideEncryption: ofFirst, ...settings } = aws;
   // A key of the first vault is lost with its account or Region.
   const serverSideEncryption = secondVault?.s3?.serverSideEncryption ?? (ofFirst && getAlgorithm(ofFirst));
   const toKey = (purpose: string) => ({
@@ -26,6 +26,7 @@ export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'se
       ...settings,
       account,
       region,
+      ...(secondVault?.snapshotQuota !== undefined && { snapshotQuota: secondVault.snapshotQuota }),
       ...(account === aws.account && { regionInNames: true }),
       ...(serverSideEncryption && { serverSideEncryption }),
     },
