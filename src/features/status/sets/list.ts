@@ -156,13 +156,16 @@ export async function takeListedInventory(
 
 export function toReadableSet(set: StoredSet, signature: SignatureStatus | undefined, row?: BackupRow): ReadableSet {
   const hasFiles = row?.defects.every(({ code }) => code !== 'FILE_MISSING') === true;
+  const isCold = row?.components.some(({ condition }) => condition === 'cold') === true;
+  const common = { ...set, signature, ...(isCold && { isCold }) };
+
   if (set.tombstone !== undefined) {
     const isDamaged = row?.shouldExist === true && row.isWhole === false;
     const marks = { ...(hasFiles && { isStillStored: true as const }), ...(isDamaged && { isDamaged }) };
-    return { ...set, state: 'expired', signature, ...marks };
+    return { ...common, state: 'expired', ...marks };
   }
   const isDamaged = row !== undefined && (row.isWhole === false || row.hasFailedTest);
-  return { ...set, state: 'kept', signature, physical: row?.outside ?? [], isDamaged };
+  return { ...common, state: 'kept', physical: row?.outside ?? [], isDamaged };
 }
 
 export const isColdSet = (set: ListedSet): boolean =>
