@@ -71,10 +71,21 @@ test('the bucket check fails if the bucket belongs to a different AWS account th
 test('a 403 from the vault’s bucket is reported as access denied, not as a wrong owner', async () => {
   s3.plan('HeadBucket', { status: 403, code: 'AccessDenied' }, 2);
   s3.plan('GetBucketVersioning', { status: 403, code: 'AccessDenied' });
-  expect(await listMessages(configOf(`account: '${OURS}'`))).toEqual([
+  expect(await listMessages(configOf('', deployed(OURS)))).toEqual([
     expect.stringMatching(/^fail VaultUnavailable: .*AccessDenied/),
   ]);
 });
+
+test.each(['GetBucketVersioning', 'GetObjectLockConfiguration'] as const)(
+  'a self-hosted vault does not need %s',
+  async (operation) => {
+    s3.plan(operation, { status: 403, code: 'AccessDenied' });
+    const [finding] = await found(configOf(''));
+
+    expect(finding?.level).not.toBe('fail');
+    expect(finding?.remedy).toContain('s3:GetBucketVersioning and s3:GetBucketObjectLockConfiguration');
+  },
+);
 
 test.each(['Suspended', undefined] as const)(
   'doctor fails a deployed network if the bucket’s versioning is %s',

@@ -1,7 +1,14 @@
 import type { BucketProtectionSettings } from '../../../aws/bucket-state.ts';
 import type { BucketAddress } from '../../../aws/open.ts';
 import type { inspectLifecycleByAddress } from '../../../aws/open-bucket.ts';
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toSkippedFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
+import { VaultUnavailable } from '../../../core/vault.ts';
 import { toStoreSources } from '../../shared/vaults.ts';
 import type { Check } from '../check.ts';
 
@@ -26,7 +33,13 @@ export const createBucketCheck = (
     const inspect = await loadInspector();
     const { toCredentialsReader } = await import('../../../stores/s3/open.ts');
     const address = { ...s3, ...toCredentialsReader(s3, toStoreSources(ctx)), account };
-    const found = await inspect(address);
+    const found = await inspect(address).catch(async (error: unknown) => {
+      const { getHttpStatus } = await import('../../../aws/s3/errors.ts');
+      const isRefused = error instanceof VaultUnavailable && getHttpStatus(error.cause) === 403;
+      // Self-hosted backups work without these settings, and other checks test the access that they do need.
+      if (!isRefused || config.aws !== undefined) throw error;
+    });
+    if (found === undefined) return [toUnreadSettingsFinding(s3.bucket)];
     if (!found.ownedAsExpected) return [toWrongOwnerFinding(s3.bucket, String(account))];
     const lifecycle = await inspectLifecycle(address);
     const toFinding = config.aws === undefined ? toWarnFinding : toFailFinding;
@@ -55,6 +68,12 @@ export const toEndlessVersionsFinding = (bucket: string): CheckFinding =>
   toWarnFinding(
     `old versions in ${bucket} never expire, so retention frees no space`,
     'Add a lifecycle rule that deletes noncurrent versions, such as after 30 days.',
+  );
+
+const toUnreadSettingsFinding = (bucket: string): CheckFinding =>
+  toSkippedFinding(
+    `the versioning and Object Lock of ${bucket} are not checked, because this login may not read them`,
+    'Allow s3:GetBucketVersioning and s3:GetBucketObjectLockConfiguration.',
   );
 
 const toUnlistedVersionsFinding = (bucket: string): CheckFinding =>
