@@ -1,8 +1,10 @@
 import { getInitialChainSettings, getIntervalSeconds, getTimeOfDay } from '../../config/every.ts';
 import { isBackedUpOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
-import { isChainNode } from '../../config/order.ts';
+import { isChainNode, isSetNode } from '../../config/order.ts';
+import { SecretMissing } from '../../config/secrets.ts';
 import { findLatestDueSlot, getChainIntervalSeconds } from '../../core/chain/settings.ts';
+import { LedgerholdError } from '../../core/errors.ts';
 import { listReaderSourcePairs } from '../../core/restore/network-plan.ts';
 import { createSchedule } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -35,6 +37,8 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
   const onAws = enabled.filter((node) => isBackedUpOnAws(ctx.config, node));
   const local = enabled.filter((node) => !isBackedUpOnAws(ctx.config, node));
   for (const { name } of onAws) logProgress(ctx, `${name}: its runs and alarms are on AWS, not here`);
+  await assertServable(ctx, local);
+
   for (const each of local) {
     if (isChainNode(each)) {
       const { timeZone } = ctx.config;
@@ -48,19 +52,17 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
       });
       continue;
     }
-    const prepared = await prepareSetNode(ctx, each);
-    assertLocalCaptureSupported(prepared);
-    const { name } = prepared.node;
+    const { name } = each;
     const readers = listReaders(ctx, local, name);
     nodes.push({
       name,
-      schedule: createSchedule(getIntervalSeconds(prepared.node), ctx.config.timeZone, getTimeOfDay(prepared.node)),
+      schedule: createSchedule(getIntervalSeconds(each), ctx.config.timeZone, getTimeOfDay(each)),
       readers,
-      findExtraSlot: createExtraSlotFinder(ctx, prepared.node, {
+      findExtraSlot: createExtraSlotFinder(ctx, each, {
         readers,
         readMaintenance: async () => (await readAllMaintenance()).find(({ node }) => node === name),
       }),
-      answers: () => doDatabasesAnswer(ctx, prepared.node),
+      answers: () => doDatabasesAnswer(ctx, each),
     });
   }
   // Even if all nodes run on AWS, this machine delivers to members whose destination is a folder.
@@ -72,6 +74,24 @@ export async function listServedNodes(ctx: ServeContext): Promise<ServedNode[]> 
     );
   }
   throw new UsageError('no node of the config is enabled', 'Take `enabled: false` out of one of them.');
+}
+
+/** A secret that cannot be read fails only its own node's backups, unless no node is left. */
+async function assertServable(ctx: ServeContext, nodes: readonly AnyNode[]): Promise<void> {
+  const errors: LedgerholdError[] = [];
+  for (const node of nodes.filter(isSetNode)) {
+    try {
+      assertLocalCaptureSupported(await prepareSetNode(ctx, node));
+    } catch (error) {
+      const isOfSecret =
+        error instanceof LedgerholdError && (error.kind === 'external' || error instanceof SecretMissing);
+      if (!isOfSecret) throw error;
+      errors.push(error);
+    }
+  }
+
+  const [first] = errors;
+  if (first !== undefined && errors.length === nodes.length) throw first;
 }
 
 /** Two nodes that both have a sequencer and a member read from each other, so neither can come first. */

@@ -4,6 +4,7 @@ import { expect, test } from '@jest/globals';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
+import { serveOnce } from '../../../src/features/serve/serve.ts';
 import { createStandingReader } from '../../../src/features/shared/retired-nodes.ts';
 import { createFolderVault } from '../../../src/local/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
@@ -69,6 +70,16 @@ test('a node whose vault has gone back stops no other node’s copy or retention
   expect(slots.map(({ end }) => end)).toMatchObject([{ errors: [{ name: 'VaultOutdated' }] }, { state: 'done' }]);
   expect([-8, 0].map((hours) => existsSync(site.getDump('second', 'toy-2', hours)))).toEqual([false, true]);
   expect(existsSync(site.getDump('second', 'toy-1', 0))).toBe(false);
+});
+
+test('a node whose secret is missing stops no other node', async () => {
+  const broken = SET_NODE.replace('"postgres://u@127.0.0.1:1/p"', '{ file: ./missing }');
+  await site.backUp('toy-1', -4);
+  await site.backUp('toy-2', 0);
+
+  const { slots } = await serveOnce(await site.load([broken, OTHER_NODE], { more: SECOND_FOLDER }));
+  expect(slots.map(({ end }) => end)).toMatchObject([{ errors: [{ name: 'SecretMissing' }] }, { state: 'done' }]);
+  expect(existsSync(site.getDump('second', 'toy-2', 0))).toBe(true);
 });
 
 test('an audit that cannot store its record raises an alarm, and doctor names the folder', async () => {
