@@ -1,11 +1,14 @@
-import { AUDITS_PREFIX, AuditRecord, type AuditRole } from '../../core/audit.ts';
+import { AUDITS_PREFIX, type Audit, AuditRecord, type AuditRole, hasNumber, joinRanges } from '../../core/audit.ts';
 import { MAX_SEQ, toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { getVaultId, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readIfIntact } from '../documents.ts';
 import { EvidenceBlocked } from '../evidence.ts';
-import { NEWEST_KEYS } from '../listing.ts';
+import { getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
+import { listKeys, NEWEST_KEYS } from '../listing.ts';
 import { appendToLog } from '../numbered.ts';
+import { parseKey } from '../parse-key.ts';
 import { isSignedByTrustedKey, type Trust } from '../trust.ts';
 
 export interface AuditPlace {
@@ -26,11 +29,8 @@ async function* listAuditNumbers({ vault, role, firstVault = vault }: AuditPlace
   }
 }
 
-/**
- * The newest record that a trusted key has signed. A reader without keys takes any. Undefined if this vault was never
- * audited. Takes three requests.
- */
-export async function readAuditRecord(place: AuditPlace, trust: Trust): Promise<AuditRecord | undefined> {
+/** Newest first. A reader without keys takes any. */
+async function* readTrustedRecords(place: AuditPlace, trust: Trust): AsyncGenerator<AuditRecord, void> {
   const { vault, role, firstVault = vault } = place;
   let isBlocked = false;
   for await (const n of listAuditNumbers(place)) {
@@ -38,10 +38,52 @@ export async function readAuditRecord(place: AuditPlace, trust: Trust): Promise<
     const record = await readIfIntact(firstVault, getAuditKey(role, n), AuditRecord);
     if (record?.value.n !== n) continue;
     if (role !== 'own' && trust.size > 0 && !(await isSignedByTrustedKey(firstVault, trust, record))) continue;
-    if (role === 'second' && record.value.vault !== getVaultId(vault)) return undefined;
-    return isBlocked ? addBlockage(record.value, role) : record.value;
+    yield isBlocked ? addBlockage(record.value, role) : record.value;
+  }
+}
+
+/** The newest record that a trusted key has signed. Undefined if this vault was never audited. Takes three requests. */
+export async function readAuditRecord(place: AuditPlace, trust: Trust): Promise<AuditRecord | undefined> {
+  for await (const record of readTrustedRecords(place, trust))
+    return place.role === 'second' && record.vault !== getVaultId(place.vault) ? undefined : record;
+  return undefined;
+}
+
+/**
+ * For the first audit of a second vault at a new address: the last audit of the former one, reduced to the backups that
+ * have expired in the first vault. The others are copied again, which may take days.
+ */
+export async function readFormerAudit(place: AuditPlace, trust: Trust): Promise<Audit | undefined> {
+  const { firstVault } = place;
+  if (firstVault === undefined || (await areAuditedInTurn(place, trust))) return undefined;
+
+  for await (const { audit } of readTrustedRecords(place, trust)) {
+    if (audit === undefined) continue;
+
+    const nodes = await mapConcurrent(Object.entries(audit.nodes), async ([prefix, { stored }]) => {
+      const tombstones = await listKeys(firstVault, getTombstonesPrefix(parseKey(prefix).owner ?? ''));
+      const onlyThere = tombstones.flatMap((key) => parseKeyNumber(key) ?? []).filter((seq) => hasNumber(stored, seq));
+      return [prefix, { head: 0, stored: joinRanges(onlyThere.map((seq) => [seq, seq])) }] as const;
+    });
+    const { completedAt, policy } = audit;
+    return { completedAt, policy, seenUntil: 0, losses: [], logs: {}, nodes: Object.fromEntries(nodes) };
   }
   return undefined;
+}
+
+/** A day's records, even if an open loss makes them hourly. */
+const RECORDS_SEARCHED = 50;
+
+/** Two machines that share a vault may each have a second one. Their records then alternate, and nothing has moved. */
+async function areAuditedInTurn(place: AuditPlace, trust: Trust): Promise<boolean> {
+  const turns: string[] = [];
+  let searched = 0;
+  for await (const { vault } of readTrustedRecords(place, trust)) {
+    if (vault !== turns.at(-1)) turns.push(vault);
+    if (turns.includes(getVaultId(place.vault)) && new Set(turns).size < turns.length) return true;
+    if (++searched === RECORDS_SEARCHED) break;
+  }
+  return false;
 }
 
 /** No audit can record that the log is blocked, so the reader adds this failure. */

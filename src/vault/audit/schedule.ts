@@ -15,7 +15,7 @@ import { findHeadSeq } from '../manifest-log.ts';
 import { findVersions, getVersionTime, hasSameEtag } from '../versions.ts';
 import { type AuditOptions, auditVault, parseNodeLog } from './audit.ts';
 import type { NodeLog } from './backups.ts';
-import { type AuditState, appendAuditRecord, readAuditRecord } from './records.ts';
+import { type AuditState, appendAuditRecord, readAuditRecord, readFormerAudit } from './records.ts';
 import type { AuditPorts } from './request.ts';
 
 /** A scheduler looks every hour, so a loss is found within a day. */
@@ -27,7 +27,8 @@ export async function auditNow(ports: AuditPorts, last: AuditRecord | undefined,
   await ports.assertReachable?.();
   // The first account can write acceptances into the second account's bucket.
   const acceptedUntil = role === 'own' ? 0 : await readAcceptedUntil(firstVault, trust);
-  return auditVault({ ...ports, previous: last?.audit, acceptedUntil }, options);
+  const previous = last?.audit ?? (await readFormerAudit(ports, trust));
+  return auditVault({ ...ports, previous, acceptedUntil }, options);
 }
 
 /**

@@ -1,0 +1,43 @@
+import { existsSync } from 'node:fs';
+import { cp, mkdir, rename } from 'node:fs/promises';
+import { expect, test } from '@jest/globals';
+import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
+import { SET_NODE } from '../../support/status-folder.ts';
+import { SECOND_FOLDER, useTwoNodes } from '../../support/two-nodes.ts';
+
+const site = useTwoNodes();
+const keepLongerIn = (folder: string) =>
+  `retention: { keepLast: 1 }\nsecondVault: { folder: ./${folder}, retention: { keepLast: 9 } }`;
+
+test.each(['copied', 'given up'])(
+  'a new second vault lacks what only the old one has, until that is %s',
+  async (remedy) => {
+    for (const hours of [0, 24, 48]) await site.serve([SET_NODE], hours, keepLongerIn('old'));
+
+    const { ctx, notified, assessment } = await site.serve([SET_NODE], 48, keepLongerIn('new'));
+    expect(notified).toEqual(['toy-net: VAULT_BEHIND raised']);
+    expect(assessment.findings.find(({ alarm }) => alarm === 'VAULT_BEHIND')?.message).toContain('toy-1/1');
+
+    if (remedy === 'copied') await cp(site.resolve('old'), site.resolve('new'), { recursive: true, force: false });
+    else await acceptVaultLoss(ctx, {});
+    expect((await site.serve([SET_NODE], 52, keepLongerIn('new'))).notified).toEqual(['toy-net: VAULT_BEHIND cleared']);
+  },
+);
+
+test('two disks in turn raise no alarm with the guide’s setup, and both drop expired backups', async () => {
+  const swapDisks = async () => {
+    await rename(site.resolve('second'), site.resolve('in-hand'));
+    await rename(site.resolve('away'), site.resolve('second'));
+    await rename(site.resolve('in-hand'), site.resolve('away'));
+  };
+  await mkdir(site.resolve('away'));
+  await site.backUp('toy-2', -4);
+
+  for (let day = 0; day < 5; day += 1) {
+    const { notified, errors } = await site.serve([SET_NODE], 24 * day, `retention: { daily: 2 }\n${SECOND_FOLDER}`);
+    expect([...notified, ...errors]).toEqual([]);
+    await swapDisks();
+  }
+  for (const disk of ['second', 'away'])
+    expect(existsSync(site.getDump(disk, 'toy-1', disk === 'away' ? 0 : 24))).toBe(false);
+});
