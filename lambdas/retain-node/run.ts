@@ -12,6 +12,7 @@ import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 import { addFailedRunsIfQuotaTight } from './failed-runs.ts';
+import { findForgotten } from './forgotten.ts';
 
 export interface RetainNodePorts extends ExpirePorts {
   readonly network: string;
@@ -52,7 +53,7 @@ export async function run(
     now,
     listGivenUp: async (each) => listUnwantedBackups(await planRetention({ ...request, keep: each })),
   });
-  // The watchdog reports this too, but not for a node that is disabled or has left the config.
+  // The watchdog reports this too, but for a retired node only once an audit has named it.
   const waits = (await log.read()).first.earlier.length;
   if (waits > 0) ports.gauges?.set('PolicyWaits', waits, { network });
 
@@ -60,6 +61,12 @@ export async function run(
   // A backup that has finished since the listing would seem to have lost its snapshots.
   if (plan.damaged.length > 0)
     plan = await planRetention({ ...request, keep: applied, snapshots: await snapshots.list(node) });
+
+  const forgotten = await findForgotten(plan, vault, trust, now);
+  const forgetting = forgotten && (await planRetention({ ...request, keep: applied, forgotten }));
+  // If holds keep all that is left of them, the policy still applies to the other backups.
+  if (forgetting?.sets.some((each) => !each.keep) === true) plan = forgetting;
+
   plan = await addFailedRunsIfQuotaTight(plan, snapshots, now);
 
   const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);

@@ -1,16 +1,25 @@
-import { runsOnAws } from '../../config/from-aws.ts';
+import { getSnapshotRetention } from '../../config/aws/snapshots.ts';
 import { findLongestSetAgeHours, getPruningWindows } from '../../config/restore-policy.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Signer } from '../../core/ports.ts';
 import { getDeployedAgeLimitHours } from '../../core/retention/standstill.ts';
+import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import type { Vault } from '../../core/vault.ts';
 import type { RetentionRequest } from '../../vault/retention/retain.ts';
 import type { Context } from '../shared/context.ts';
 import { openPhysicalBackupJanitor } from '../shared/janitors.ts';
 import { getMaxRestorableAgeHours, openRdsJanitor } from '../shared/node-snapshots.ts';
+import { hasRetiredSnapshots, isRetainedOnAws } from '../shared/retired-nodes.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
-import { hasOwnRetention } from './snapshot-budget.ts';
+import { findRetentionPolicy, hasOwnRetention } from './snapshot-budget.ts';
 
-export type RetentionSubject = Pick<RetentionRequest, 'vault' | 'firstVault' | 'node' | 'keep'>;
+export type RetentionSubject = Pick<RetentionRequest, 'vault' | 'firstVault' | 'node' | 'keep' | 'forgotten'>;
+
+/** The policy of a node's first vault. For a node that has left the config, the stack's default for RDS applies too. */
+export async function readRetentionPolicy(config: Config, vault: Vault, node: string): Promise<RetentionPolicy> {
+  if (await hasRetiredSnapshots(config, vault, node)) return getSnapshotRetention(config) ?? {};
+  return findRetentionPolicy(config, node);
+}
 
 /**
  * What retention and each of its previews decide from, and the janitors that have listed the snapshots. Only the first
@@ -41,6 +50,6 @@ export async function buildRetentionRequest(ctx: Context, subject: RetentionSubj
 /** A preview for a deployed node must use the limit of the deployed function. */
 function findStandstillLimitHours(config: Config, node: string): number | undefined {
   const own = config.nodes.filter(({ name }) => name === node);
-  const isDeployed = own.some((each) => runsOnAws(config, each));
+  const isDeployed = isRetainedOnAws(config, node);
   return isDeployed ? getDeployedAgeLimitHours(findLongestSetAgeHours(config.nodes)) : findLongestSetAgeHours(own);
 }

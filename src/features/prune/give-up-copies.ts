@@ -41,7 +41,12 @@ interface DamagedCopy {
  * Accepts the damage of the copies that the first vault cannot repair. This ends their alarm and deletes nothing: the
  * second vault's retention decides about the rest. Resolves to a note for each.
  */
-export async function giveUpDamagedCopies(ctx: PruneContext, node: string, dryRun: boolean): Promise<string[]> {
+export async function giveUpDamagedCopies(
+  ctx: PruneContext,
+  node: string,
+  dryRun: boolean,
+  only?: ReadonlySet<number>,
+): Promise<string[]> {
   const { secondVault } = ctx.config;
   if (secondVault === undefined) return [];
 
@@ -49,7 +54,8 @@ export async function giveUpDamagedCopies(ctx: PruneContext, node: string, dryRu
   const pass: Pass = { ...ctx, second: await openVault(secondVault, ctx), trust, dryRun };
 
   const notes: string[] = [];
-  for (const copy of await listDamagedCopies(pass, node))
+  const copies = await listDamagedCopies(pass, node);
+  for (const copy of copies.filter(({ manifest }) => only?.has(manifest.seq) ?? true))
     notes.push(`${formatSetId(node, copy.manifest.seq)} ${await giveUpCopy(pass, copy)}`);
 
   return notes;

@@ -16,8 +16,7 @@ import { listVaultSubfolderNames, readTombstone, requireSetBySelector } from '..
 import { RetentionRefused } from '../../vault/retention/retain.ts';
 import { type BackupRow, type InventoryRequest, withHolds } from '../../vault/sets/inventory.ts';
 import { placeUserHold, releaseBackup } from '../../vault/sets/user-holds.ts';
-import type { RetentionSubject } from '../backup/retention-request.ts';
-import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
+import { type RetentionSubject, readRetentionPolicy } from '../backup/retention-request.ts';
 import { readCallerName } from '../shared/caller.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
@@ -169,7 +168,7 @@ async function readHolds(ctx: Context, { node, seq }: Manifest, scope: Inventory
 
 async function previewRelease(ctx: Context, vault: Vault, node: string, seq: number) {
   const { config } = ctx;
-  const policy = findRetentionPolicy(config, node);
+  const policy = await readRetentionPolicy(config, vault, node);
   const first = await compareDecisions(ctx, { vault, node, keep: policy }, seq);
   const keptFor = first.after.flatMap(({ set, keep, reasons }) => (keep && set.seq === seq ? reasons : []));
   const effects = { expires: first.listFreed(), keptFor: keptFor.map(describeKeepReason) };

@@ -1,16 +1,16 @@
 import * as z from 'zod';
-import { runsOnAws } from '../../config/from-aws.ts';
-import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { describeKeepReason } from '../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { formatGap, type Gap } from '../../core/sets/gap.ts';
 import { listEarlierIdentities } from '../../core/sets/node-identities.ts';
+import type { NodeLog } from '../../vault/audit/backups.ts';
 import { listNamesInFolders } from '../../vault/copies/copy-vault.ts';
 import { findVaultNetwork, initOrAssertVaultNetwork } from '../../vault/format.ts';
 import { acceptGap, listGaps } from '../../vault/gaps.ts';
 import { requireSetBySelector, type StoredManifest } from '../../vault/manifests.ts';
+import { listExistingNodes } from '../../vault/nodes.ts';
 import type { LiveSet } from '../../vault/retention/candidates.ts';
 import { toRetentionResults } from '../../vault/retention/results.ts';
 import type { RetentionPlan } from '../../vault/retention/retain.ts';
@@ -26,6 +26,7 @@ import { ErrorJson } from '../shared/error-json.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
 import type { Json } from '../shared/json.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
+import { createStandingReader, isInConfig, isRetainedOnAws } from '../shared/retired-nodes.ts';
 import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { PruneContext } from './context.ts';
@@ -80,6 +81,18 @@ const NOTHING = { expired: [], kept: [], bytes: 0 };
 /** Applies the config's retention to the first vault, as `serve` does after each backup. A node's failure is a result. */
 export async function pruneBackups(base: Context, request: PruneRequest): Promise<PruneResult> {
   const { giveUp, dryRun = false } = request;
+  const ctx = await openPruneContext(base);
+  if (request.acceptGap !== undefined) await acceptGaps(ctx, request.acceptGap, request);
+  const names = giveUp === undefined ? [request.node] : await giveUpBackups(ctx, giveUp, request);
+  const selected = (await Promise.all(names.map((name) => selectNodes(ctx, name)))).flat();
+
+  const nodes = await Array.fromAsync(selected, (each) =>
+    catchNodeError(ctx, each.name, pruneNode(ctx, each, request)),
+  );
+  return { dryRun, nodes };
+}
+
+export async function openPruneContext(base: Context): Promise<PruneContext> {
   const ctx = { ...base, vault: await base.openVault() };
   // Perhaps its disk is not mounted, and retention must not write below the mount point.
   const network = await findVaultNetwork(ctx.vault);
@@ -89,20 +102,22 @@ export async function pruneBackups(base: Context, request: PruneRequest): Promis
       'Check `vault` in the config, and that its disk is mounted.',
     );
   assertStoreOfNetwork({ name: ctx.vault.url, network }, ctx.config.network);
-  if (request.acceptGap !== undefined) await acceptGaps(ctx, request.acceptGap, request);
-  const names = giveUp === undefined ? [request.node] : await giveUpBackups(ctx, giveUp, request);
-  const nodes: PrunedNode[] = [];
-  for (const each of (await Promise.all(names.map((name) => selectNodes(ctx, name)))).flat()) {
-    try {
-      nodes.push(await pruneNode(ctx, each, request));
-    } catch (error) {
-      ctx.signal.throwIfAborted();
-      if (!(error instanceof LedgerholdError)) throw error;
-      nodes.push({ node: each.name, ...NOTHING, error });
-    }
-  }
-  return { dryRun, nodes };
+  return ctx;
 }
+
+/** Makes a node's failure its result, so that the other nodes continue. */
+export const catchNodeError = (ctx: PruneContext, node: string, pruning: Promise<PrunedNode>): Promise<PrunedNode> =>
+  pruning.catch((error: unknown) => {
+    ctx.signal.throwIfAborted();
+    if (!(error instanceof LedgerholdError)) throw error;
+    return { node, ...NOTHING, error };
+  });
+
+export const createElsewhereError = (node: string): LedgerholdError =>
+  new UsageError(
+    `${node} is backed up with another config or signing key, so this config does not decide about its backups`,
+    'Run this on the machine that backs it up. If it is retired, add it to this config with `enabled: false`.',
+  );
 
 /** Leaves records, because retention on AWS and in the second vault must learn of it too. Resolves to the backups' nodes. */
 async function giveUpBackups(
@@ -148,34 +163,39 @@ async function acceptGaps(ctx: PruneContext, names: readonly string[], { dryRun 
   }
 }
 
-/** `node` is absent for one that is only in the vault, because it was renamed or removed. */
-interface SelectedNode {
-  readonly name: string;
-  readonly node?: AnyNode;
+async function selectNodes(ctx: PruneContext, name: string | undefined): Promise<NodeLog[]> {
+  const { config, vault } = ctx;
+  const stored = name === undefined || isInConfig(config, name) ? [] : await listExistingNodes({ vaults: [vault] });
+  const unconfigured = stored.find((node) => node.name === name);
+  if (unconfigured === undefined)
+    return selectNamedOrEnabledNodes(config, name).map((node) => ({
+      name: node.name,
+      kind: isChainNode(node) ? 'chain' : 'sets',
+    }));
+
+  const isElsewhere =
+    config.aws === undefined && (await createStandingReader(ctx, vault)(unconfigured)) === 'elsewhere';
+  if (isElsewhere) throw createElsewhereError(unconfigured.name);
+  return [unconfigured];
 }
 
-async function selectNodes({ config, vault }: PruneContext, name: string | undefined): Promise<SelectedNode[]> {
-  try {
-    return selectNamedOrEnabledNodes(config, name).map((node) => ({ name: node.name, node }));
-  } catch (error) {
-    if (name !== undefined && (await listNamesInFolders([vault], ['sets', 'chain'])).includes(name)) return [{ name }];
-    throw error;
-  }
-}
-
-async function pruneNode(ctx: PruneContext, { name, node }: SelectedNode, request: PruneRequest): Promise<PrunedNode> {
+async function pruneNode(ctx: PruneContext, { name, kind }: NodeLog, request: PruneRequest): Promise<PrunedNode> {
   const { dryRun = false } = request;
+  const isEnabled = selectNamedOrEnabledNodes(ctx.config, undefined).some((node) => node.name === name);
   // No manifest will say that this node's schedule has ended.
-  if (node?.enabled !== true && !dryRun)
-    await tryRecordSchedules(ctx, [name], { ...ctx, warn: (line) => logWarning(ctx, line) });
-  if (node !== undefined && isChainNode(node)) {
+  if (!isEnabled && !dryRun) await tryRecordSchedules(ctx, [name], { ...ctx, warn: (line) => logWarning(ctx, line) });
+  if (kind === 'chain') {
     if (!dryRun) for (const line of await sweepUnfinishedFiles(ctx, ctx.config.vault)) logProgress(ctx, line);
     return { node: name, skipped: 'chain', ...NOTHING };
   }
-  const isOnAws = node !== undefined && runsOnAws(ctx.config, node);
+  const isOnAws = isRetainedOnAws(ctx.config, name);
   if (isOnAws && !dryRun) await endPolicyWaits(ctx, name);
   if (isOnAws && !dryRun && request.damaged !== true) return { node: name, skipped: 'aws', ...NOTHING };
-  return pruneByPlan(ctx, name, request, isOnAws);
+
+  const pruned = await pruneByPlan(ctx, name, request, isOnAws);
+  // This comes last, because a copy can be given up only once its backup has left the first vault.
+  const ofCopies = request.damaged === true ? await giveUpDamagedCopies(ctx, name, dryRun) : [];
+  return ofCopies.length === 0 ? pruned : { ...pruned, notes: [...(pruned.notes ?? []), ...ofCopies] };
 }
 
 /** Only the stack's own role can delete on AWS. There a signed record gives up a backup, and that role removes it. */
@@ -195,8 +215,7 @@ async function pruneByPlan(
   });
   const isNewlyGivenUp = ({ set }: Decision) => plan.givenUp.includes(set) && inspect !== undefined;
   const staying = plan.sets.filter((each) => isNewlyGivenUp(each) && (each.keep || isOnAws));
-  const ofCopies = request.damaged === true ? await giveUpDamagedCopies(ctx, name, dryRun) : [];
-  const notes = [...describeHistoryOfPlan(plan), ...staying.map(describeGivenUp), ...ofCopies];
+  const notes = [...describeHistoryOfPlan(plan), ...staying.map(describeGivenUp)];
   const planned = {
     node: name,
     ...(isOnAws && { skipped: 'aws' as const }),
@@ -226,12 +245,12 @@ function describeGivenUp({ set, keep, reasons }: Decision): string {
   return `${set.stored.id} is damaged, but stays (${needs.join('; ')}). Its loss is accepted, which ends the alarm`;
 }
 
-async function acceptLosses(ctx: PruneContext, sets: readonly LiveSet[]): Promise<void> {
+export async function acceptLosses(ctx: PruneContext, sets: readonly LiveSet[]): Promise<void> {
   for (const { row } of sets.filter((set) => !set.row.isGivenUp))
     await acceptLoss({ ...ctx, signer: await openSigner(ctx) }, row, await readCallerName(ctx));
 }
 
-function summarizePlan({ sets }: RetentionPlan): Pick<PrunedNode, 'expired' | 'kept' | 'bytes'> {
+export function summarizePlan({ sets }: RetentionPlan): Pick<PrunedNode, 'expired' | 'kept' | 'bytes'> {
   const oldestFirst = sets.toReversed();
   const dropped = oldestFirst.filter(({ keep }) => !keep);
   return {

@@ -22,7 +22,7 @@ import {
   type RetentionRequest,
   type RetentionResult,
 } from '../../vault/retention/retain.ts';
-import { buildRetentionRequest, type RetentionSubject } from '../backup/retention-request.ts';
+import { buildRetentionRequest, type RetentionSubject, readRetentionPolicy } from '../backup/retention-request.ts';
 import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
@@ -75,18 +75,21 @@ interface RetentionOptions {
   readonly maxReadBytes?: number;
   /** Default: the config's. */
   readonly keep?: RetentionPolicy;
+  readonly forgotten?: RetentionRequest['forgotten'];
 }
 
 /** `node` may have left the config. pgBackRest verifies its repositories before a full or damaged backup expires. */
 export async function prepareNodeRetention(
   ctx: PruneContext,
   node: string,
-  { inspect, maxReadBytes = Infinity, keep = findRetentionPolicy(ctx.config, node) }: RetentionOptions = {},
+  { inspect, maxReadBytes = Infinity, keep: given, forgotten }: RetentionOptions = {},
 ): Promise<PreparedRetention> {
   const { config } = ctx;
   if (config.aws === undefined) await assertVaultFilled(ctx.vault);
   await assertCatchUpFinished(ctx.vault, node);
-  const first = { vault: ctx.vault, location: config.vault, maxReadBytes, node, keep };
+
+  const keep = given ?? (await readRetentionPolicy(config, ctx.vault, node));
+  const first = { vault: ctx.vault, location: config.vault, maxReadBytes, node, keep, forgotten };
   const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, reads);
   const usual = await prepare();
   const inspected = inspect && { inspected: await inspect(usual.plan) };
@@ -166,7 +169,7 @@ interface RetentionTarget extends RetentionSubject {
   readonly maxReadBytes: number;
 }
 
-async function prepareRetention(
+export async function prepareRetention(
   ctx: PruneContext,
   { location, maxReadBytes, ...subject }: RetentionTarget,
   reads: FreshReads = {},

@@ -13,6 +13,7 @@ import { listSnapshotHandles } from '../../io/volumes/retained.ts';
 import { listNonDatabaseComponents, protocols } from '../../protocols/registry.ts';
 import type { Volume } from '../../protocols/volumes.ts';
 import type { BaseContext } from './context.ts';
+import { hasRetiredSnapshots } from './retired-nodes.ts';
 
 /** The longest gap between retained sets at which the ledger accepts a restored node. Undefined for unknown ledgers. */
 export function getMaxRestorableAgeHours(protocol: string): number | undefined {
@@ -22,13 +23,16 @@ export function getMaxRestorableAgeHours(protocol: string): number | undefined {
 
 /** Opens what lists and deletes a node's RDS snapshots. Undefined if the node has no database in RDS. */
 export async function openRdsJanitor(
-  { network, nodes, aws }: Config,
+  config: Config,
   nodeName: string,
   vault?: Vault,
 ): Promise<SnapshotJanitor | undefined> {
+  const { network, nodes, aws } = config;
   const node = nodes.find((each) => each.name === nodeName);
   const sources: object[] = node !== undefined && isSetNode(node) ? Object.values(node.components) : [];
-  if (!sources.some((source) => 'rds' in source || 'rdsCluster' in source)) return undefined;
+  const isInRds = sources.some((source) => 'rds' in source || 'rdsCluster' in source);
+  if (!isInRds && !(vault && (await hasRetiredSnapshots(config, vault, nodeName)))) return undefined;
+
   const { openSnapshotJanitor } = await import('../../aws/snapshots/open-janitor.ts');
   return openSnapshotJanitor(network, aws?.region, vault);
 }

@@ -3,6 +3,7 @@ import { runsOnAws } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
 import { ignoreError, ignoreViolation, LedgerholdError } from '../../core/errors.ts';
+import { listData } from '../../core/kinds/kinds.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
@@ -13,6 +14,7 @@ import { readStoredConfigs, type StoredConfig, shareNode } from '../../vault/con
 import { readHeadManifest } from '../../vault/manifest-log.ts';
 import { listExistingNodes, type NodeSources } from '../../vault/nodes.ts';
 import { readRecordedSchedule } from '../../vault/schedules.ts';
+import { readKeptSetsNewestFirst } from '../../vault/sets/kept.ts';
 import { resolveGivenOrOwnKeys } from '../../vault/trust.ts';
 import type { Context } from './context.ts';
 import { listNodeLogs, readKnownBackups } from './known-backups.ts';
@@ -101,4 +103,13 @@ export async function listRetiredNodes(ctx: Context, vault: Vault, sources: Node
 export function isRetainedOnAws(config: Config, name: string): boolean {
   if (!isInConfig(config, name)) return config.aws !== undefined;
   return config.nodes.some((node) => node.name === name && runsOnAws(config, node));
+}
+
+/** Whether a node that has left a deployed config still has backups in RDS. */
+export async function hasRetiredSnapshots(config: Config, vault: Vault, name: string): Promise<boolean> {
+  if (config.aws === undefined || isInConfig(config, name)) return false;
+
+  for await (const { manifest } of readKeptSetsNewestFirst(vault, name))
+    if (listData(manifest.value, 'aws').length > 0) return true;
+  return false;
 }

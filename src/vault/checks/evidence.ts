@@ -49,7 +49,7 @@ function adviseGivingUp({ name, isRetired }: CheckedNode, { vault, seq }: Damage
   if (seq === undefined) return '';
   if (isRetired === true) return ` If there is none, run \`ledgerhold prune --forget ${formatSetId(name, seq)}\`.`;
 
-  return ` If there is none, take a newer backup and run \`ledgerhold prune --damaged\`.${vault === 'first' ? '' : ' To give up a backup that only the second vault keeps, first delete a changed file there.'}`;
+  return ` If there is none, ${vault === 'first' ? 'take a newer backup and ' : ''}run \`ledgerhold prune --damaged\`.`;
 }
 
 function toDamageFinding(checked: CheckedNode, damage: Damage): CheckFinding {

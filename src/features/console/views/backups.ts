@@ -18,7 +18,7 @@ import { readHoldStatements } from '../../../vault/sets/hold-statements.ts';
 import { type BackupRow, type Inventory, withLocks } from '../../../vault/sets/inventory.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { listUserHolds } from '../../../vault/sets/user-holds.ts';
-import { findRetentionPolicy } from '../../backup/snapshot-budget.ts';
+import { readRetentionPolicy } from '../../backup/retention-request.ts';
 import { findHistoryPeriod } from '../../shared/history.ts';
 import { takeNodeInventory, VAULT_ONLY } from '../../shared/inventory.ts';
 import { readLedgerHistory } from '../../status/history/ledger.ts';
@@ -87,7 +87,7 @@ export async function readRetention(
   { ctx, configured, vault, trust }: VaultReader,
   { node }: ViewQuery<'retention'>,
 ): Promise<ViewData<'retention'>> {
-  const policy = configured === undefined ? {} : findRetentionPolicy(configured.config, node);
+  const policy = configured === undefined ? {} : await readRetentionPolicy(configured.config, vault, node);
   if (configured === undefined || keepsAll(policy)) {
     const statements = await readHoldStatements(vault, node, trust);
     const backups = [...new Map(statements.map((each) => [each.slot, each])).values()];

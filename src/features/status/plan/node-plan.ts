@@ -1,6 +1,6 @@
 import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
-import { describeKeepReason } from '../../../core/decision/keep-reasons.ts';
+import { describeKeepReason, type KeepReason } from '../../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { ForeignVault } from '../../../core/foreign-vault.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
@@ -31,6 +31,7 @@ import type { Context } from '../../shared/context.ts';
 import { getDatabaseVolumes } from '../../shared/node-snapshots.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { getDatabaseRepositories } from '../../shared/pgbackrest.ts';
+import { createStandingReader, isInConfig } from '../../shared/retired-nodes.ts';
 
 /** What retention would do with one set. */
 export type RetentionDecision = ReturnType<typeof toRetentionDecision>;
@@ -100,7 +101,11 @@ export async function previewRetention(
     // A release outlasts the week for which an earlier policy applies.
     const applied =
       released === undefined ? await readAnnouncedPolicy(log, firstVault ? 'second' : 'first', keep) : keep;
-    return await planRetention({ ...request, keep: applied, released });
+    const { sets } = await planRetention({ ...request, keep: applied, released });
+
+    const unscheduled = await explainUnscheduled(ctx, first, node, firstVault !== undefined);
+    if (unscheduled === undefined) return { sets };
+    return { sets: sets.map((each) => (each.keep ? each : { ...each, keep: true, reasons: [unscheduled] })) };
   } catch (error) {
     // kubectl and EC2 fail with `CaptureFailed`, also when they only list snapshots.
     const known = [RetentionRefused, ForeignVault, SnapshotsUnavailable, CaptureFailed, NotADocument, UnknownFormat];
@@ -108,6 +113,21 @@ export async function previewRetention(
       return { refused: error.message };
     throw error;
   }
+}
+
+/** Why no scheduled pass of this config applies the policy to a node. Undefined if one does. */
+async function explainUnscheduled(
+  ctx: Context,
+  first: Vault,
+  node: string,
+  isInSecond: boolean,
+): Promise<KeepReason | undefined> {
+  const isApplied = isInSecond ? isInConfig(ctx.config, node) : ctx.config.aws !== undefined;
+  if (isApplied) return undefined;
+
+  const standing = await createStandingReader(ctx, first)({ name: node, kind: 'sets' });
+  if (standing === 'scheduled') return undefined;
+  return standing === 'retired' ? { code: 'node-retired', node } : { code: 'node-elsewhere' };
 }
 
 const toRetentionDecision = ({ set, keep, reasons }: RetentionPlan['sets'][number]) => ({

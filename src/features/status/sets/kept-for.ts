@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import { getIfChecked } from '../../../core/restore/faults.ts';
 import { keepsAll } from '../../../core/sets/retention-policy.ts';
 import { type Inventory, withHolds } from '../../../vault/sets/inventory.ts';
-import { findRetentionPolicy } from '../../backup/snapshot-budget.ts';
+import { readRetentionPolicy } from '../../backup/retention-request.ts';
 import { createContext, type VaultContext } from '../../shared/context.ts';
 import { previewRetention } from '../plan/node-plan.ts';
 
@@ -24,7 +24,7 @@ export async function explainKeptSets(
   try {
     // The config's policy says nothing about another vault.
     const loaded = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
-    const policy = loaded === undefined ? {} : findRetentionPolicy(loaded.config, node);
+    const policy = loaded === undefined ? {} : await readRetentionPolicy(loaded.config, vault, node);
     if (loaded === undefined || keepsAll(policy)) return await explainHolds(inventory);
     const plan = await previewRetention(createContext(ctx, loaded), vault, node, policy);
     if ('refused' in plan) return warn(plan.refused);

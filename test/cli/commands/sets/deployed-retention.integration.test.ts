@@ -1,13 +1,18 @@
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { run as retainNode } from '../../../../lambdas/retain-node/run.ts';
 import { createSnapshotJanitor } from '../../../../src/aws/snapshots/janitor.ts';
 import { NodeName } from '../../../../src/core/names.ts';
+import type { Signer } from '../../../../src/core/ports.ts';
 import type { RetentionPolicy } from '../../../../src/core/sets/retention-policy.ts';
+import { DAY_MS } from '../../../../src/core/time/day.ts';
 import { createFolderJanitor } from '../../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
+import { requestForget } from '../../../../src/vault/sets/forget-requests.ts';
 import { serve } from '../../../support/loopback.ts';
 import { startStack, type TestStack } from '../../../support/restore/rds-stack.ts';
+import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const CALLER = 'arn:aws:sts::111111111111:assumed-role/OnCall/ann';
 
@@ -69,4 +74,39 @@ test('`hold --stack` names the caller, and the deployed function obeys it', asyn
     expires: ['bank/1'],
   });
   expect(await retain(stack, { keepLast: 1 })).toMatchObject({ expired: ['bank/2'] });
+});
+
+/** Retires `bank` by a new name. */
+async function renameNode({ folder }: TestStack): Promise<void> {
+  const file = join(folder, 'ledgerhold.yaml');
+  await writeFile(file, (await readFile(file, 'utf8')).replace('name: bank', 'name: bank-eu'));
+}
+
+test('the deployed function removes a retired node’s snapshots as previewed, and the rest eight days after `--forget`', async () => {
+  await using stack = await startWithThreeBackups('{ keepLast: 2 }');
+  await renameNode(stack);
+  expect(await stack.json('prune', '--node', 'bank', '--dry-run')).toMatchObject({
+    nodes: [{ skipped: 'aws', expired: ['bank/1'] }],
+  });
+  expect(await stack.json('prune', '--forget', 'bank')).toMatchObject({
+    ok: true,
+    nodes: [{ skipped: 'aws', expired: [] }],
+  });
+
+  stack.shiftClock(7 * DAY_MS);
+  expect(await retain(stack, { keepLast: 2 })).toMatchObject({ expired: ['bank/1'] });
+  stack.shiftClock(2 * DAY_MS);
+  expect(await retain(stack, { keepLast: 2 })).toMatchObject({ expired: ['bank/2', 'bank/3'] });
+  expect(stack.rds.state.snapshots.size).toBe(0);
+});
+
+test('a request to forget has no effect after a newer backup, or with a forged signature', async () => {
+  await using stack = await startStack();
+  const request = (signer: Signer) => requestForget({ vault: stack.vault, signer, clock: stack }, 'bank', [1], 'ann');
+  await request(stack.keys.signer);
+  await stack.backUp('bank');
+  await request(generateKeys().signer);
+
+  stack.shiftClock(9 * DAY_MS);
+  expect(await retain(stack, {})).toMatchObject({ expired: [] });
 });

@@ -1,0 +1,25 @@
+import { DAY_MS } from '../../src/core/time/day.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import type { RetentionPlan } from '../../src/vault/retention/retain.ts';
+import { FORGET_WAIT_DAYS, readForgetRequests } from '../../src/vault/sets/forget-requests.ts';
+import type { Trust } from '../../src/vault/trust.ts';
+
+/**
+ * The backups that `prune --forget` has named, and whose wait has ended. Undefined if none of them is left. Makes no
+ * request for a node that is still backed up.
+ */
+export async function findForgotten(
+  { node, sets }: RetentionPlan,
+  vault: Vault,
+  trust: Trust,
+  now: Date,
+): Promise<ReadonlySet<number> | undefined> {
+  const isRecent = sets.some(
+    ({ set }) => now.getTime() - Date.parse(set.row.manifest.sealedAt) < FORGET_WAIT_DAYS * DAY_MS,
+  );
+  if (sets.length === 0 || isRecent) return undefined;
+
+  const due = (await readForgetRequests(vault, node, trust)).filter(({ dueAt }) => dueAt <= now);
+  const forgotten = new Set<number>(due.flatMap(({ seqs }) => seqs));
+  return sets.some(({ set }) => forgotten.has(set.seq)) ? forgotten : undefined;
+}
