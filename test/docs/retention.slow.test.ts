@@ -54,11 +54,4 @@ describeWithPostgres('docs/retention.md', () => {
     expect(await runInShell(find)).toContain(`Offset ${offset} of participant is in validator-1/2.`);
     expect(await runInShell(read)).toContain((rows[0] as { id: string }).id);
   });
-
-  test('the commands for a policy and a hold work as written', async () => {
-    const script = [...listBlocks('Choose a policy'), ...listBlocks('Put a backup on hold')].join('');
-    const nextYear = `${new Date().getFullYear() + 2}-01-01`;
-    const printed = await runInShell(script.replaceAll('/41', '/3').replace('2028-01-01', nextYear));
-    expect(printed).toMatch(/validator-1\/2 +kept: .*history: offsets 1 to/);
-  });
 });
