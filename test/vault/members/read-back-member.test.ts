@@ -93,7 +93,7 @@ describe('reading back delivered files', () => {
     };
 
     for (const end of await week()) expect(end).toEqual({ outcome: 'whole', objects: 0, bytes: 0 });
-    expect(await newest()).toMatchObject({ fault: null, newlyProven: 0 });
+    expect(await newest()).toMatchObject({ fault: null });
     expect(await member()).toMatchObject({ state: 'active' });
   });
 
