@@ -49,6 +49,7 @@ test.each<[string, keyof typeof ANSWERS, Partial<Observations>, string[]]>([
 });
 
 test('a damaged receipt damages the backup, but no component', () => {
+  expect(assess({ damagedNow: ['db.bin', 'receipt'] }).defects).toHaveLength(2);
   expect(assess(recorded('receipt'))).toMatchObject({
     condition: 'damaged',
     hasFailedTest: true,

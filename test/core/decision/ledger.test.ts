@@ -22,6 +22,13 @@ test.each<Sample>([
   expect(keptFor('history-range', withSecond(doubt), FOREVER)).toEqual([1, 2, 3]);
 });
 
+test('in the history, a backup for new recipients replaces an older one only once a key has opened it', () => {
+  expect(listKept(withSecond({ recipients: 'new', ofLedger: { opens: { notChecked: 'untried' } } }), FOREVER)).toEqual([
+    1, 2, 3,
+  ]);
+  expect(listKept(withSecond({ recipients: 'new' }), FOREVER)).toEqual([2, 3]);
+});
+
 test('keepUntilReplacementIsRead: a backup waits for the read-back of the one that has its range', () => {
   expect(keptFor('history-unread', withSecond({ participant: { isRead: false } }), FOREVER)).toEqual([1]);
   expect(listKept(withSecond({}), FOREVER)).toEqual([2, 3]);
@@ -31,6 +38,7 @@ test('keepGapClosers: the fewest backups close the gap after a pin, but not afte
   expect(keptFor('closes-gap', [PINNED, ...plain(6)], { maxGapHours: 48 })).toEqual([3, 5]);
   expect(listKept([{}, PINNED, ...plain(2)], { maxGapHours: 1 })).toEqual([2, 3, 4]);
   expect(listKept([{ holds: ['audit'] }, ...plain(6)], { maxGapHours: 48 })).toEqual([1, 7]);
+  expect(keptFor('closes-gap', [PINNED, {}, { day: 7 }], { maxGapHours: 24 })).toEqual([2]);
   expect(listKept([PINNED, ...plain(6)])).toEqual([1, 7]);
 });
 

@@ -96,6 +96,7 @@ test('keepByDataTime: an imported dump stands for the year of its data', () => {
 
   expect(listKept([of(-10), of(-20), of(-400), of(900), {}], terms)).toEqual([1, 5]);
   expect(keptFor('data-time-unknown', [{ hasUnknownDataTime: true }, {}, {}], terms)).toEqual([1]);
+  expect(listKept([of(-400, UNORDERED), of(-10)], terms)).toEqual([1, 2]);
   for (const worse of [EXTRA, UNORDERED, { hasNoKey: true }])
     expect(listKept([of(-20), of(-10, worse), {}], terms)).toEqual([1, 3]);
   expect(listKept([of(-10, UNORDERED), {}], { ...terms, place: 'second-account' })).toEqual([2]);

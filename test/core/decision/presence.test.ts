@@ -86,6 +86,11 @@ test('a copy in the history is lost only if no other backups have its range', ()
   expect(listLost(around(10).with(0, { range: [0, 10], ...GONE }), { history: 86_400 })).toEqual([]);
 });
 
+test('the backups after a node went back do not have the range of one from before', () => {
+  const backups: Sample[] = [{ range: [0, 10], ...GONE }, { range: [10, 20] }, { range: [0, 15] }];
+  expect(listLost(backups, { history: 'forever' })).toEqual([1]);
+});
+
 test('a copy of unknown range is lost unless a deletion has ended its recorded read', () => {
   const unknown: Sample = { ...GONE, range: ['unknown', 10] };
   expect(listLost([unknown, { ...unknown, wereFilesRead: true }, { range: [20, 30] }], { history: 'forever' })).toEqual(

@@ -36,7 +36,11 @@ function toBackup(sample: Sample, index: number, { place }: Terms): Backup {
   const sealedAt = toTime(day);
 
   const isWhole = condition !== 'damaged' && condition !== 'missing';
-  const facts = { 'db.prunedUpTo': String(range?.[0]), 'db.historyEnd': String(range?.[1]) };
+  const facts = {
+    'db.prunedUpTo': String(range?.[0]),
+    'db.historyEnd': String(range?.[1]),
+    'db.recipients': sample.recipients,
+  };
   const manifest = { node: 'bank', seq, sealedAt, facts, components: [{ component: 'db', role: 'participant' }] };
   const ledger: LedgerFacts = {
     manifest: manifest as unknown as LedgerFacts['manifest'],
