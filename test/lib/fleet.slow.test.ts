@@ -78,7 +78,7 @@ async function readPublishedConfig(stacks: readonly DeployedStack[]): Promise<Co
 type Row = [count: number, layout: keyof typeof LAYOUTS, flags: keyof typeof FLAGS];
 
 describe.each<Row>([
-  [100, 'a config file', 'unset'],
+  [7, 'a config file', 'unset'],
   [100, 'the construct', 'of `cdk init`'],
   ...onlyInLongRun<Row>(
     [11, 'the construct in one stack', 'of `cdk init`'],
@@ -86,6 +86,7 @@ describe.each<Row>([
     [40, 'the construct', 'of `cdk init`'],
     [70, 'the construct', 'of `cdk init`'],
     [70, 'a config file', 'unset'],
+    [100, 'a config file', 'unset'],
     [100, 'the construct', 'unset'],
   ),
 ])('%i validators from %s, with the feature flags %s', (count, layout, flags) => {
