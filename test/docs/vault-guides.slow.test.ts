@@ -97,6 +97,7 @@ describeWithPostgres('the guides to retention, retiring a node and moving a vaul
     days += 7;
     await serveNextDay();
     for (const command of ['verify', 'verify --all', 'list', 'status --check']) await run(command);
+    await run('status --check --vault ./vault --public-key public-key.pem');
   });
 
   test('both vaults move by a copy of their files', async () => {

@@ -195,10 +195,11 @@ export function toAssessment(run: CheckRun): Assessment {
     ...unchecked.map(({ result: { check, subject }, found }) => ({ ...check, subject, reason: found.text })),
     ...skipped.map((check) => ({ ...check, subject: undefined, reason: NEEDS[check.needs] })),
   ].map(({ id, title, subject, reason }) => ({ id, title, ...(subject !== undefined && { subject }), reason }));
-  // Only the config can say that a node has no schedule on purpose.
+  // Without a config, only a retired node is known to have no schedule on purpose.
   const lacksConfig = skipped.some(({ needs }) => needs === 'config');
-  const isAtRisk = ({ restorable, maxLossSeconds }: Recovery) =>
-    restorable !== 'yes' && (lacksConfig || maxLossSeconds !== undefined);
+  const hasActiveNode = recovery.some(({ node }) => !retired.includes(node));
+  const isAtRisk = ({ node, restorable, maxLossSeconds }: Recovery) =>
+    restorable !== 'yes' && !(hasActiveNode && retired.includes(node)) && (lacksConfig || maxLossSeconds !== undefined);
   return {
     checkedAt: now.toISOString(),
     needsAttention: findings.some(({ alarm }) => alarm !== undefined) || recovery.some(isAtRisk),

@@ -184,7 +184,7 @@ export function createCheckRunner(
       results,
       maintenance,
       audits,
-      retired: retired.names,
+      retired: [...retired.names, ...(await listUnscheduledNodes(selected, inspector, results))],
       setup: detectSetup(base),
       skipped: [...applicable].filter(({ id }) => !hasRun.has(id)),
       recovery: await mapConcurrent(selected, async (node) => {
@@ -195,6 +195,24 @@ export function createCheckRunner(
       }),
     };
   };
+}
+
+/** Without a config, a signed record that the schedule is off shows that a node is retired. */
+async function listUnscheduledNodes(
+  nodes: readonly CheckedNode[],
+  inspector: Inspector,
+  results: readonly CheckResult[],
+): Promise<string[]> {
+  // Only a schedule that the checks have read is known without another wait.
+  const wasRead = ({ name }: CheckedNode) =>
+    !results.some(({ subject, findings }) => subject === name && findings.some(({ error }) => error !== undefined));
+
+  const names: string[] = [];
+  for (const node of nodes.filter((each) => each.schedule === undefined && wasRead(each))) {
+    const schedule = await inspector.readSchedule(node).catch(() => undefined);
+    if (schedule?.enabled === false && schedule.chain === undefined) names.push(node.name);
+  }
+  return names;
 }
 
 /** A mistyped path, or a disk that is not mounted, must not pass as a vault without problems. */
