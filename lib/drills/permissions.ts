@@ -108,4 +108,9 @@ export function allowFindingGroups(role: Role): void {
     actions: ['ec2:DescribeSecurityGroups'],
     resources: ['*'],
   });
+  addRolePermission(role, {
+    because: 'It checks that the key of a snapshot copy is enabled, as the plan of a real recovery does.',
+    actions: ['kms:DescribeKey'],
+    resources: [formatAnyKeyArn(role)],
+  });
 }
