@@ -112,5 +112,6 @@ describeWithPostgres('the Fargate task that tests the restore of a dump', () => 
     expect(await runTask('acme-Drills', { DRILL_BY: 'person' })).toMatchObject({ status: 0, outcome: 'failed' });
     expect(await runTask('acme-Second', { DRILL_BY: 'person' })).toMatchObject({ status: 1, outcome: 'failed' });
     expect(await deployment.listDenials()).toEqual([]);
+    expect(deployment.listUntestedRoles().filter((path) => path.includes('/TaskRole/'))).toEqual([]);
   });
 });

@@ -78,6 +78,8 @@ export interface S3Memory {
     demandsCondition: boolean;
     /** Whether the caller may list it. */
     lists: boolean;
+    /** Keys in one page of a listing: 1,000 on S3. */
+    pageSize: number;
     /** Range copies need a source larger than this many bytes: 5 MB on S3. */
     copiesRangesAbove: number;
   };
@@ -93,7 +95,6 @@ export interface S3Memory {
 type S3State = Pick<S3Memory, 'objects' | 'uploads' | 'bucket' | 'owners' | 'encrypts'>;
 
 export const OWNER = '111111111111';
-const PAGE = 10;
 const CRC64 = 'x-amz-checksum-crc64nvme';
 const FIVE_GIB = 5 * 1024 ** 3;
 
@@ -109,6 +110,7 @@ export function createS3Memory(): S3Memory {
       locksByDefault: false,
       demandsCondition: false,
       lists: true,
+      pageSize: 10,
       copiesRangesAbove: 0,
     },
     owners: new Map(),
@@ -175,7 +177,7 @@ const operations: Readonly<Record<Operation, Run>> = {
     objects.delete(key);
     return { status: 204 };
   },
-  ListObjectsV2: ({ objects }, { query }) => buildListResponse(objects, query),
+  ListObjectsV2: ({ objects, bucket }, { query }) => buildListResponse(objects, query, bucket.pageSize),
   CreateMultipartUpload: ({ uploads, encrypts }, request) => {
     const id = randomUUID();
     const algorithm = request.headers['x-amz-checksum-algorithm']?.toLowerCase();
@@ -329,11 +331,11 @@ function readCopySource(memory: S3State, headers: S3Request['headers']): Buffer 
   return found.claims === undefined ? body.subarray(from, to + 1) : Buffer.from(`[${range}]`);
 }
 
-function buildListResponse(objects: Map<string, Stored>, query: URLSearchParams): S3Response {
+function buildListResponse(objects: Map<string, Stored>, query: URLSearchParams, pageSize: number): S3Response {
   const after = query.get('continuation-token') ?? query.get('start-after') ?? '';
   const prefix = query.get('prefix') ?? '';
   const keys = [...objects.keys()].filter((key) => key.startsWith(prefix) && key > after).sort();
-  const page = keys.slice(0, Math.min(PAGE, Number(query.get('max-keys') ?? PAGE)));
+  const page = keys.slice(0, Math.min(pageSize, Number(query.get('max-keys') ?? pageSize)));
   const entries = page.map((key) => {
     const { body, modified } = objects.get(key) ?? { body: [], modified: new Date() };
     const size = `<Size>${body.length}</Size><LastModified>${modified.toISOString()}</LastModified>`;

@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import type { App } from 'aws-cdk-lib';
 import { AssetStaging } from 'aws-cdk-lib';
+import type { WorkflowReport } from '../../../src/core/restore/workflow.ts';
 import { type DeployedFunction, listFunctions, loadStateMachine } from './functions.ts';
 import { listDenials } from './policies.ts';
 import { listResources, type Properties } from './resources.ts';
+import { getRoleName, listServiceNeeds } from './service-needs.ts';
 import { type ServiceHooks, serveAws } from './services.ts';
 
 export interface DeploymentOptions extends ServiceHooks {
@@ -27,19 +29,19 @@ export async function deploy(app: App, options: DeploymentOptions) {
   const results = new Map<string, object>();
   const state = { fails: (_step: string) => false, log: '' };
 
-  const startWorker = ({ name, construct, region, properties }: DeployedFunction): Worker => {
+  const startWorker = ({ name, step, construct, region, properties }: DeployedFunction): Worker => {
     const env = {
       ...properties['Environment']?.Variables,
       AWS_REGION: region,
       AWS_ENDPOINT_URL: aws.origin,
-      AWS_ACCESS_KEY_ID: properties['Role'].split('/').at(-1),
+      AWS_ACCESS_KEY_ID: getRoleName(properties['Role']),
       AWS_SECRET_ACCESS_KEY: 'dummy',
       AWS_EC2_METADATA_DISABLED: 'true',
     };
     // Its bundle, as it would be uploaded.
     const code = construct.node.findAll().find((each) => each instanceof AssetStaging);
     const file = join(code?.absoluteStagedPath ?? '', 'index.mjs');
-    const workerData = { file, certificate: options.certificate };
+    const workerData = { file, step: step.name, certificate: options.certificate };
     const worker = new Worker(join(import.meta.dirname, 'lambda-worker.mjs'), {
       env,
       workerData,
@@ -85,9 +87,12 @@ export async function deploy(app: App, options: DeploymentOptions) {
       startDate: Date.now() / 1000,
       ...(results.get(executionArn) ?? { status: 'RUNNING' }),
     }),
-    // Only the reader of restored databases is invoked like this. It gets a closed port instead of RDS's address.
-    invoke: (name, input) =>
-      invoke(findFunction(name), { ...input, host: '127.0.0.1', port: 9 }).catch(() => ({ errorType: 'NoDatabase' })),
+    invoke: (name, input) => {
+      const target = findFunction(name);
+      if (target.step.name !== 'drill-read') return invoke(target, input);
+      // The reader of restored databases gets a closed port instead of RDS's address.
+      return invoke(target, { ...input, host: '127.0.0.1', port: 9 }).catch(() => ({ errorType: 'NoDatabase' }));
+    },
   });
   const findFunction = (name: string): DeployedFunction => {
     const found = functions.find((each) => [each.name, each.arn, each.step.name].includes(name));
@@ -97,6 +102,7 @@ export async function deploy(app: App, options: DeploymentOptions) {
   const waitForExecutions = async () => {
     while (running.size > 0) await Promise.all(running.values());
   };
+  const listNeeds = () => [...aws.needs, ...listServiceNeeds(resources)];
 
   return {
     aws,
@@ -123,8 +129,32 @@ export async function deploy(app: App, options: DeploymentOptions) {
         await waitForExecutions();
       }
     },
+    /** Stands in for an execution of the recovery workflow, whose states the local runtime does not have. */
+    async recover(input: unknown): Promise<WorkflowReport> {
+      const machine = resources.find(({ path }) => path.endsWith('/Recovery/StateMachine/Resource'));
+      const execution = `${machine?.arn.replace(':stateMachine:', ':execution:')}:recovery-${results.size}`;
+
+      let output: Properties = { status: 'RUNNING', failures: 0, warnings: [] };
+      while (output['status'] === 'RUNNING')
+        output = await invoke(findFunction('recovery'), { execution, input, previous: output });
+
+      results.set(execution, { status: 'SUCCEEDED' });
+      await waitForExecutions();
+      return output['report'];
+    },
     countExecutions: () => new Set([...running.keys(), ...results.keys()]).size,
-    listDenials: () => listDenials(resources, aws.needs),
+    listDenials: () => listDenials(resources, listNeeds()),
+    /** The paths of the roles about which `listDenials` says nothing, because nothing has run with them. */
+    listUntestedRoles(): string[] {
+      const invoked = functions.filter(({ path }) => outcomes.has(path));
+      const tested = new Set([
+        ...listNeeds().map(({ role }) => role),
+        ...invoked.map(({ properties }) => getRoleName(properties['Role'])),
+      ]);
+      return resources
+        .filter(({ type, name }) => type === 'AWS::IAM::Role' && !tested.has(name))
+        .map(({ path }) => path);
+    },
     async [Symbol.asyncDispose]() {
       // An execution that goes on would start new workers.
       await waitForExecutions();

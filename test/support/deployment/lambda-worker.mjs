@@ -10,6 +10,8 @@ setDefaultCACertificates([workerData.certificate]);
 const sleep = timers.setTimeout;
 timers.setTimeout = (milliseconds, ...rest) => sleep(Math.min(milliseconds, 10), ...rest);
 syncBuiltinESMExports();
+// Only the recovery has other pauses, and loading TypeScript is slow.
+if (workerData.step === 'recovery') (await import('./skip-pauses.ts')).skipPauses();
 
 const { handler } = await import(pathToFileURL(workerData.file).href);
 parentPort.on('message', ({ input, port }) =>

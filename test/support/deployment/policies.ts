@@ -16,12 +16,19 @@ const OPEN = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Principal: 
 /** Caches results by app and by permission, because a simulation takes milliseconds. */
 const results = new WeakMap<readonly Resource[], Map<string, string>>();
 
+/** No policy tells objects apart by the times and serial numbers in their keys. */
+function toCacheKey(need: Need): string {
+  const isObject = need.action.startsWith('s3:');
+  const resource = isObject ? need.resource.replace(/(?<=\/.*)\d{4}[\dTZ:-]*/g, '#') : need.resource;
+  return JSON.stringify({ ...need, resource });
+}
+
 /** Lists the needs that IAM would deny, by the policies of the roles, buckets and keys in `resources`. */
 export async function listDenials(resources: readonly Resource[], needs: readonly Need[]): Promise<string[]> {
   const known = results.get(resources) ?? new Map<string, string>();
   results.set(resources, known);
   const denials: string[] = [];
-  for (const [key, need] of new Map(needs.map((each) => [JSON.stringify(each), each]))) {
+  for (const [key, need] of new Map(needs.map((each) => [toCacheKey(each), each]))) {
     if (known.get(key) === 'Allowed') continue;
     const { action, resource, context } = need;
     const role = resources.find(({ type, name }) => type === 'AWS::IAM::Role' && name === need.role);

@@ -13,6 +13,10 @@ const KINDS: Readonly<Record<string, string>> = {
   DBClusterSnapshotIdentifier: 'cluster-snapshot',
   TargetDBClusterSnapshotIdentifier: 'cluster-snapshot',
   DBSubnetGroupName: 'subgrp',
+  SourceDBInstanceIdentifier: 'db',
+  NewDBInstanceIdentifier: 'db',
+  TargetDBInstanceIdentifier: 'db',
+  SourceDBClusterIdentifier: 'cluster',
 };
 
 /** The kind of resource that a request lists when it names none. */

@@ -23,10 +23,13 @@ const ARNS: Readonly<Record<string, string>> = {
   'AWS::Lambda::Function': 'lambda:REGION:ACCOUNT:function:NAME',
   'AWS::StepFunctions::StateMachine': 'states:REGION:ACCOUNT:stateMachine:NAME',
   'AWS::SecretsManager::Secret': 'secretsmanager:REGION:ACCOUNT:secret:NAME-AbCdEf',
+  'AWS::SNS::Topic': 'sns:REGION:ACCOUNT:NAME',
+  'AWS::SQS::Queue': 'sqs:REGION:ACCOUNT:NAME',
+  'AWS::Logs::LogGroup': 'logs:REGION:ACCOUNT:log-group:NAME:*',
   'AWS::ECS::Cluster': 'ecs:REGION:ACCOUNT:cluster/NAME',
   'AWS::ECS::TaskDefinition': 'ecs:REGION:ACCOUNT:task-definition/NAME:1',
 };
-const REF_IS_ARN = /StateMachine|Secret|TaskDefinition/;
+const REF_IS_ARN = /StateMachine|Secret|TaskDefinition|Topic$/;
 
 export const getStackId = ({ account, region, name }: Pick<Resource, 'account' | 'region' | 'name'>): string =>
   `arn:aws:cloudformation:${region}:${account}:stack/${name}/0-1-2-3-4`;
@@ -39,9 +42,10 @@ export function listResources(app: App): Resource[] {
     const { account, region } = stack;
     const { Resources } = stack.resolve((resource as unknown as { _toCloudFormation(): object })._toCloudFormation());
     const [[id, { Type: type, Properties: properties = {} }]] = Object.entries(Resources) as [[string, Properties]];
-    const { BucketName, RoleName, StateMachineName, Name } = properties;
+    const { BucketName, FunctionName, RoleName, StateMachineName, Name } = properties;
     const name =
-      [BucketName, RoleName, StateMachineName, Name].find((each) => typeof each === 'string') ?? `id${index}`;
+      [BucketName, FunctionName, RoleName, StateMachineName, Name].find((each) => typeof each === 'string') ??
+      `id${index}`;
     const form = ARNS[type] ?? 'other:REGION:ACCOUNT:NAME';
     const arn = `arn:aws:${form.replace('REGION', region).replace('ACCOUNT', account).replace('NAME', name)}`;
     return { id, stack, type, path: resource.node.path, account, region, name, arn, properties };

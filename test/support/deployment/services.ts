@@ -6,10 +6,12 @@ import { createFakeKms } from '../../fakes/aws/kms.ts';
 import type { FakeRds } from '../../fakes/snapshots/rds.ts';
 import { decode, encode, respond } from '../../fakes/snapshots/wire.ts';
 import { readRequestBody, serve } from '../loopback.ts';
+import { getServiceNeed, isServiceRequest } from './ecs-services.ts';
 import { listDenials, type Need } from './policies.ts';
 import { listRdsNeeds } from './rds.ts';
 import { getStackId, type Properties, type Resource } from './resources.ts';
 import { createBuckets } from './s3.ts';
+import { listPassedRoles } from './service-needs.ts';
 
 /** What the services need from the rest of the test. */
 export interface ServiceHooks {
@@ -19,8 +21,10 @@ export interface ServiceHooks {
   readonly secrets: Readonly<Record<string, string>>;
   /** Accounts by the names of members' buckets. */
   readonly members: Readonly<Record<string, string>>;
-  /** Roles whose requests are refused if IAM would deny them. Those of others are only recorded, which is faster. */
+  /** The roles whose requests are refused if IAM would deny them, by the end of their paths. Other requests are only recorded. */
   readonly enforced: readonly string[];
+  /** The address of the fake that has the nodes' ECS services. */
+  readonly ecsServices?: string | undefined;
   /** When the roles were created. */
   readonly deployedAt: Date;
   /** Does the work of a dump task. */
@@ -47,14 +51,16 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
   const denials: string[] = [];
   const buckets = createBuckets(resources, hooks.members);
   const operations = createJsonOperations(resources, hooks, compute);
+  const isEnforced = ({ path }: Resource) => hooks.enforced.some((end) => path.endsWith(`/${end}/Resource`));
+  const enforced = new Set(resources.filter(isEnforced).map(({ name }) => name));
 
   const answer = async (request: IncomingMessage, response: ServerResponse) => {
     const [, role = '', service] =
-      /Credential=([^/]+)\/\d+\/[^/]+\/(\w+)/.exec(request.headers.authorization ?? '') ?? [];
+      /Credential=([^/]+)\/\d+\/[^/]+\/([\w-]+)/.exec(request.headers.authorization ?? '') ?? [];
     const record = (...more: Omit<Need, 'role'>[]) =>
       role === 'test' || needs.push(...more.map((need) => ({ role, ...need })));
     const refuses = async (...more: Omit<Need, 'role'>[]) => {
-      if (!hooks.enforced.includes(role)) return false;
+      if (!enforced.has(role)) return false;
       const denied = await listDenials(
         resources,
         more.map((need) => ({ role, ...need })),
@@ -85,16 +91,38 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
     const [, operation] = /\.(\w+)$/.exec(String(request.headers['x-amz-target'])) ?? [];
     if (operation !== undefined) {
       const action = `${service}:${operation}`;
+      const input = JSON.parse(body);
+      if (hooks.ecsServices !== undefined && isServiceRequest(action, input)) {
+        record(getServiceNeed(action, input));
+        const forwarded = await fetch(hooks.ecsServices, {
+          method: 'POST',
+          headers: { 'x-amz-target': operation },
+          body,
+        });
+        return response.writeHead(forwarded.status).end(await forwarded.text());
+      }
       const handle = operations[action];
       if (handle === undefined) throw new Error(`${action} has no fake`);
-      const { on, context, perform, ...output } = handle(JSON.parse(body));
+      const { on, context, perform, ...output } = handle(input);
       if (await refuses({ action, resource: on, context })) return undefined;
       record({ action, resource: on, context });
+      if (action === 'ecs:RunTask') record(...listPassedRoles(on, resources));
       return response.end(JSON.stringify({ ...output, ...(await perform?.()) }));
     }
     const { Action: action, ...params } = decode(body) as Properties;
-    const account = resources.find(({ name }) => name === role)?.account;
-    if (action === 'GetCallerIdentity') return response.end(encode(action, { Account: account }));
+    const account = resources.find(({ name }) => name === role)?.account ?? '';
+    if (action === 'GetCallerIdentity') {
+      const Arn = `arn:aws:sts::${account}:assumed-role/${role}/session`;
+      return response.end(encode(action, { Account: account, Arn }));
+    }
+    if (action === 'SimulatePrincipalPolicy') {
+      record({ action: `iam:${action}`, resource: params['PolicySourceArn'] });
+      return response.end(encode(action, { EvaluationResults: { member: { EvalDecision: 'allowed' } } }));
+    }
+    if (action === 'DescribeSecurityGroups') {
+      record({ action: `ec2:${action}`, resource: '*' });
+      return response.end(encode(action, {}));
+    }
     if (action === 'AssumeRole') {
       record({ action: 'sts:AssumeRole', resource: params['RoleArn'] });
       const AccessKeyId = params['RoleArn'].split('/').at(-1);
@@ -106,6 +134,7 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       const schedule = resources.find(({ path }) => path.endsWith('/Config/Schedule')) as Resource;
       const stackId = getStackId({ ...schedule, name: params['StackName'] });
       if (await refuses({ action: 'cloudformation:DescribeStacks', resource: stackId })) return undefined;
+      record({ action: 'cloudformation:DescribeStacks', resource: stackId });
       const config = JSON.stringify(JSON.parse(schedule.properties['Target'].Input).config);
       const output = `<OutputKey>LedgerholdConfig</OutputKey><OutputValue>${config}</OutputValue>`;
       const stack = `<StackId>${stackId}</StackId><Outputs><member>${output}</member></Outputs>`;
@@ -113,9 +142,18 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
         `<R><DescribeStacksResult><Stacks><member>${stack}</member></Stacks></DescribeStacksResult></R>`,
       );
     }
+    if (action === 'GetTemplate') {
+      const { region = '' } = resources.find(({ name }) => name === role) ?? {};
+      record({
+        action: `cloudformation:${action}`,
+        resource: getStackId({ account, region, name: params['StackName'] }),
+      });
+      return response.end(encode(action, { TemplateBody: '{"Resources":{}}' }));
+    }
     if (action === 'GetRole') {
-      record({ action: 'iam:GetRole', resource: `arn:aws:iam::${account}:role/${params['RoleName']}` });
-      return response.end(encode(action, { Role: { CreateDate: hooks.deployedAt } }));
+      const Arn = `arn:aws:iam::${account}:role/${params['RoleName']}`;
+      record({ action: 'iam:GetRole', resource: Arn });
+      return response.end(encode(action, { Role: { Arn, CreateDate: hooks.deployedAt } }));
     }
     const rds = hooks.rds.find(({ state }) => state.account === account);
     if (service !== 'rds' || rds === undefined) throw new Error(`${service}:${action} has no fake`);
@@ -151,6 +189,10 @@ function createJsonOperations(
     const context = Object.fromEntries(pairs.map(([name, value]) => [`kms:EncryptionContext:${name}`, value]));
     return { on: input['KeyId'], context, ...(envelopes[operation]?.(input as never) as object) };
   };
+  const findKey = (id: string): string => {
+    const alias = resources.find(({ properties }) => id.endsWith(`:${properties['AliasName']}`));
+    return alias?.properties['TargetKeyId'] ?? id;
+  };
   const stages = new Map<string, Record<string, string>>();
   const findSecret = (id: string) => resources.find(({ name }) => name === id)?.arn ?? id;
   const setStages = (id: string, version: string, names: readonly string[]) => {
@@ -163,7 +205,10 @@ function createJsonOperations(
     'kms:GenerateDataKey': useKey('GenerateDataKey'),
     'kms:Decrypt': useKey('Decrypt'),
     'kms:GetPublicKey': ({ KeyId }) => ({ on: KeyId, PublicKey, KeySpec: 'ECC_NIST_P256', KeyUsage: 'SIGN_VERIFY' }),
-    'kms:DescribeKey': ({ KeyId }) => ({ on: KeyId, KeyMetadata: { KeyState: 'Enabled', KeyManager: 'CUSTOMER' } }),
+    'kms:DescribeKey': ({ KeyId }) => ({
+      on: findKey(KeyId),
+      KeyMetadata: { KeyState: 'Enabled', KeyManager: 'CUSTOMER' },
+    }),
     'kms:Sign': ({ KeyId, Message }) => {
       const signature = p256.sign(Buffer.from(Message, 'base64'), scalar, { prehash: false, format: 'der' });
       return { on: KeyId, Signature: Buffer.from(signature).toString('base64') };
