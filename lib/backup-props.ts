@@ -1,7 +1,12 @@
 import type { RetainPolicy } from '../lambdas/retain-node/contract.ts';
 import { findAwsProblems } from '../src/config/aws/problems.ts';
 import { listSharedServers } from '../src/config/aws/shared-servers.ts';
-import { getDeclaredQuotas, getOwnRetentions, getSnapshotRetention, listRdsNodes } from '../src/config/aws/snapshots.ts';
+import {
+  getDeclaredQuotas,
+  getOwnRetentions,
+  getSnapshotRetention,
+  listRdsNodes,
+} from '../src/config/aws/snapshots.ts';
 import { hasRdsSnapshotSources } from '../src/config/aws/watched-nodes.ts';
 import { getRegionIfUsedInNames } from '../src/config/named-region.ts';
 import { groupNodesIntoStacks } from '../src/config/node-groups.ts';

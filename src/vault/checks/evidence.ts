@@ -12,7 +12,7 @@ import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isBlockDamage } from '../chain/block-evidence.ts';
-import { readAcceptedLosses } from '../sets/accepted-losses.ts';
+import { omitRepaired, readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';
@@ -29,9 +29,11 @@ export const damageCheck: VaultCheck = {
   needs: 'vault',
   alarm: 'SET_DAMAGED',
   run: async (node, inspector) => {
-    const { damage, unreadable } = await inspector.readEvidence(node);
-    const accepted =
+    const evidence = await inspector.readEvidence(node);
+    const { damage, unreadable } = evidence;
+    const statements =
       damage.length === 0 ? [] : await readAcceptedLosses(inspector.vault, node.name, await inspector.readTrust());
+    const accepted = omitRepaired(statements, evidence);
     const current = damage.filter(
       ({ vault, seq, file }) =>
         (vault === 'first' || node.hasSecondVault !== false) && !isLossAccepted(accepted, seq, file),

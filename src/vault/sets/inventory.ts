@@ -24,7 +24,7 @@ import type { StoredSet } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { readChunksOrAddFinding } from '../verify-files.ts';
 import { type LogEntry, type VerifiedLog, verifyLogEntry, withoutAcceptedGaps } from '../verify-log.ts';
-import { readAcceptedLosses, selectAboutCopy } from './accepted-losses.ts';
+import { omitRepaired, readAcceptedLosses, selectAboutCopy } from './accepted-losses.ts';
 import { type Catalogue, openCatalogue } from './catalogue.ts';
 import { hasColdTombstone, listArtifacts } from './files.ts';
 import { readHoldStatements } from './hold-statements.ts';
@@ -129,7 +129,7 @@ export async function takeInventory(request: InventoryRequest): Promise<Inventor
   const found = (await mapConcurrent(log.entries, (entry) => readRow(entry, listed))).flatMap((row) => row ?? []);
 
   const hasLoss = found.some((row) => row.presence.answer !== 'no' && row.isWhole === false);
-  const accepted = hasLoss ? await readAcceptedLosses(firstVault ?? vault, node, trust) : [];
+  const accepted = hasLoss ? omitRepaired(await readAcceptedLosses(firstVault ?? vault, node, trust), evidence) : [];
   const rows = found.map((row) =>
     markAcceptedLosses(row, role === 'first' ? accepted : selectAboutCopy(accepted, row.stored.tombstone?.value)),
   );
