@@ -8,7 +8,7 @@ export interface SecondPlace {
   readonly account: string;
   readonly region: string;
   /** The encryption header of uploads. Default: none. */
-  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | { readonly kmsKey: string };
+  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | { readonly kmsKey: string } | undefined;
 }
 
 /** Undefined if the config has no second vault that is deployed on AWS. */

@@ -1,7 +1,7 @@
-import { type ColdKey, describeColdKeys, explainThaw, type Thaw } from './cold.ts';
 import { defineError } from './errors.ts';
 import type { Sha256 } from './names.ts';
 import type { Clock } from './ports.ts';
+import { type ColdKey, describeColdKeys, explainThaw, type Thaw } from './thaw.ts';
 
 /** One object in a vault. `size` in bytes. */
 export interface StoredObject {

@@ -1,5 +1,6 @@
-import { type ColdKey, createColdFinding, isDocument } from '../core/cold.ts';
+import { createColdFinding } from '../core/cold.ts';
 import type { Finding } from '../core/proof.ts';
+import { type ColdKey, isDocument } from '../core/thaw.ts';
 import { ColdObject, isSameVault, type StoredObject, type Vault } from '../core/vault.ts';
 import { mapConcurrent } from '../io/async/map-concurrent.ts';
 import { forwardVault } from './forward.ts';

@@ -109,7 +109,7 @@ test('a file that a member has archived is not taken for missing', async () => {
   store('ledgerhold/acme/bank/file');
   s3.archive(/./);
   const destination = {
-    kind: 's3',
+    kind: 'bucket',
     bucket: 'backups',
     region: 'eu-west-1',
     account: '111111111111',

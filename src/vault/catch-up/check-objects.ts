@@ -1,4 +1,4 @@
-import { type ColdKey, isDocument } from '../../core/cold.ts';
+import { type ColdKey, isDocument } from '../../core/thaw.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { tapStream } from '../artifact.ts';
@@ -102,15 +102,7 @@ async function checkObject(
   const exists = own !== undefined;
   if (sha256 === undefined) return exists ? 'present' : 'missing';
 
-  if (isUnread && !exists) {
-    if (copy.isMember) return 'missing';
-    const stored = await copy.vault.stat(key);
-    if (stored === undefined || stored.size !== size) return 'damaged';
-
-    // Rejects if the file is cold, before anything is copied.
-    if (stored.isArchived ?? stored.mayBeArchived) await Array.fromAsync(copy.vault.read(key, { start: 0, end: 0 }));
-    return 'missing';
-  }
+  if (isUnread && !exists) return checkWithoutReading(copy, key, size);
 
   const isIntactIn = async (place: Vault): Promise<boolean> => {
     const read: Vault['read'] = (...args) => tapStream(place.read(...args), ({ length }) => progress?.advance(length));
@@ -120,4 +112,14 @@ async function checkObject(
   if (exists && (await isIntactIn(vault))) return 'present';
   if (!(await isIntactIn(copy.vault))) return 'damaged';
   return exists ? 'different' : 'missing';
+}
+
+async function checkWithoutReading(copy: Copy, key: string, size: number | undefined): Promise<ObjectState> {
+  if (copy.isMember) return 'missing';
+  const stored = await copy.vault.stat(key);
+  if (stored === undefined || stored.size !== size) return 'damaged';
+
+  // Rejects if the file is cold, before anything is copied.
+  if (stored.isArchived ?? stored.mayBeArchived) await Array.fromAsync(copy.vault.read(key, { start: 0, end: 0 }));
+  return 'missing';
 }

@@ -1,5 +1,5 @@
-import { isDocument } from '../../core/cold.ts';
 import { isObject, tryParseJson } from '../../core/json.ts';
+import { isDocument } from '../../core/thaw.ts';
 import {
   ColdObject,
   NoSuchKey,

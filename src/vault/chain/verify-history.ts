@@ -95,9 +95,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   const entries = await mapConcurrent(seqs, async (seq) => ({ seq, ...(await readManifestWithRecords(context, seq)) }));
   const { branchSeq = Number.POSITIVE_INFINITY } = options;
   const branchHead = entries.findLast(({ seq, manifest }) => seq <= branchSeq && manifest !== undefined)?.manifest;
-  // Up to the last cold manifest or record, the sequence of blocks is unknown. It resumes with the next record.
-  const coldUpTo = entries.findLast(hasColdDocument)?.seq;
-  const resumesAt = entries.find(({ seq, records }) => seq > (coldUpTo ?? 0) && records.length > 0)?.seq ?? Infinity;
+  const { coldUpTo, isKnownAt } = findColdStretch(entries);
   for (const { seq, manifest, findings: own, records, agreement } of entries) {
     findings.push(...own, ...verifyManifestLink(slots, manifest, seq, before));
     before = manifest;
@@ -106,7 +104,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
     signers.add(value.signer);
     const applied = applyManifestRecords(context, value, records, knownRecords, canonical);
     if (manifest === branchHead) branch = { head: manifest, records: canonical.map(({ record }) => record.value) };
-    const isSequenceKnown = coldUpTo === undefined || (seq > resumesAt && value.orphaned.length === 0);
+    const isSequenceKnown = isKnownAt(seq, value);
     findings.push(...applied.findings.filter(({ code }) => isSequenceKnown || code !== 'RECORD_UNKNOWN'));
     findings.push(...agreement.findings);
     for (const { record } of records) {
@@ -256,4 +254,16 @@ function verifyBlockContinuity(
   if (before?.hash === head?.hash && before?.number === head?.number) return findings;
   const text = `${manifestKey} says that the chain ends with block ${head?.number ?? 'none'}, but its records end with ${before?.number ?? 'none'}`;
   return [...findings, createViolation('HISTORY_HEAD_WRONG', manifestKey, text)];
+}
+
+type NumberedEntry = Awaited<ReturnType<typeof readManifestWithRecords>> & { readonly seq: number };
+
+/** Up to the last cold manifest or record, the sequence of blocks is unknown. It resumes with the next record. */
+function findColdStretch(entries: readonly NumberedEntry[]) {
+  const coldUpTo = entries.findLast(hasColdDocument)?.seq;
+  const resumesAt = entries.find(({ seq, records }) => seq > (coldUpTo ?? 0) && records.length > 0)?.seq ?? Infinity;
+
+  const isKnownAt = (seq: number, { orphaned }: ChainManifest): boolean =>
+    coldUpTo === undefined || (seq > resumesAt && orphaned.length === 0);
+  return { coldUpTo, isKnownAt };
 }

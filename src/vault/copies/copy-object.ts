@@ -1,6 +1,6 @@
-import type { ColdKey } from '../../core/cold.ts';
 import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { Hold } from '../../core/sets/hold.ts';
+import type { ColdKey } from '../../core/thaw.ts';
 import { ColdObject, KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '../../core/vault.ts';
 import { sha256 as computeSha256 } from '../../io/digest.ts';
 import { tapSha256 } from '../../io/hash-stream.ts';

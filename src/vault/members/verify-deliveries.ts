@@ -1,4 +1,4 @@
-import { createColdFinding, isDocument } from '../../core/cold.ts';
+import { createColdFinding } from '../../core/cold.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
@@ -18,6 +18,7 @@ import {
   type FindingCollector,
   getWorstFindingStatus,
 } from '../../core/proof.ts';
+import { isDocument } from '../../core/thaw.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { MemberReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';

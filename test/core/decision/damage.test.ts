@@ -7,7 +7,6 @@ import {
   keptFor,
   listKept,
   PINNED,
-  plain,
   type Sample,
   type Terms,
   toDate,

@@ -59,7 +59,7 @@ export async function readWatchedAges(network: UpgradedNetwork): Promise<number[
       inspectKey: refuse,
       secretState: refuse,
       fetchSnapshotInventory: refuse,
-      snapshotQuotaUsed: refuse,
+      fetchSnapshotQuotas: refuse,
     },
   );
   return ages;

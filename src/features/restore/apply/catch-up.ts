@@ -236,17 +236,12 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
     progress: createCopyProgress(ctx, 'verified'),
   }).catch(ignoreError(...(earlier === undefined ? [] : [CopyOnOldBranch])));
   // The vault has the earlier history already, which a later one must not replace.
-  const replaced = earlier === undefined ? [] : (planned?.branches.filter(({ own }) => own.length > 0) ?? []);
-  const plan = replaced.length > 0 ? undefined : planned;
-  const damaged = plan?.incomplete.map((backup) => ({ backup, reason: 'damaged' }) as const) ?? [];
-  const coldFiles = plan?.cold ?? [];
-  const coldBackups = coldFiles.map(({ key, backup = key }) => ({ backup, reason: 'cold' }) as const);
-  const leftOut = [...damaged, ...coldBackups, ...skipped];
+  const plan = earlier !== undefined && setsBackupsAside(planned) ? undefined : planned;
+  const leftOut = [...listLeftOut(plan), ...skipped];
 
-  const cold = toColdError(given.vault, coldFiles);
+  const cold = toColdError(given.vault, plan?.cold ?? []);
   // The vault's own backups give way only to files that are known to be intact.
-  if (cold !== undefined && plan?.branches.some(({ own }) => own.length > 0))
-    return { ...toFailure(given, cold), leftOut };
+  if (cold !== undefined && setsBackupsAside(plan)) return { ...toFailure(given, cold), leftOut };
 
   const damage = [...(plan?.damage ?? [])];
   const skipsDamage = await maySkipDamage(job, plan);
@@ -264,25 +259,36 @@ async function takeCopy(job: Job, target: Target, given: Copy): Promise<Omit<Out
   if (applied instanceof CatchUpRefused) return { ...toFailure(given, applied), leftOut };
 
   const result = { ...applied, damage, ...(ignored.length > 0 && { ignored }) };
-  // New backups wait for the fill of a recovery, so it must not wait for a thaw.
-  const mayLeaveCold = request.isAutomatic === true;
-  if (cold !== undefined && mayLeaveCold)
-    ctx.report({
-      type: 'warning',
-      message: `\`ledgerhold catch-up\` has not copied all files: ${cold.message}. ${cold.remedy}`,
-    });
-
-  const error = findLeftOutError(url, leftOut, request) ?? (mayLeaveCold ? undefined : cold);
+  const coldError = excuseColdFiles(job, cold);
+  const error = findLeftOutError(url, leftOut, request) ?? coldError;
   if (error === undefined) return { result, leftOut, earlier };
   return { result: { ...result, error: describeError(error) }, error, leftOut, earlier };
+}
+
+const setsBackupsAside = (plan: CatchUpPlan | undefined): boolean =>
+  plan?.branches.some(({ own }) => own.length > 0) === true;
+
+function listLeftOut(plan: CatchUpPlan | undefined): LeftOutBackup[] {
+  const damaged = plan?.incomplete.map((backup) => ({ backup, reason: 'damaged' }) as const) ?? [];
+  const cold = plan?.cold.map(({ key, backup = key }) => ({ backup, reason: 'cold' }) as const) ?? [];
+
+  return [...damaged, ...cold];
+}
+
+/** New backups wait for the fill of a recovery, so it only warns about cold files. Otherwise, the error is returned. */
+function excuseColdFiles({ ctx, request }: Job, cold: LedgerholdError | undefined): LedgerholdError | undefined {
+  if (cold === undefined || request.isAutomatic !== true) return cold;
+
+  const message = `\`ledgerhold catch-up\` has not copied all files: ${cold.message}. ${cold.remedy}`;
+  ctx.report({ type: 'warning', message });
+  return undefined;
 }
 
 /** New backups wait for the fill of a recovery, so a damaged old file must not stop it. The file's alarm follows. */
 async function maySkipDamage({ ctx, request }: Job, plan: CatchUpPlan | undefined): Promise<boolean> {
   if (request.skipDamaged === true) return true;
 
-  const setsBackupsAside = plan?.branches.some(({ own }) => own.length > 0) === true;
-  const needsOperator = setsBackupsAside || plan?.hasInvalidRecords === true;
+  const needsOperator = setsBackupsAside(plan) || plan?.hasInvalidRecords === true;
   return request.isAutomatic === true && !needsOperator && (await findOpenFill(ctx)) !== undefined;
 }
 

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isDocument } from '../../../core/cold.ts';
 import { ignoreError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
@@ -9,6 +8,7 @@ import { NoSafeSet } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
+import { isDocument } from '../../../core/thaw.ts';
 import { ColdObject, type Vault } from '../../../core/vault.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { assertThawed } from '../../../vault/cold.ts';

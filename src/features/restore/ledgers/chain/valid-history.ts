@@ -1,9 +1,10 @@
 import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
-import { isColdFinding, isDocument } from '../../../../core/cold.ts';
+import { isColdFinding } from '../../../../core/cold.ts';
 import { ignoreError } from '../../../../core/errors.ts';
 import { formatSetId } from '../../../../core/names.ts';
 import type { Finding } from '../../../../core/proof.ts';
 import { listChainFaults, listColdKeys } from '../../../../core/restore/faults.ts';
+import { isDocument } from '../../../../core/thaw.ts';
 import { ColdObject, type Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
