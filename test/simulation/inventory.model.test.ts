@@ -4,10 +4,11 @@
  * functions on AWS, the second account, the console, chains, volume snapshots, archives or the renewal of locks.
  */
 
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { IS_LONG_RUN, listSeeds, onlyInLongRun } from '../support/seeds.ts';
 import type { Variant } from '../support/simulation/inventory.ts';
 import type { InventoryBugName } from '../support/simulation/inventory-bugs.ts';
+import type { StoryName } from '../support/simulation/inventory-stories.ts';
 import { formatFailure, type Simulator, startSimulator } from '../support/simulation/run.ts';
 
 const TIMEOUT_MS = 3_600_000;
@@ -34,6 +35,24 @@ test.each(VARIANTS.map((variant, index) => ({ ...variant, ...(!IS_LONG_RUN && { 
   },
   TIMEOUT_MS,
 );
+
+describe.each<[story: StoryName, bug: InventoryBugName, complaint: RegExp]>([
+  ['no key opens the last backup of a month', 'a backup that no key opens stands for a period', /with 2027-01$/],
+  ['the second vault has the shorter policy', 'the second vault drops what the first keeps', /the first vault keeps$/],
+  ['restore tests end after two backups', 'the oldest tested backup is kept instead of the newest', /restore test$/],
+  ['the only copy of some history rots in the second vault', 'the second vault deletes a damaged copy', /the remains/],
+])('when %s', (story, bug, complaint) => {
+  test.each<Variant['stores']>(['folders', ...onlyInLongRun('buckets')])('%s keep what must stay', async (stores) => {
+    const inventory = { kind: 'dumps', stores, story } as const;
+    const { failures } = await simulator.run(listSeeds(1), { inventory, isVerbose: isSingleSeed });
+    expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
+  }, TIMEOUT_MS);
+
+  test(`the oracle fails if ${bug}`, async () => {
+    const { failures } = await simulator.run([1], { bug, inventory: { kind: 'dumps', stores: 'folders', story } });
+    expect(failures[0]?.logLines.at(-1)).toMatch(complaint);
+  });
+});
 
 const LOST_DATA = 'a snapshot or repository backup is deleted';
 

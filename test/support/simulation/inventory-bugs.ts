@@ -1,4 +1,8 @@
 import type { BackupAnswers } from '../../../src/core/decision/condition.ts';
+import { keepIfWantedWhole } from '../../../src/core/decision/rules/damage.ts';
+import { keepNewestTested } from '../../../src/core/decision/rules/last-good.ts';
+import { keepWhileFirstVaultDoes } from '../../../src/core/decision/rules/needed.ts';
+import { isReliable } from '../../../src/core/decision/view.ts';
 import { takeNodeInventory } from '../../../src/features/shared/inventory.ts';
 import { toReadableSet } from '../../../src/features/status/sets/list.ts';
 import { recordAudit } from '../../../src/vault/audit/schedule.ts';
@@ -18,7 +22,7 @@ const asWhole = <Row extends BackupAnswers>(row: Row): Row => ({
   outside: [],
 });
 
-/** In each, one reader ignores one answer. A function injects it, and returns a function that removes it. */
+/** Each breaks one reader or one rule. A function injects it, and returns a function that removes it. */
 export const INVENTORY_BUGS = {
   'list ignores what is missing': () =>
     replaceFunction(toReadableSet, (real) => (set, signature, row) => real(set, signature, row && asWhole(row))),
@@ -43,6 +47,12 @@ export const INVENTORY_BUGS = {
       await real(log, pass);
       return pass.keep;
     }),
+  'a backup that no key opens stands for a period': () =>
+    replaceFunction(isReliable, (real) => (backup) => real({ ...backup, hasNoKey: false })),
+  'the second vault drops what the first keeps': () => replaceFunction(keepWhileFirstVaultDoes, () => () => []),
+  'the oldest tested backup is kept instead of the newest': () =>
+    replaceFunction(keepNewestTested, (real) => (view) => real({ ...view, usable: view.usable.toReversed() })),
+  'the second vault deletes a damaged copy': () => replaceFunction(keepIfWantedWhole, () => () => []),
   'no audit runs': () => replaceFunction(recordAudit, () => async () => undefined),
 };
 

@@ -38,7 +38,7 @@ const listKept = (sim: Sim, store = sim.vault): Made[] =>
 /** Prefers a backup that alone has something that the policy wants. */
 function chooseVictim(sim: Sim, store = sim.vault): Made {
   const kept = listKept(sim, store);
-  const wants = [...listCountWants(sim, sim.policy), ...listHistoryWants(sim, sim.policy.historyDays)];
+  const wants = [...listCountWants(sim.listOwn(), sim.policy), ...listHistoryWants(sim, sim.policy.historyDays)];
   const sole = wants.map((want) => listGood(sim, store, want)).filter(({ length }) => length === 1);
   const needed = kept.filter((each) => sole.some(([only]) => only === each));
   const victim = sim.random.one(needed.length > 0 ? needed : kept);
@@ -61,7 +61,7 @@ const overwrite =
   };
 
 const truncate = overwrite(() => 6);
-const overwriteInPlace = overwrite((size) => size);
+export const overwriteInPlace = overwrite((size) => size);
 
 /** Retention may remove a backup whose damage nobody has seen, if the policy has no more use for it. */
 const isWholeOrExpired = (sim: Sim, store: Store, backup: Made): boolean =>
@@ -131,7 +131,7 @@ async function deleteSlowly(sim: Sim): Promise<void> {
 
 /** Only the second vault has it, so nothing can put it back. */
 async function deleteLastCopy(sim: Sim): Promise<void> {
-  const wanted = listCountWants(sim, sim.secondPolicy ?? sim.policy).flatMap((want) =>
+  const wanted = listCountWants(sim.listOwn(), sim.secondPolicy ?? sim.policy).flatMap((want) =>
     listGood(sim, sim.second, want).slice(0, 1),
   );
   const victim = wanted.find((each) => sim.isExpired(each));
@@ -171,7 +171,7 @@ async function emptySecondVault(sim: Sim): Promise<void> {
   await expectCall(sim, () => had.every(isOver));
 }
 
-function changeKey(sim: Sim, key: string): void {
+export function changeKey(sim: Sim, key: string): void {
   sim.configKey = key;
   sim.writeConfig();
 }

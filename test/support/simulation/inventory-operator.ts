@@ -12,8 +12,8 @@ import type { Context } from '../../../src/features/shared/context.ts';
 import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';
 import { createSimulatedContext, describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { AUDIT_BOUND, type InventorySimulation, WEEK } from './inventory.ts';
+import { watchDeletions } from './inventory-deletions.ts';
 import { checkPrunePreview } from './inventory-readers.ts';
-import { watchWants } from './inventory-wants.ts';
 import { switchToProcess } from './ports.ts';
 import { Process } from './process.ts';
 import { HOUR, MINUTE, type Simulation } from './simulation.ts';
@@ -29,7 +29,7 @@ type Sim = InventorySimulation;
 export async function run<T>(sim: Sim, name: string, useCase: (ctx: Context) => Promise<T>): Promise<T | undefined> {
   sim.trueTime += MINUTE;
   if (name !== 'serve' || sim.isVerbose) sim.log(name);
-  const assertWantsKept = watchWants(sim);
+  const assertWantsKept = watchDeletions(sim);
   const result = await runCommand(sim, useCase);
   if (!hasSucceeded(result)) sim.log(`    ${name} fails: ${describeFailure(result)}`);
   assertWantsKept();
@@ -43,7 +43,7 @@ export async function serve(sim: Sim): Promise<void> {
   sim.advice = problems.map(({ message, remedy }) => `${message}. ${remedy}`).join(' | ');
 }
 
-const getNextSlot = (sim: Sim): number =>
+export const getNextSlot = (sim: Sim): number =>
   createSchedule(WEEK / 1000, 'UTC')
     .next(new Date(sim.trueTime))
     .getTime();
@@ -88,9 +88,19 @@ export async function expectCallFromService(sim: Sim, causeLoss: (sim: Sim) => v
   await serve(sim);
 }
 
+function giveUpHarmed(sim: Sim): void {
+  for (const backup of sim.harmed) sim.givenUp.add(backup);
+}
+
+function acceptLoss(sim: Sim): Promise<unknown> {
+  giveUpHarmed(sim);
+  return run(sim, 'catch-up --accept-loss', (ctx) => acceptVaultLoss(ctx, {}));
+}
+
 /** Runs `prune` after its preview, and compares the two. */
 export async function prune(sim: Sim, damaged = false): Promise<void> {
   const previewed = await checkPrunePreview(sim, damaged);
+  if (damaged) giveUpHarmed(sim);
   const result = await run(sim, damaged ? 'prune --damaged' : 'prune', (ctx) => pruneBackups(ctx, { damaged }));
   const expired = result?.nodes[0]?.expired ?? [];
   // With `--damaged`, the real command first puts back what the second vault has.
@@ -146,7 +156,7 @@ const ACCEPTANCES: readonly Action[] = [
     /--accept-gap ([\w/-]+)/,
     (sim, gap = '') => run(sim, `prune --accept-gap ${gap}`, (ctx) => pruneBackups(ctx, { acceptGap: [gap] })),
   ],
-  [/--accept-loss/, (sim) => run(sim, 'catch-up --accept-loss', (ctx) => acceptVaultLoss(ctx, {}))],
+  [/--accept-loss/, acceptLoss],
   [/backup --node|a newer backup/, backUp],
   [/prune --damaged/, (sim) => prune(sim, true)],
   [/verify --all/, verifyAll],

@@ -153,7 +153,7 @@ function listBreaches(sim: Sim): Partial<Record<Report['controls'][number]['id']
   const isOfPeriod = ({ madeAt }: Made) => madeAt > trueTime - 30 * DAY && madeAt < trueTime - 3 * HOUR;
   const mustBeLocked = ({ madeAt }: Made) => madeAt > trueTime - (LOCK_DAYS - 1) * DAY;
   const isLocked = ({ parts }: Made) => vault instanceof VersionedStore && parts.every(({ key }) => vault.getLock(key));
-  const unmet = listCountWants(sim, sim.policy).filter((want) => listGood(sim, vault, want).length === 0);
+  const unmet = listCountWants(sim.listOwn(), sim.policy).filter((want) => listGood(sim, vault, want).length === 0);
   return {
     integrity: kept.find((each) => sim.judgeData(vault, each) === 'lost')?.id,
     'second-copy': kept.find((each) => isOfPeriod(each) && sim.judgeData(second, each) === 'lost')?.id,

@@ -29,10 +29,10 @@ export const listHaving = (sim: InventorySimulation, offset: number): Made[] =>
   sim.made.filter(({ participant }) => participant.after < offset && offset <= participant.to);
 
 /** The newest backups, and one of each month and year, by the time of its data. */
-export function listCountWants(sim: InventorySimulation, { keepLast, monthly, yearly = 0 }: Policy): Want[] {
-  const newestFirst = sim.listOwn().toReversed();
+export function listCountWants(oldestFirst: readonly Made[], { keepLast, monthly, yearly = 0 }: Policy): Want[] {
+  const newestFirst = oldestFirst.toReversed();
   const listPeriods = (count: number, nameLength: number) => {
-    const getName = ({ participant }: Made) => new Date(participant.dataAt).toISOString().slice(0, nameLength);
+    const getName = ({ dataDate }: Made) => dataDate.slice(0, nameLength);
     return [...Map.groupBy(newestFirst, getName)].slice(0, count).map(([what, backups]) => ({ what, backups }));
   };
   return [
@@ -42,15 +42,30 @@ export function listCountWants(sim: InventorySimulation, { keepLast, monthly, ye
   ];
 }
 
-function listWants(sim: InventorySimulation, policies: readonly (Policy | undefined)[]): Want[] {
+/** A backup that is lost replaces no other, so each policy applies to all backups, and again to the counted ones. */
+export function listWants(
+  sim: InventorySimulation,
+  policies: readonly (Policy | undefined)[],
+  isCounted: (backup: Made) => boolean,
+): Want[] {
+  const own = sim.listOwn();
+  const counted = own.filter(isCounted);
+  const tested = own.filter((backup) => backup === sim.newestTested);
+  const applyPolicy = (policy: Policy): Want[] => [
+    ...listCountWants(own, policy),
+    ...listCountWants(counted, policy),
+    ...listHistoryWants(sim, policy.historyDays),
+  ];
+
   return [
-    { what: 'any backup', backups: sim.listOwn() },
+    { what: 'any backup', backups: own },
+    { what: 'the newest restore test', backups: tested },
     ...Array.from(sim.held, (backup) => ({ what: `${backup.id}, which is on hold`, backups: [backup] })),
-    ...policies.flatMap((each) =>
-      each ? [...listCountWants(sim, each), ...listHistoryWants(sim, each.historyDays)] : [],
-    ),
+    ...policies.filter((policy) => policy !== undefined).flatMap(applyPolicy),
   ];
 }
+
+export const formatIds = (backups: readonly Made[]): string => backups.map(({ id }) => id).join(', ');
 
 const judgeFor = (sim: InventorySimulation, store: Store, { isHistory }: Want, backup: Made) =>
   sim.judge(store, backup, isHistory && [backup.participant]);
@@ -61,34 +76,12 @@ export const listGood = (sim: InventorySimulation, store: Store, want: Want): Ma
 
 /** Fails if a preview would remove the last good backup of a want. */
 export function assertMayExpire(sim: InventorySimulation, reader: string, ids: readonly string[]): void {
-  for (const want of listWants(sim, [sim.policy])) {
+  const isCounted = (backup: Made) => sim.judge(sim.vault, backup) !== 'lost';
+
+  for (const want of listWants(sim, [sim.policy], isCounted)) {
     const good = listGood(sim, sim.vault, want);
     const isWhole = (each: Made) => judgeFor(sim, sim.vault, want, each) === 'whole';
     if (good.some(isWhole) && good.every(({ id }) => ids.includes(id)))
-      sim.fail(LAST_COPY, `${reader} would remove ${good.map(({ id }) => id).join(', ')}, with ${want.what}`);
+      sim.fail(LAST_COPY, `${reader} would remove ${formatIds(good)}, with ${want.what}`);
   }
-}
-
-/** Call it before a command. The function that it returns fails if the command has removed a last good copy. */
-export function watchWants(sim: InventorySimulation): () => void {
-  const listWhole = (store: Store) => ({
-    store,
-    whole: new Set(sim.made.filter((each) => sim.judge(store, each) === 'whole')),
-    withHistory: new Set(sim.made.filter((each) => sim.judge(store, each, [each.participant]) === 'whole')),
-  });
-  const before = sim.stores.map(listWhole);
-  return () => {
-    for (const { store, whole, withHistory } of before) {
-      // Data outside the vault is deleted with the original.
-      const own = store === sim.second && sim.variant.kind === 'dumps' ? sim.secondPolicy : undefined;
-      // The newer data exists, although the second vault gets its reference only with the next copy.
-      const isReplaced = (each: Made) => store === sim.second && sim.variant.kind !== 'dumps' && sim.isExpired(each);
-      for (const want of listWants(sim, own ? [own] : [sim.policy, sim.earlierPolicy])) {
-        const had = want.backups.filter((each) => (want.isHistory ? withHistory : whole).has(each));
-        if (had.length === 0 || listGood(sim, store, want).length > 0) continue;
-        if (had.every(isReplaced) && listGood(sim, sim.vault, want).length > 0) continue;
-        sim.fail(LAST_COPY, `${store.url} has lost ${had.map(({ id }) => id).join(', ')}, with ${want.what}`);
-      }
-    }
-  };
 }

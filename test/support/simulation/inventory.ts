@@ -29,6 +29,11 @@ export interface Policy {
   readonly historyDays?: number;
 }
 
+export interface Policies {
+  readonly policy: Policy;
+  readonly secondPolicy?: Policy;
+}
+
 /** The ledger gets one offset in each hour. */
 export const toOffset = (time: number): number => Math.floor(time / HOUR);
 
@@ -53,6 +58,8 @@ export interface Made {
   readonly parts: readonly Part[];
   readonly participant: Part;
   readonly madeAt: number;
+  /** The time of its data, in ISO 8601. */
+  readonly dataDate: string;
 }
 
 /** An RDS snapshot or a pgBackRest backup. `needs`: those that an incremental backup builds on. */
@@ -100,6 +107,9 @@ export class InventorySimulation extends Simulation {
   readonly harmed = new Set<Made>();
   /** The backups whose manifests the operator has given up. */
   readonly forgotten = new Set<Made>();
+  /** The harmed backups whose remains the operator has given up. */
+  readonly givenUp = new Set<Made>();
+  newestTested: Made | undefined;
   failingListing: 'outside' | Store | undefined;
   /** While an import runs: the time of its dumps. */
   importedAt: number | undefined;
@@ -112,7 +122,7 @@ export class InventorySimulation extends Simulation {
   /** The problems that the last `serve` has printed, with their remedies. */
   advice = '';
 
-  constructor([seed, counts, isVerbose]: readonly [number, Record<string, number>, boolean], variant: Variant) {
+  constructor([seed, counts, isVerbose]: readonly [number, Record<string, number>, boolean], variant: Variant, fixed?: Policies) {
     const plain = { hasSnapshots: false, hasRestoreTests: false, keepLast: 2 };
     super(seed, counts, isVerbose, { nodes: [VALIDATOR], hasSecondVault: true, isEncrypted: true, ...plain });
     const { random } = this;
@@ -126,8 +136,9 @@ export class InventorySimulation extends Simulation {
     this.vault = createStore('vault');
     this.second = createStore('second');
     const history = variant.kind === 'RDS snapshots' ? {} : { historyDays: random.one([120, 240]) };
-    this.policy = { keepLast: 1 + random.below(3), monthly: 4 + random.below(3), yearly: 2, ...history };
-    this.secondPolicy = random.chance(0.5) ? { ...this.policy, keepLast: 4, monthly: 9 } : undefined;
+    this.policy = fixed?.policy ?? { keepLast: 1 + random.below(3), monthly: 4 + random.below(3), yearly: 2, ...history };
+    const longer = random.chance(0.5) ? { ...this.policy, keepLast: 4, monthly: 9 } : undefined;
+    this.secondPolicy = fixed === undefined ? longer : fixed.secondPolicy;
     this.writeConfig();
   }
 
@@ -176,8 +187,8 @@ export class InventorySimulation extends Simulation {
 
   override recordPut(store: Store, key: string): void {
     const manifestKey = key.replace('/tombstones/', '/manifests/');
-    const expired =
-      manifestKey === key ? undefined : this.listOwn().find(({ manifest }) => manifest.key === manifestKey);
+    const isExpiry = store === this.vault && manifestKey !== key;
+    const expired = isExpiry ? this.listOwn().find(({ manifest }) => manifest.key === manifestKey) : undefined;
     if (expired !== undefined) this.#expired.add(expired);
     const known = this.backups.size;
     super.recordPut(store, key);
@@ -188,7 +199,8 @@ export class InventorySimulation extends Simulation {
     const bytes = store.get(key)?.bytes;
     if (participant === undefined || bytes === undefined) throw new Error(`${backup.id} has no known capture`);
     const { id, node } = backup;
-    this.made.push({ id, node, manifest: { key, bytes }, parts, participant, madeAt: this.trueTime });
+    const dataDate = new Date(participant.dataAt).toISOString();
+    this.made.push({ id, node, manifest: { key, bytes }, parts, participant, madeAt: this.trueTime, dataDate });
   }
 
   /** The backups of the config's node. If a number was used twice, it belongs to the one whose manifest is there. */
