@@ -42,11 +42,15 @@ describe.each<[story: StoryName, bug: InventoryBugName, complaint: RegExp]>([
   ['restore tests end after two backups', 'the oldest tested backup is kept instead of the newest', /restore test$/],
   ['the only copy of some history rots in the second vault', 'the second vault deletes a damaged copy', /the remains/],
 ])('when %s', (story, bug, complaint) => {
-  test.each<Variant['stores']>(['folders', ...onlyInLongRun('buckets')])('%s keep what must stay', async (stores) => {
-    const inventory = { kind: 'dumps', stores, story } as const;
-    const { failures } = await simulator.run(listSeeds(1), { inventory, isVerbose: isSingleSeed });
-    expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
-  }, TIMEOUT_MS);
+  test.each<Variant['stores']>(['folders', ...onlyInLongRun('buckets')])(
+    '%s keep what must stay',
+    async (stores) => {
+      const inventory = { kind: 'dumps', stores, story } as const;
+      const { failures } = await simulator.run(listSeeds(1), { inventory, isVerbose: isSingleSeed });
+      expect(failures.slice(0, 3).map(formatFailure).join('\n\n')).toBe('');
+    },
+    TIMEOUT_MS,
+  );
 
   test(`the oracle fails if ${bug}`, async () => {
     const { failures } = await simulator.run([1], { bug, inventory: { kind: 'dumps', stores: 'folders', story } });

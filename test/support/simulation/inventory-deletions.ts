@@ -84,7 +84,9 @@ function assertCopiesKept(sim: Sim, { store, whole }: Contents, writesBefore: nu
   const written = new Set(sim.written.slice(writesBefore).flatMap((each) => (each.store === store ? each.key : [])));
   const wasDeleted = ({ key }: Part) => !store.has(key) || written.has(key);
 
-  const dropped = sim.listOwn().filter((each) => whole.has(each) && !sim.isExpired(each) && each.parts.some(wasDeleted));
+  const dropped = sim
+    .listOwn()
+    .filter((each) => whole.has(each) && !sim.isExpired(each) && each.parts.some(wasDeleted));
   if (dropped.length > 0)
     sim.fail(FOLLOWS_FIRST, `${store.url} has lost ${formatIds(dropped)}, which the first vault keeps`);
 }

@@ -48,7 +48,7 @@ function chooseVictim(sim: Sim, store = sim.vault): Made {
 
 type Harm = (sim: Sim, store: Store, key: string) => void;
 
-const remove: Harm = (sim, store, key) => {
+export const remove: Harm = (sim, store, key) => {
   if (store.delete(key)) sim.log(`    ${key} is deleted from ${store.url}`);
 };
 
@@ -93,7 +93,7 @@ function deleteOutsideData(sim: Sim): void {
   sim.log(`    ${name}, the data of ${id}, is deleted`);
 }
 
-async function hold(sim: Sim): Promise<Made> {
+export async function hold(sim: Sim): Promise<Made> {
   const backup = sim.random.one(listKept(sim).slice(-2));
   await run(sim, `hold ${backup.id}`, (ctx) => holdBackup(ctx, { backup: backup.id, reason: 'audit' }));
   sim.held.add(backup);

@@ -130,7 +130,8 @@ async function putBackFiles(sim: Sim): Promise<void> {
   }
 }
 
-const verifyAll = (sim: Sim) => run(sim, 'verify --all', (ctx) => verifyBackups(ctx, { sets: 'all', mode: 'bytes' }));
+export const verifyAll = (sim: Sim) =>
+  run(sim, 'verify --all', (ctx) => verifyBackups(ctx, { sets: 'all', mode: 'bytes' }));
 
 /** A file is changed if it is there, but with other bytes. */
 async function removeChangedCopies(sim: Sim): Promise<void> {

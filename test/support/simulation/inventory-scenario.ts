@@ -44,7 +44,11 @@ export async function runInventoryYears(
 }
 
 /** Plays each event once, in a random order, with ordinary weeks between. */
-async function playEvents(sim: InventorySimulation, { event: only, third }: InventoryYears, seed: number): Promise<void> {
+async function playEvents(
+  sim: InventorySimulation,
+  { event: only, third }: InventoryYears,
+  seed: number,
+): Promise<void> {
   const isInThird = (index: number) => third === undefined || (index + seed) % 3 === third;
   const events = Object.entries(INVENTORY_EVENTS).filter(
     ([name, { appliesTo, isSlow }], index) =>

@@ -4,8 +4,9 @@
  */
 
 import { AUDIT_BOUND, type InventorySimulation, type Policies, WEEK } from './inventory.ts';
-import { changeKey, type InventoryEvent, overwriteInPlace } from './inventory-events.ts';
-import { expectCall, getNextSlot, NOTIFIES, passWeeks, testKey } from './inventory-operator.ts';
+import { changeKey, hold, type InventoryEvent, overwriteInPlace, remove } from './inventory-events.ts';
+import { expectCall, getNextSlot, NOTIFIES, pass, passWeeks, prune, testKey, verifyAll } from './inventory-operator.ts';
+import { HOUR } from './simulation.ts';
 
 type Sim = InventorySimulation;
 
@@ -51,6 +52,28 @@ async function damageOnlyCopy(sim: Sim): Promise<void> {
   if (sim.alarms.size === 0) sim.fail(NOTIFIES, `the alarm has ended, although nobody gave up ${oldest.id}`);
 }
 
+/** The hold keeps the remains of the backup that is given up. */
+async function loseFileTwice(sim: Sim): Promise<void> {
+  const backup = await hold(sim);
+  const { key, bytes } = backup.participant;
+  const loseFile = async () => {
+    sim.calls = [];
+    for (const store of sim.stores) remove(sim, store, key);
+    await expectCall(sim, () => false);
+  };
+
+  await passWeeks(sim, 1);
+  sim.harmed.add(backup);
+  await loseFile();
+  await prune(sim, true);
+
+  await pass(sim, AUDIT_BOUND);
+  for (const store of sim.stores) store.put(key, { bytes, modifiedAt: new Date(sim.trueTime) });
+  await verifyAll(sim);
+  await pass(sim, HOUR);
+  await loseFile();
+}
+
 const SHORTEST = { keepLast: 1, monthly: 1 };
 
 /** All need dumps. */
@@ -72,6 +95,7 @@ export const INVENTORY_STORIES = {
     isTrouble: true,
     run: damageOnlyCopy,
   },
+  'a file that was given up is put back, and lost again': { policy: SHORTEST, isTrouble: true, run: loseFileTwice },
 } satisfies Record<string, Story>;
 
 export type StoryName = keyof typeof INVENTORY_STORIES;

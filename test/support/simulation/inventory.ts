@@ -122,7 +122,11 @@ export class InventorySimulation extends Simulation {
   /** The problems that the last `serve` has printed, with their remedies. */
   advice = '';
 
-  constructor([seed, counts, isVerbose]: readonly [number, Record<string, number>, boolean], variant: Variant, fixed?: Policies) {
+  constructor(
+    [seed, counts, isVerbose]: readonly [number, Record<string, number>, boolean],
+    variant: Variant,
+    fixed?: Policies,
+  ) {
     const plain = { hasSnapshots: false, hasRestoreTests: false, keepLast: 2 };
     super(seed, counts, isVerbose, { nodes: [VALIDATOR], hasSecondVault: true, isEncrypted: true, ...plain });
     const { random } = this;
@@ -136,7 +140,12 @@ export class InventorySimulation extends Simulation {
     this.vault = createStore('vault');
     this.second = createStore('second');
     const history = variant.kind === 'RDS snapshots' ? {} : { historyDays: random.one([120, 240]) };
-    this.policy = fixed?.policy ?? { keepLast: 1 + random.below(3), monthly: 4 + random.below(3), yearly: 2, ...history };
+    this.policy = fixed?.policy ?? {
+      keepLast: 1 + random.below(3),
+      monthly: 4 + random.below(3),
+      yearly: 2,
+      ...history,
+    };
     const longer = random.chance(0.5) ? { ...this.policy, keepLast: 4, monthly: 9 } : undefined;
     this.secondPolicy = fixed === undefined ? longer : fixed.secondPolicy;
     this.writeConfig();
