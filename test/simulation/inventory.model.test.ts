@@ -41,6 +41,7 @@ describe.each<[story: StoryName, bug: InventoryBugName, complaint: RegExp]>([
   ['the second vault has the shorter policy', 'the second vault drops what the first keeps', /the first vault keeps$/],
   ['restore tests end after two backups', 'the oldest tested backup is kept instead of the newest', /restore test$/],
   ['the only copy of some history rots in the second vault', 'the second vault deletes a damaged copy', /the remains/],
+  ['a file that was given up is put back, and lost again', 'an accepted loss outlasts a repair', /^nobody was called/],
 ])('when %s', (story, bug, complaint) => {
   test.each<Variant['stores']>(['folders', ...onlyInLongRun('buckets')])(
     '%s keep what must stay',

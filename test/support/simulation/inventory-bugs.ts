@@ -10,6 +10,7 @@ import { toHistoryBackup } from '../../../src/vault/history/backups.ts';
 import { recordScheduledPolicy } from '../../../src/vault/policy/state.ts';
 import { listKeptRows } from '../../../src/vault/reports/backups.ts';
 import { toLiveSet } from '../../../src/vault/retention/candidates.ts';
+import { omitRepaired } from '../../../src/vault/sets/accepted-losses.ts';
 import { replaceFunction } from './replace-function.ts';
 
 const WHOLE = { condition: 'whole', exists: true, isWhole: true } as const;
@@ -53,6 +54,7 @@ export const INVENTORY_BUGS = {
   'the oldest tested backup is kept instead of the newest': () =>
     replaceFunction(keepNewestTested, (real) => (view) => real({ ...view, usable: view.usable.toReversed() })),
   'the second vault deletes a damaged copy': () => replaceFunction(keepIfWantedWhole, () => () => []),
+  'an accepted loss outlasts a repair': () => replaceFunction(omitRepaired, () => (accepted) => [...accepted]),
   'no audit runs': () => replaceFunction(recordAudit, () => async () => undefined),
 };
 
