@@ -65,9 +65,9 @@ type Case = [bug: InventoryBugName, kind: Variant['kind'], event: string, compla
 
 test.each<Case>([
   ['history ignores what is missing', 'pgBackRest backups', LOST_DATA, /^history says/],
-  ['the report ignores what is missing', 'RDS snapshots', LOST_DATA, /^the report calls integrity met/],
-  ['retention ignores holds', 'dumps', 'a backup is held and released', /which is on hold$/],
   ...onlyInLongRun<Case>(
+    ['the report ignores what is missing', 'RDS snapshots', LOST_DATA, /^the report calls integrity met/],
+    ['retention ignores holds', 'dumps', 'a backup is held and released', /which is on hold$/],
     ['list ignores what is missing', 'dumps', 'a file is deleted', /^list calls/],
     ['hold ignores what is missing', 'RDS snapshots', LOST_DATA, /^hold would protect/],
     ['retention ignores what is missing', 'RDS snapshots', LOST_DATA, /^prune --dry-run keeps/],

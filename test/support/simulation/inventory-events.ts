@@ -131,10 +131,9 @@ async function deleteSlowly(sim: Sim): Promise<void> {
 
 /** Only the second vault has it, so nothing can put it back. */
 async function deleteLastCopy(sim: Sim): Promise<void> {
-  const wanted = listCountWants(sim.listOwn(), sim.secondPolicy ?? sim.policy).flatMap((want) =>
-    listGood(sim, sim.second, want).slice(0, 1),
-  );
-  const victim = wanted.find((each) => sim.isExpired(each));
+  const wants = listCountWants(sim.listOwn(), sim.secondPolicy ?? sim.policy);
+  const sole = wants.map((want) => listGood(sim, sim.second, want)).filter(({ length }) => length === 1);
+  const victim = sole.flat().find(sim.isExpired);
   if (victim === undefined) return;
   sim.harmed.add(victim);
   for (const { key } of victim.parts) remove(sim, sim.second, key);

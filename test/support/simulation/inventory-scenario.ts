@@ -59,7 +59,10 @@ async function playEvents(
   while (events.length > 0) {
     for (const [name, event] of events.splice(sim.random.below(events.length), 1)) await play(sim, name, event);
   }
-  if (only !== undefined) return;
+
+  // In the gate, the variants with folders play the last two events, because they are faster.
+  const isLeftToFolders = third !== undefined && sim.variant.stores === 'buckets';
+  if (only !== undefined || isLeftToFolders) return;
 
   if (isInThird(0)) await play(sim, 'the policy is shortened', SHORTENING);
   if (!isInThird(0) || third === undefined) await play(sim, 'the node is renamed', RENAME);
