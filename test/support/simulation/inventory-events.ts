@@ -165,8 +165,9 @@ async function emptySecondVault(sim: Sim): Promise<void> {
   for (const each of had) sim.harmed.add(each);
   for (const key of second.listKeys('')) second.delete(key);
   await checkReaders(sim);
-  // Data outside the vault is deleted with the original.
-  const isOver = (each: Made) => sim.judgeFiles(second, each) === 'whole' || (!hasDumps(sim) && sim.isExpired(each));
+  // Data outside the vault is deleted with the original, and a folder without a policy follows the first vault.
+  const followsFirst = !hasDumps(sim) || (!hasVersions(sim) && sim.secondPolicy === undefined);
+  const isOver = (each: Made) => sim.judgeFiles(second, each) === 'whole' || (followsFirst && sim.isExpired(each));
   await expectCall(sim, () => had.every(isOver));
 }
 
