@@ -77,7 +77,7 @@ async function listDamagedCopies({ vault, second, trust, clock, config }: Pass, 
     if (tombstone === undefined || manifest === undefined) continue;
 
     const recorded = listDamage(evidence, { seq }, 'second').map(({ file }) => file);
-    if (!isCopyGivenUp(accepted, tombstone, recorded)) copies.push({ manifest, recorded });
+    if (!isCopyGivenUp(accepted, tombstone, evidence)) copies.push({ manifest, recorded });
   }
 
   return copies;
@@ -125,20 +125,21 @@ async function recordInspection(
   const { vault, second, trust } = pass;
   const { node, seq } = manifest;
   const lost = files.damaged.map(({ key }) => key);
-  if (lost.length > 0) await accept(pass, manifest, [...new Set([...lost, ...recorded])]);
 
   const absent = new Set<string>();
   for (const key of lost) if ((await second.stat(key)) === undefined) absent.add(key);
 
   // Retention has nothing left to remove, so it would write no record.
-  if (listArtifacts(manifest).every(({ key }) => absent.has(key)))
-    await recordRemovals(openRemovalLog(vault, node, { trust, signer: await openSigner(pass) }), [seq]);
+  const isGone = listArtifacts(manifest).every(({ key }) => absent.has(key));
+  if (isGone) await recordRemovals(openRemovalLog(vault, node, { trust, signer: await openSigner(pass) }), [seq]);
 
-  // A listing shows a missing file. A changed one must stay on record, or it would count as whole.
-  const isOnlyMissing = lost.length > 0 && absent.size === lost.length;
-  const found = isOnlyMissing ? [{ kind: 'deleted', seq } as const] : toReadResults(seq, files);
+  // While a part of the copy is left, its damage stays on record, or the next read would report it as new.
+  const found = isGone ? [{ kind: 'deleted', seq } as const] : toReadResults(seq, files);
   const results = found.map((result): Result => ({ ...result, vault: 'second' }));
   await tryRecordResults(pass, 'prune', new Map([[node, results]]));
+
+  // This comes last, because damage that is recorded after an acceptance counts as new.
+  if (lost.length > 0) await accept(pass, manifest, [...new Set([...lost, ...recorded])]);
 }
 
 async function accept(pass: Pass, manifest: Manifest, lost: readonly string[]): Promise<void> {

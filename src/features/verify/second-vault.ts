@@ -88,8 +88,8 @@ function createVerifiedCopyReader(
   const readAccepted = memoizeFirstCall(() => readAcceptedLosses(pair.first, node, pair.trust));
 
   return async (manifest, tombstone, files) => {
-    const damaged = listDamage(pair.evidence, manifest, 'second').map(({ file }) => file);
-    const isGivenUp = damaged.length > 0 && isCopyGivenUp(await readAccepted(), tombstone, damaged);
+    const isDamaged = listDamage(pair.evidence, manifest, 'second').length > 0;
+    const isGivenUp = isDamaged && isCopyGivenUp(await readAccepted(), tombstone, pair.evidence);
 
     // The second account's retention leaves no record here, and references to snapshots go with the original.
     if (isSecondAccount || hasDataOutside(manifest)) return { isGivenUp };

@@ -12,7 +12,7 @@ import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isBlockDamage } from '../chain/block-evidence.ts';
-import { omitRepaired, readAcceptedLosses } from '../sets/accepted-losses.ts';
+import { readAcceptedLosses, selectInForce } from '../sets/accepted-losses.ts';
 import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';
@@ -33,7 +33,7 @@ export const damageCheck: VaultCheck = {
     const { damage, unreadable } = evidence;
     const statements =
       damage.length === 0 ? [] : await readAcceptedLosses(inspector.vault, node.name, await inspector.readTrust());
-    const accepted = omitRepaired(statements, evidence);
+    const accepted = await selectInForce(inspector.vault, statements, evidence);
     const current = damage.filter(
       ({ vault, seq, file }) =>
         (vault === 'first' || node.hasSecondVault !== false) && !isLossAccepted(accepted, seq, file),

@@ -1,14 +1,15 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { Defect } from '../../core/decision/condition.ts';
 import { getReadAt, listDamage } from '../../core/evidence/queries.ts';
-import type { Evidence } from '../../core/evidence/record.ts';
+import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
 import { toInstant } from '../../core/names.ts';
 import { ACCEPTED_LOSSES_PREFIX, AcceptedLoss, isLossAccepted } from '../../core/sets/accepted-loss.ts';
-import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
+import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
-import { putSigned } from '../documents.ts';
+import { putSigned, readIfIntact } from '../documents.ts';
+import { getTombstoneKey } from '../layout.ts';
 import { listKeys } from '../listing.ts';
 import { isKeyOfKind } from '../parse-key.ts';
 import { readIfTrusted, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
@@ -42,16 +43,20 @@ export async function readAcceptedLosses(vault: Vault, node: string, trust: Trus
 }
 
 /**
- * A repair ends the acceptance of a file's loss, so that a later loss is news. Since the statement, the first vault's
+ * A repair ends the acceptance of a file's loss, so that a later loss is news. Since the statement, this vault's
  * backup was then read whole, or the file's damage was recorded anew. Neither says anything about data outside the vault.
  */
-export function omitRepaired(accepted: readonly AcceptedLoss[], evidence: Evidence): AcceptedLoss[] {
+export function omitRepaired(
+  accepted: readonly AcceptedLoss[],
+  evidence: Evidence,
+  role: VaultRole = 'first',
+): AcceptedLoss[] {
   return accepted.map((statement) => {
     const { seq, lost, at } = statement;
     const isLater = (time: Date | undefined): boolean => time !== undefined && time > new Date(at);
 
-    const wasReadWhole = isLater(getReadAt(evidence, { seq }));
-    const newDamage = listDamage(evidence, { seq }).filter((damage) => isLater(new Date(damage.at)));
+    const wasReadWhole = isLater(getReadAt(evidence, { seq }, role));
+    const newDamage = listDamage(evidence, { seq }, role).filter((damage) => isLater(new Date(damage.at)));
     const wasRepaired = (about: string): boolean =>
       isKeyOfKind(about, 'artifact', 'chunk') && (wasReadWhole || newDamage.some(({ file }) => file === about));
 
@@ -60,15 +65,39 @@ export function omitRepaired(accepted: readonly AcceptedLoss[], evidence: Eviden
 }
 
 /** A statement names no vault. One from before the backup's tombstone is about the first, and gives up no copy. */
-export const selectAboutCopy = (accepted: readonly AcceptedLoss[], tombstone: Tombstone | undefined): AcceptedLoss[] =>
-  tombstone === undefined ? [] : accepted.filter(({ at }) => Date.parse(at) >= Date.parse(tombstone.expiredAt));
+const isAboutCopy = ({ at }: AcceptedLoss, tombstone: Tombstone | undefined): boolean =>
+  tombstone !== undefined && Date.parse(at) >= Date.parse(tombstone.expiredAt);
 
-/** Whether a person has accepted the loss of these files, of which there is at least one, in the second vault. */
-export function isCopyGivenUp(
+/** The statements about a backup's copy, without the files that were repaired since. */
+export function selectAboutCopy(
   accepted: readonly AcceptedLoss[],
-  tombstone: Tombstone,
-  files: readonly string[],
-): boolean {
-  const byPerson = selectAboutCopy(accepted, tombstone).filter(({ by }) => by !== undefined);
+  tombstone: Tombstone | undefined,
+  evidence: Evidence,
+): AcceptedLoss[] {
+  const own = accepted.filter((statement) => statement.seq === tombstone?.seq && isAboutCopy(statement, tombstone));
+  return omitRepaired(own, evidence, 'second');
+}
+
+/** Applies `omitRepaired` for the vault that each statement is about. Reads a tombstone only for a damaged copy. */
+export async function selectInForce(
+  vault: Vault,
+  accepted: readonly AcceptedLoss[],
+  evidence: Evidence,
+): Promise<AcceptedLoss[]> {
+  const inForce = await mapConcurrent(accepted, async (statement) => {
+    const { node, seq } = statement;
+    const hasDamagedCopy = listDamage(evidence, { seq }, 'second').length > 0;
+    const tombstone = hasDamagedCopy ? await readIfIntact(vault, getTombstoneKey(node, seq), Tombstone) : undefined;
+
+    return omitRepaired([statement], evidence, isAboutCopy(statement, tombstone?.value) ? 'second' : 'first');
+  });
+
+  return inForce.flat();
+}
+
+/** Whether a person has accepted all of a copy's recorded damage, of which there is some. */
+export function isCopyGivenUp(accepted: readonly AcceptedLoss[], tombstone: Tombstone, evidence: Evidence): boolean {
+  const files = listDamage(evidence, tombstone, 'second').map(({ file }) => file);
+  const byPerson = selectAboutCopy(accepted, tombstone, evidence).filter(({ by }) => by !== undefined);
   return files.length > 0 && files.every((file) => isLossAccepted(byPerson, tombstone.seq, file));
 }

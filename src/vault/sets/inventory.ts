@@ -3,6 +3,7 @@ import { findTimeForHolds } from '../../core/decision/clock.ts';
 import { assessBackup, type BackupAnswers, type Observations } from '../../core/decision/condition.ts';
 import { decidePresence, type FilesLeft, findFilesLeft, type Presence } from '../../core/decision/presence.ts';
 import { addResults } from '../../core/evidence/add-results.ts';
+import { listDamage } from '../../core/evidence/queries.ts';
 import type { Result, VaultRole } from '../../core/evidence/record.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, toInstant } from '../../core/names.ts';
@@ -131,11 +132,27 @@ export async function takeInventory(request: InventoryRequest): Promise<Inventor
   const hasLoss = found.some((row) => row.presence.answer !== 'no' && row.isWhole === false);
   const accepted = hasLoss ? omitRepaired(await readAcceptedLosses(firstVault ?? vault, node, trust), evidence) : [];
   const rows = found.map((row) =>
-    markAcceptedLosses(row, role === 'first' ? accepted : selectAboutCopy(accepted, row.stored.tombstone?.value)),
+    role === 'first' ? markAcceptedLosses(row, accepted) : markAcceptedInCopy(row, accepted, evidence),
   );
 
   const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
   return { request, role, network, rows, log, summary, objects, evidence, catalogue };
+}
+
+/** A loss in both vaults that was accepted before the backup expired stays accepted, but does not give up the copy. */
+function markAcceptedInCopy(row: BackupRow, accepted: readonly AcceptedLoss[], evidence: StoredEvidence): BackupRow {
+  const tombstone = row.stored.tombstone?.value;
+  if (tombstone === undefined || accepted.length === 0) return row;
+
+  const marked = markAcceptedLosses(row, selectAboutCopy(accepted, tombstone, evidence));
+  const known = listDamage(evidence, { seq: row.seq }, 'second')
+    .filter(({ at }) => Date.parse(at) < Date.parse(tombstone.expiredAt))
+    .filter(({ file }) => isLossAccepted(accepted, row.seq, file));
+  const defects = marked.defects.map((defect) =>
+    known.some(({ file }) => file === defect.about) ? { ...defect, isAccepted: true } : defect,
+  );
+
+  return { ...marked, defects };
 }
 
 function markAcceptedLosses(row: BackupRow, accepted: readonly AcceptedLoss[]): BackupRow {
