@@ -2,6 +2,7 @@
 
 import { mergeGoodSpans } from '../history/links.ts';
 import { subtractSpans } from '../history/range.ts';
+import { PERIODS } from '../sets/retention-policy.ts';
 import { assumeWhole, listWanted } from './decide.ts';
 import type { NodeFacts } from './facts.ts';
 import { createView, type Kept, type View } from './view.ts';
@@ -12,7 +13,6 @@ export function findWantedCopies(facts: NodeFacts, gone: ReadonlySet<number>): S
   const complete = assumeWhole(remaining, gone);
 
   const served = listWanted(remaining).flat();
-  const periods = new Set(served.flatMap(({ reason }) => (reason.code === 'period' ? reason.period : [])));
 
   const isUnserved = ({ seq, reason }: Kept): boolean => {
     switch (reason.code) {
@@ -23,7 +23,7 @@ export function findWantedCopies(facts: NodeFacts, gone: ReadonlySet<number>): S
       case 'on-hold':
         return true;
       case 'period':
-        return !periods.has(reason.period);
+        return !isPeriodServed(facts, served, seq, reason.period);
       case 'history-range':
         return hasOnlyCopyOfRange(complete, seq, gone);
       case 'history-range-unknown':
@@ -38,6 +38,17 @@ export function findWantedCopies(facts: NodeFacts, gone: ReadonlySet<number>): S
 
   const wanted = listWanted(complete).flat();
   return new Set(wanted.filter((kept) => gone.has(kept.seq) && isUnserved(kept)).map(({ seq }) => seq));
+}
+
+/** An imported dump also stands for the month of its manifest, but it replaces no backup with that month's data. */
+function isPeriodServed(facts: NodeFacts, served: readonly Kept[], goneSeq: number, period: string): boolean {
+  const hasDataOfPeriod = (seq: number): boolean => {
+    const dataTime = facts.backups.find((backup) => backup.seq === seq)?.dataTime;
+    return dataTime === undefined || PERIODS.some(({ format }) => format(facts.calendar, dataTime) === period);
+  };
+
+  const standing = served.filter(({ reason }) => reason.code === 'period' && reason.period === period);
+  return standing.some(({ seq }) => hasDataOfPeriod(seq) || !hasDataOfPeriod(goneSeq));
 }
 
 /** Positions that a backup from before the period had are older than the period, and do not count. */
