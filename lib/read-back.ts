@@ -1,4 +1,5 @@
 import { Duration, Stack } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { type ReadBackSettings, readBack } from '../lambdas/read-back/contract.ts';
 import { AUDITS_PREFIX } from '../src/core/audit.ts';
@@ -20,7 +21,8 @@ const fitIntoEnvironment = (settings: ReadBackSettings): ReadBackSettings =>
 
 /** Every hour, as far as it is due: audits the vault, reads the backups back from both vaults, and records the results. */
 export class ReadBack extends Construct {
-  constructor(scope: Construct, id: string, storage: Storage, settings: ReadBackSettings) {
+  /** `scheduleRole` is shared, because a stack is limited to 500 resources. */
+  constructor(scope: Construct, id: string, storage: Storage, settings: ReadBackSettings, scheduleRole: Role) {
     super(scope, id);
     const { lambda } = new StepLambda(this, 'Read', {
       step: readBack,
@@ -45,6 +47,7 @@ export class ReadBack extends Construct {
     scheduleHourlyCall(this, 'lambda:InvokeFunction', lambda.functionArn, {
       description: `Ledgerhold: reads the backups of ${storage.network} back`,
       because: 'The schedule starts the read-back.',
+      sharedRole: scheduleRole,
     });
   }
 }

@@ -27,6 +27,8 @@ interface SchedulePurpose {
   readonly input?: string;
   /** Default: the scope of its role. */
   readonly scheduleScope?: Construct;
+  /** Default: a new role. */
+  readonly sharedRole?: Role;
 }
 
 /** Calls the target `arn` every hour. `action`: the permission that this needs. */
@@ -34,9 +36,12 @@ export function scheduleHourlyCall(
   scope: Construct,
   action: string,
   arn: string,
-  { description, because, input = '{}', scheduleScope = scope }: SchedulePurpose,
+  { description, because, input = '{}', scheduleScope = scope, sharedRole }: SchedulePurpose,
 ): Role {
-  const role = createScheduleRole(scope, { because, actions: [action], resources: [arn] });
+  const grant: Grant = { because, actions: [action], resources: [arn] };
+  if (sharedRole !== undefined) addRolePermission(sharedRole, grant);
+  const role = sharedRole ?? createScheduleRole(scope, grant);
+
   new CfnSchedule(scheduleScope, 'Schedule', {
     description,
     scheduleExpression: 'rate(1 hour)',

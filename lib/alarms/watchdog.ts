@@ -34,8 +34,8 @@ const MAX_NAMED_SECRETS = 300;
 
 /** The Lambda that checks the vault every 5 minutes. It never writes to the vault or starts a run. */
 export class Watchdog extends StepLambda<typeof watchdog> {
+  readonly scheduleRole: Role;
   readonly #network: string;
-  readonly #scheduleRole: Role;
   #canDescribeSnapshots = false;
   #canDescribeAllSecrets = false;
   #secretCount = 0;
@@ -62,7 +62,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
     this.#network = storage.network;
     // No retries: the next scheduled invocation takes the same measurements.
     this.lambda.configureAsyncInvoke({ retryAttempts: 0, maxEventAge: Duration.minutes(5) });
-    this.#scheduleRole = createScheduleRole(this, {
+    this.scheduleRole = createScheduleRole(this, {
       because: 'The schedule calls the watchdog.',
       actions: ['lambda:InvokeFunction'],
       resources: [this.lambda.functionArn],
@@ -84,7 +84,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
       flexibleTimeWindow: { mode: 'OFF' },
       target: {
         arn: this.lambda.functionArn,
-        roleArn: this.#scheduleRole.roleArn,
+        roleArn: this.scheduleRole.roleArn,
         input: Stack.of(this).toJsonString({
           network: this.#network,
           stack: Stack.of(this).stackName,

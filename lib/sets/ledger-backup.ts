@@ -192,8 +192,9 @@ export class LedgerBackup extends Construct {
     // A policy for snapshots keeps all the backups that can be read.
     const keptFiles = keep.onlyWithSnapshots === true ? {} : keep;
     const retention = { keep: keptFiles, own, timeZone, pruningWindows, second: props.secondRetention };
+    const readBack = { bytesPerDay, earlierKeys, retention, second: place };
     if (props.storage === undefined)
-      new ReadBack(this, 'ReadBack', this.storage, { bytesPerDay, earlierKeys, retention, second: place });
+      new ReadBack(this, 'ReadBack', this.storage, readBack, this.watch.watchdog.scheduleRole);
     const { bucket, bucketKey: key, lock } = this.storage;
     if (props.storage === undefined && lock.renew === true)
       new RenewLocks(this, { network, bucket, key, prefix: `${network}/`, lock, topics: this.watch.topics });
