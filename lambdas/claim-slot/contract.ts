@@ -2,20 +2,27 @@ import * as z from 'zod';
 import { Fence } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { NotASlot, Run, RunRequest } from '../../src/core/sets/run.ts';
+import { parseRdsAddress } from '../../src/core/snapshots/snapshots.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
-/** The nodes in RDS that may have a successor synchronizer, and their archives. */
+const RdsSource = z.string().transform((at) => ({ id: parseRdsAddress(at)?.id ?? at, at }));
+
+/**
+ * The nodes in RDS that may have a successor synchronizer, and their archives. No name is repeated, so that this fits
+ * into a Lambda's environment whenever the group's sources do.
+ */
 export const UpgradingNodes = z.array(
   z.object({
     node: z.string(),
-    /** The node whose probe reads the databases. */
-    probedNode: z.string(),
-    /** By component: the RDS identifier, and the address that receipts record. */
-    sources: z.record(z.string(), z.object({ id: z.string(), at: z.string() })),
+    /** The node whose probe reads the databases. Default: this one. */
+    probedNode: z.string().optional(),
+    /** By component: the RDS identifier, and the address that receipts record. A snapshot's address has both. */
+    sources: z.record(z.string(), z.union([RdsSource, z.object({ id: z.string(), at: z.string() })])),
   }),
 );
 export type UpgradingNodes = z.infer<typeof UpgradingNodes>;
+export type WrittenUpgradingNodes = z.input<typeof UpgradingNodes>;
 
 /** The variable with `UpgradingNodes` as JSON. Only a stack that has such nodes sets it. */
 export const UPGRADING_NODES = 'UPGRADING_NODES';

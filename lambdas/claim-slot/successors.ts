@@ -14,7 +14,7 @@ export async function omitNotStarted(run: Run, vault: Vault, ports: SuccessorPor
   const upgrading = ports?.nodes.find(({ node }) => node === run.node);
   if (ports === undefined || upgrading === undefined) return run;
 
-  const probe = ports.openProbe(run.network, upgrading.probedNode);
+  const probe = ports.openProbe(run.network, upgrading.probedNode ?? run.node);
   const databases = run.components.flatMap((part): SurveyedDatabase[] => {
     const source = upgrading.sources[part.component];
     if (source === undefined) return [];

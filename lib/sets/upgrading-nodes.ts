@@ -1,5 +1,5 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import type { UpgradingNodes } from '../../lambdas/claim-slot/contract.ts';
+import type { WrittenUpgradingNodes } from '../../lambdas/claim-slot/contract.ts';
 import type { BackupNode } from '../../src/config/backup-nodes.ts';
 import { getProbeName } from '../../src/core/probe.ts';
 import { mayHaveSuccessor } from '../../src/core/sets/generations.ts';
@@ -15,27 +15,26 @@ export function listUpgradingNodes(
   storage: Storage,
   nodes: readonly BackupNode[],
   captures: CaptureSources,
-): UpgradingNodes {
+): WrittenUpgradingNodes {
   return nodes.flatMap(({ run: { node, components } }) => {
     if (!mayHaveSuccessor(components)) return [];
 
-    const upgrading: UpgradingNodes[number] = { node, probedNode: node, sources: {} };
+    const upgrading: WrittenUpgradingNodes[number] = { node, sources: {} };
     for (const [component, source] of Object.entries(captures[node] ?? {})) {
       if ('rds' in source) {
-        const rds = toRdsRef(source.rds);
-        upgrading.sources[component] = { id: rds.id, at: formatRdsAddress(rds) };
+        upgrading.sources[component] = formatRdsAddress(toRdsRef(source.rds));
       } else if ('dump' in source && source.dump.database.rds !== undefined) {
         upgrading.sources[component] = { id: source.dump.database.rds.id, at: source.dump.at };
         upgrading.probedNode = source.dump.database.rds.node;
       }
     }
 
-    return listProbedNodes(storage).includes(upgrading.probedNode) ? upgrading : [];
+    return listProbedNodes(storage).includes(upgrading.probedNode ?? node) ? upgrading : [];
   });
 }
 
-export function allowAskingProbes(role: Role, storage: Storage, upgrading: UpgradingNodes): void {
-  const names = upgrading.map(({ probedNode }) => getProbeName(storage.network, probedNode, sha256));
+export function allowAskingProbes(role: Role, storage: Storage, upgrading: WrittenUpgradingNodes): void {
+  const names = upgrading.map(({ node, probedNode = node }) => getProbeName(storage.network, probedNode, sha256));
   const arns = names.map((name) => formatArn(storage, 'lambda', `function:${name}`));
   allowInvoking(role, arns, 'It asks a node’s probe whether a successor synchronizer has started.');
 }

@@ -36,8 +36,10 @@ test('the first step of a backup may ask only the probe of a node with several s
   const variables = listOfStep('AWS::Lambda::Function').map((each) => each.Environment.Variables[UPGRADING_NODES]);
 
   expect(variables.flatMap((each) => UpgradingNodes.parse(JSON.parse(each)))).toMatchObject([
-    { node: 'two', probedNode: 'two', sources: { new: { id: 'new', at: 'rds:instance:new' } } },
+    { node: 'two', sources: { new: { id: 'new', at: 'rds:instance:new' } } },
     { node: 'two-archive', probedNode: 'two', sources: { new: { id: 'new' } } },
   ]);
+  // Groups are sized for one identifier of each database in a Lambda's environment.
+  expect(variables.join()).toContain('{"node":"two","sources":{"old":"rds:instance:old","new":"rds:instance:new"}}');
   expect(JSON.stringify(listOfStep('AWS::IAM::Policy')).match(/_Probe_[^"]+/g)).toEqual(['_Probe_two', '_Probe_two']);
 });
