@@ -6,6 +6,9 @@ import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
+/** The name of the task state with the snapshot copies that the last call saw. */
+export const SEEN_COPIES = 'all.snapshot-copies';
+
 export const CopiesStopped = defineError('CopiesStopped', 'external', (nodes: readonly string[]) => [
   `the second vault has no recent backup of ${nodes.join(', ')}`,
   'Check the backups and the copy workflow in the first account. If you have removed such a node, deploy this stack again.',

@@ -11,13 +11,14 @@ import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { recordAudit } from '../../src/vault/audit/schedule.ts';
 import { HISTORY } from '../../src/vault/chain/history.ts';
 import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
-import { describeLosses } from '../../src/vault/checks/loss.ts';
+import { describeLosses, formatNames } from '../../src/vault/checks/loss.ts';
 import { readSnapshotCopyRecord } from '../../src/vault/copies/usable-copy.ts';
 import { getTombstoneKey } from '../../src/vault/layout.ts';
 import { findHeadSeq } from '../../src/vault/manifest-log.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../../src/vault/manifests.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { CopiesLost, CopiesStopped, type watchCopies } from './contract.ts';
+import { recordSnapshotCopies } from './snapshot-copies.ts';
 
 export interface WatchCopiesPorts {
   /** The second vault. */
@@ -34,7 +35,12 @@ export async function run(
 ): Promise<OutputOf<typeof watchCopies>> {
   const lost = await auditOwnVault(audit, vault, clock);
   if (lost !== undefined) throw new CopiesLost(lost, functionName);
-  // RDS is asked once, and only if a backup has snapshots.
+
+  const incomplete = await recordSnapshotCopies(vault, copies, audit.acceptsLosses === true);
+  if (incomplete.length > 0)
+    throw new CopiesLost(`snapshot copies of ${formatNames(incomplete)} were deleted in this account`, functionName);
+
+  // All nodes share one listing, which is made only if a backup has snapshots.
   let listing: ReturnType<CopyStore['list']> | undefined;
   const ports = { vault, clock, copies: { list: () => (listing ??= copies.list()) } };
   const stopped = await mapConcurrent(nodes, async ({ node, everySeconds, chain }) => {

@@ -1,10 +1,11 @@
 import { Duration } from 'aws-cdk-lib';
 import { ComparisonOperator, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
 import type { Construct } from 'constructs';
-import { watchCopies } from '../../lambdas/watch-copies/contract.ts';
+import { SEEN_COPIES, watchCopies } from '../../lambdas/watch-copies/contract.ts';
 import { getRunbookPath } from '../../src/core/alarms/alarms.ts';
 import { AUDITS_PREFIX } from '../../src/core/audit.ts';
 import { getAlarmName } from '../../src/core/deployed-names.ts';
+import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import type { InputOf } from '../../src/core/step.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
 import { addWarmUp, createSchedulesLast } from '../first-deployment.ts';
@@ -41,6 +42,11 @@ export class WatchCopies extends StepLambda<typeof watchCopies> {
         });
         allowListingCopies(role);
         allowRecording(role, vault, `${AUDITS_PREFIX}own/*`, 'It records its audits.');
+        addRolePermission(role, {
+          because: 'It records the snapshot copies that it has seen, to notice when one is deleted.',
+          actions: ['s3:PutObject'],
+          resources: [vault.bucket.arnForObjects(`${vault.prefix}${COPY_DRILLS_PREFIX}${SEEN_COPIES}/*`)],
+        });
       },
     });
     scheduleHourlyCall(this, 'lambda:InvokeFunction', this.lambda.functionArn, {

@@ -2,6 +2,7 @@ import type { RDSClient } from '@aws-sdk/client-rds';
 import { getSnapshotCopyPattern } from '../../core/deployed-names.ts';
 import { parseCopiedSetFromTags } from '../../core/snapshots/copies.ts';
 import { type CopyStore, KEEP_TAG, type StoredCopy } from '../../core/snapshots/copy-retention.ts';
+import { COPYING } from '../../core/snapshots/rds.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
 import { toTagRecord } from './describe.ts';
 import { deleteSnapshot, listManualSnapshots } from './janitor.ts';
@@ -10,14 +11,15 @@ import { deleteSnapshot, listManualSnapshots } from './janitor.ts';
 export function createCopyStore(client: RDSClient, network: string): CopyStore {
   const namePattern = new RegExp(`^${getSnapshotCopyPattern(network).replaceAll('?', '[0-9a-f]')}$`);
   return {
-    list: async () => {
+    list: async (options) => {
       const copies: StoredCopy[] = [];
       for await (const snapshot of listManualSnapshots(client)) {
         const { kind, id = '', status, source, createdAt, originalCreatedAt } = snapshot;
         const tags = toTagRecord(snapshot.tags);
         const set = parseCopiedSetFromTags(tags);
         if (!namePattern.test(id) || tags[TAG.network] !== network || set === undefined) continue;
-        if (status !== 'available' || source === undefined || createdAt === undefined) continue;
+        const isListed = status === 'available' || (status === COPYING && options?.includesCopying === true);
+        if (!isListed || source === undefined || createdAt === undefined) continue;
         const takenAt = originalCreatedAt ?? createdAt;
         const backup = { ...set, slot: tags[TAG.slot], isPinned: KEEP_TAG in tags };
         copies.push({ kind, id, source, copiedAt: createdAt, takenAt, ...backup });

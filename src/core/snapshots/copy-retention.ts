@@ -25,7 +25,8 @@ export interface StoredCopy extends BackupCopy {
 
 /** The finished copies of one network. Rejects with `SnapshotsUnavailable`. */
 export interface CopyStore {
-  list(): Promise<readonly StoredCopy[]>;
+  /** `includesCopying`: also those that RDS is making, or is copying for a restore. */
+  list(options?: { readonly includesCopying: boolean }): Promise<readonly StoredCopy[]>;
   remove(copy: StoredCopy): Promise<SnapshotRemoval>;
 }
 

@@ -141,7 +141,7 @@ function checkAuditRuns(found: VaultLosses, now: Date, isOnAws: boolean): CheckF
 
 const MAX_NAMES = 5;
 
-const formatNames = (names: readonly string[]): string =>
+export const formatNames = (names: readonly string[]): string =>
   `${names.slice(0, MAX_NAMES).join(', ')}${names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''}`;
 
 const getNodeName = ({ node, key }: Loss): string | undefined => {

@@ -283,6 +283,33 @@ describe('the second account’s own check', () => {
     await expect(watch()).rejects.toThrow('toy-1');
   });
 
+  test('a retired node’s deleted snapshot copy is reported until that is accepted', async () => {
+    const watchRetired = (more = {}) => watch('toy-1', { nodes: [], ...more });
+    await liveDays('manual');
+    await watchRetired();
+
+    fixture.there.state.clusterSnapshots.clear();
+    await expect(watchRetired()).rejects.toMatchObject({ name: 'CopiesLost' });
+    await expect(watchRetired()).rejects.toThrow('snapshot copies of toy-1/1 were deleted');
+
+    await watchRetired({ acceptsLosses: true });
+    await expect(watchRetired()).resolves.toEqual({});
+  });
+
+  test('a snapshot copy is not lost if retention has removed it, or if its backup has expired', async () => {
+    await liveDays('manual', 'manual', 'manual');
+    await watch();
+    expect(await prune({ keepLast: 2 })).toMatchObject({ removed: 2 });
+    await expect(watch()).resolves.toEqual({});
+
+    await expireInFirstVault(2);
+    await copyFiles();
+    const store = createCopyStore(fixture.there.client(), 'toy-net');
+    for (const copy of await store.list()) if (copy.seq === 2) await store.remove(copy);
+    expect(listCopiedBackups()).toEqual(['toy-1/3']);
+    await expect(watch()).resolves.toEqual({});
+  });
+
   test('off-site monitoring fails if a backup’s files arrive without its RDS snapshots', async () => {
     await liveDays('manual');
     fixture.pass(2 * DAY);
