@@ -1,11 +1,15 @@
 import { Annotations, Stage } from 'aws-cdk-lib';
-import { CfnManagedPolicy, CfnPolicy } from 'aws-cdk-lib/aws-iam';
+import { CfnManagedPolicy, CfnPolicy, Role } from 'aws-cdk-lib/aws-iam';
 import type { IConstruct } from 'constructs';
 import { readProperties } from './roles.ts';
 
 /** From "IAM and AWS STS quotas", without white space. An identity's inline policies count together. */
 export const INLINE_LIMITS = { Roles: 10_240, Users: 2_048, Groups: 5_120 };
 const MANAGED_LIMIT = 6_144;
+/** IAM's default quota for a role. */
+export const MAX_MANAGED_POLICIES = 10;
+/** The most to which AWS raises that quota. */
+const MAX_RAISED_POLICIES = 25;
 
 const USE_OWN_ROLE =
   'Give the grant to a role of this app, and let people assume that role: see "Identity Center" in docs/cdk.md.';
@@ -48,6 +52,26 @@ function fillJoinedPart(part: unknown, index: number): unknown {
 /** The size of a resolved policy, or of a part of one, once it is deployed. */
 export const estimatePolicyCharacters = (policy: unknown): number =>
   JSON.stringify(fillIntrinsics(policy ?? '')).length;
+
+/**
+ * Says at synthesis if `granted` managed policies, and those into which CDK moves what overflows a role's inline policy,
+ * exceed the quota.
+ */
+export function watchPolicyCount(scope: IConstruct, identity: IConstruct, granted: number): void {
+  const validate = (): [] => {
+    const children = identity instanceof Role ? identity.node.children : [];
+    const count = granted + children.filter(({ node }) => node.id.startsWith('OverflowPolicy')).length;
+    if (count <= MAX_MANAGED_POLICIES) return [];
+
+    const raise = count <= MAX_RAISED_POLICIES ? `raise IAM's quota of ${MAX_MANAGED_POLICIES} for a role, or ` : '';
+    const text = `${identity.node.path} needs ${count} managed policies to restore: ${raise}split the network`;
+    // An app that released versions pass with `--strict` gets only a note.
+    const add = granted > MAX_MANAGED_POLICIES ? 'addWarningV2' : 'addInfoV2';
+    Annotations.of(scope)[add]('ledgerhold:policy-quota', text);
+    return [];
+  };
+  scope.node.addValidation({ validate });
+}
 
 const watched = new WeakMap<IConstruct, Set<IConstruct>>();
 

@@ -5,7 +5,8 @@ import type { Config } from '../../src/config/schema.ts';
 import { ECS_STOP_TAG, listEcsServices } from '../../src/core/restore/deployments.ts';
 import type { CommonNodeProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import type { Permission } from './restore-grants.ts';
+import { findCommonPrefix } from './fleet-grants.ts';
+import { estimateCharacters, type Permission } from './restore-grants.ts';
 
 const isServiceList = (value: unknown): boolean =>
   Array.isArray(value) &&
@@ -41,6 +42,9 @@ export interface EcsPermissions {
   readonly shared: readonly Permission[];
 }
 
+/** The clusters are in one statement, which shares a managed policy with others. */
+const MAX_CLUSTER_CHARACTERS = 4_000;
+
 /** The permissions to stop and start the nodes' ECS services. Names in `nodes` may be tokens. */
 export function buildEcsPermissions(
   scope: Construct,
@@ -57,7 +61,11 @@ export function buildEcsPermissions(
     return [...new Set(arns)];
   };
   const services = listArns('ecs', (cluster, name) => `service/${cluster}/${name}`);
-  const clusters = listArns('ecs', (cluster) => `cluster/${cluster}`);
+  const named = listArns('ecs', (cluster) => `cluster/${cluster}`);
+  const common = findCommonPrefix(deployments.map(({ cluster }) => cluster));
+  const clusters =
+    estimateCharacters(named) <= MAX_CLUSTER_CHARACTERS ? named : listArns('ecs', () => `cluster/${common}*`);
+
   // The condition also holds for the requests that have no tags.
   const onlyOurTag = { 'ForAllValues:StringEquals': { 'aws:TagKeys': [ECS_STOP_TAG] } };
   // ECS Exec would open a shell in the node's container.

@@ -18,7 +18,7 @@ export function listSharedOldPatterns(databases: readonly GrantedDatabase[]): st
   return ['db', 'cluster'].map((kind) => `${kind}:${prefix}*-old-??????`);
 }
 
-function findCommonPrefix(names: readonly string[]): string {
+export function findCommonPrefix(names: readonly string[]): string {
   if (names.some((name) => Token.isUnresolved(name))) return '';
 
   let [prefix = ''] = names;

@@ -20,7 +20,13 @@ import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
 import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
 import { listBucketKeyArns } from '../bucket-encryption.ts';
 import { buildViaServiceCondition, formatAnyKeyArn, formatArn, isDefinedInApp } from '../grants.ts';
-import { estimatePolicyCharacters, INLINE_LIMITS, watchPolicyLimits } from '../policy-limits.ts';
+import {
+  estimatePolicyCharacters,
+  INLINE_LIMITS,
+  MAX_MANAGED_POLICIES,
+  watchPolicyCount,
+  watchPolicyLimits,
+} from '../policy-limits.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import type { SecondPlace } from '../second-vault-location.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
@@ -140,8 +146,6 @@ function addPermissions(grantee: IGrantable, storage: Storage, permissions: read
 const SPARE_CHARACTERS = 1_000;
 /** Up to this size of the names, released versions attach no managed policy. */
 const RELEASED_INLINE_CHARACTERS = 3_000;
-/** IAM's default quota for a role. */
-const MAX_MANAGED_POLICIES = 10;
 
 /**
  * The permissions that grow with the network. Those of a large one, or one in ECS, go into managed policies. `used`: the
@@ -174,10 +178,7 @@ function grantDatabases(
   const staysUntouched =
     isImmutable && context.ecs === undefined && estimateCharacters(all) <= RELEASED_INLINE_CHARACTERS;
   if (kind === undefined || fitsInline || staysUntouched) return grant(inline, all);
-  if (policies.length > MAX_MANAGED_POLICIES) {
-    const text = `\`grantRestore\` needs ${policies.length} managed policies: raise IAM's quota of ${MAX_MANAGED_POLICIES} for a role, or split the network`;
-    Annotations.of(storage).addWarningV2('ledgerhold:policy-quota', text);
-  }
+  watchPolicyCount(storage, identity, policies.length);
   const scope = Resource.isOwnedResource(identity) && inline === given ? identity : storage;
   return policies.flatMap((arns, index) => {
     const id = `Restore-${storage.network}-${identity.node.addr}-${index}`;

@@ -18,7 +18,7 @@ const REMEDIES = {
   nodes: PLACE_NODES,
   tests: 'Keep only the restore tests in this stack. If it has nothing else, divide the nodes between two networks.',
   sources:
-    'Each database, secret and security group that Ledgerhold uses takes an output. Divide them between more stacks, with those of about 20 nodes in each.',
+    'Each database, service, secret and security group that Ledgerhold uses takes an output. Divide them between more stacks, with those of about 20 nodes in each, or 10 with Aurora or ECS.',
   config: 'Move the last nodes into a config with another `network`.',
 };
 export type StackContent = keyof typeof REMEDIES;

@@ -3,9 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, CfnOutput, CfnResource, Stack } from 'aws-cdk-lib';
+import { AccountRootPrincipal, PolicyStatement, Role } from 'aws-cdk-lib/aws-iam';
 import { DatabaseCluster } from 'aws-cdk-lib/aws-rds';
 import { Ledgerhold } from '../../lib/cdk.ts';
+import { buildEcsPermissions } from '../../lib/operator/ecs-deployment.ts';
 import { shortenToPrefixes } from '../../lib/operator/fleet-grants.ts';
+import { watchPolicyCount } from '../../lib/policy-limits.ts';
 import { enforceTemplateLimits } from '../../lib/stacks/template-limits.ts';
 import { UNBUNDLED } from '../../lib/step-lambda.ts';
 
@@ -56,4 +59,48 @@ test('the stacks of 100 customers are granted by a few prefixes', () => {
   const names = ['Network', ...Array.from({ length: 100 }, (_, n) => `Customer${n}Data`)];
 
   expect(shortenToPrefixes(names)).toEqual(['Network', 'Customer*']);
+});
+
+test('the ECS clusters of 100 customers are granted by their prefix, and each service by its name', () => {
+  const nodes = Array.from({ length: 100 }, (_, n) => ({
+    deployment: { ecs: { cluster: `customer-${n}`, services: ['participant'], apps: [] } },
+  }));
+
+  const permissions = buildEcsPermissions(new Stack(), nodes);
+
+  expect(permissions?.shared[0]?.[2]).toEqual({
+    ArnEquals: { 'ecs:cluster': [expect.stringMatching(/\/customer-\*$/)] },
+  });
+  expect(permissions?.services[1]).toHaveLength(100);
+});
+
+test.each([
+  [10, 'info', /needs 11 managed policies to restore: raise/],
+  [25, 'warning', /needs 26 managed policies to restore: split/],
+])('%i managed policies count together with the one that overflows the inline policy', (granted, level, text) => {
+  const app = new App({ outdir });
+  const role = new Role(new Stack(app, 'Mine'), 'OnCall', { assumedBy: new AccountRootPrincipal() });
+  for (let n = 0; n < 12; n++)
+    role.addToPolicy(
+      new PolicyStatement({ actions: ['s3:GetObject'], resources: [`arn:aws:s3:::b${n}/${'x'.repeat(900)}`] }),
+    );
+  watchPolicyCount(role, role, granted);
+
+  expect(app.synth().getStackByName('Mine').messages).toMatchObject([
+    { level, entry: { data: expect.stringMatching(text) } },
+  ]);
+});
+
+test('a stack that 0.8.0 filled to the last resource still fits', () => {
+  const resourcesOfRelease = 124;
+  const app = new App({ outdir, context: { [UNBUNDLED]: true } });
+  const stack = new Stack(app, 'Mine');
+  const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Db', { clusterIdentifier: 'db' });
+  new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    nodes: [{ name: 'bank', protocol: 'canton', components: { participant } }],
+  });
+  for (let n = resourcesOfRelease; n < 500; n++) new CfnResource(stack, `Own${n}`, { type: 'Custom::Own' });
+
+  expect(() => app.synth()).not.toThrow();
 });
