@@ -1,4 +1,5 @@
 import type { RetainPolicy } from '../lambdas/retain-node/contract.ts';
+import { findLongCopyQueues } from '../src/config/aws/copy-queue.ts';
 import { findAwsProblems } from '../src/config/aws/problems.ts';
 import { listSharedServers } from '../src/config/aws/shared-servers.ts';
 import {
@@ -87,6 +88,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     ...listMissingProbeRemarks(config),
     ...listMissingAwsSectionWarnings(config),
     ...listSnapshotQuotaRemarks(config, listRdsNodes(config), keep),
+    ...findLongCopyQueues(config).map((problem) => ({ ...toRemark(problem), warns: false })),
   ];
   // A node's problem is reported in its own stack, and all others in the first.
   const problemsByGroup = Map.groupBy(findAwsProblems(config, { isDeploying: true }), ({ subject }) =>

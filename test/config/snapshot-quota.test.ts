@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { findLongCopyQueues } from '../../src/config/aws/copy-queue.ts';
 import { findAwsProblems } from '../../src/config/aws/problems.ts';
 import { listSharedServers } from '../../src/config/aws/shared-servers.ts';
 import { computeCopyBudgets, getSnapshotRetention } from '../../src/config/aws/snapshots.ts';
@@ -76,5 +77,25 @@ test.each([
   [13, { maxSpread: '1 hour' }, [/Raise `maxSpread`/]],
 ])('%s nodes with %j on one server get a warning only if their turns do not fit', (count, node, remedies) => {
   const problems = findAwsProblems(buildFleet(count, { node })).filter(({ id }) => id === 'shared-server');
+  expect(problems.map(({ remedy }) => remedy)).toEqual(remedies.map((each) => expect.stringMatching(each)));
+});
+
+test.each([
+  [40, 'rds', '4 hours', []],
+  [100, 'rds', '4 hours', [/Raise `every` to 12 hours/]],
+  [100, 'rds', '12 hours', []],
+  [60, 'rdsCluster', '24 hours', []],
+  [100, 'rdsCluster', '24 hours', [/^Divide the nodes/]],
+])('%i nodes with two of `%s` every %s are told if their copies wait too long', (count, key, every, remedies) => {
+  const nodes = Array.from({ length: count }, (_, n) => ({
+    name: `node-${n}`,
+    protocol: 'canton',
+    every,
+    components: { wallet: { role: 'app', [key]: `wallet-${n}` }, participant: { [key]: `participant-${n}` } },
+  }));
+  const secondVault = { s3: { bucket: 'copies', account: '222222222222', region: 'eu-west-1' } };
+
+  const problems = findLongCopyQueues(buildFleet(0, { more: { nodes, secondVault } }));
+
   expect(problems.map(({ remedy }) => remedy)).toEqual(remedies.map((each) => expect.stringMatching(each)));
 });

@@ -1,3 +1,4 @@
+import { findLongCopyQueues } from '../../../config/aws/copy-queue.ts';
 import { findAwsProblems } from '../../../config/aws/problems.ts';
 import { findSecretVersionOverruns } from '../../../config/aws/secret-versions.ts';
 import type { Config } from '../../../config/schema.ts';
@@ -15,7 +16,7 @@ export const awsConfigCheck = {
   id: 'aws-config',
   title: 'runs on AWS',
   run: async ({ config, names, isDeploying = false }: AwsConfigContext): Promise<CheckFinding[]> =>
-    [...findAwsProblems(config, { isDeploying }), ...findSecretVersionOverruns(config)]
+    [...findAwsProblems(config, { isDeploying }), ...findSecretVersionOverruns(config), ...findLongCopyQueues(config)]
       .filter(({ subject }) => names === undefined || [config.network, ...names].includes(subject))
       .map(({ subject, severity, message, remedy }) => ({
         level: severity,

@@ -1,3 +1,4 @@
+import { findLongCopyQueues } from '../../../config/aws/copy-queue.ts';
 import { type AwsProblem, findAwsProblems } from '../../../config/aws/problems.ts';
 import { computeCopyBudgets } from '../../../config/aws/snapshots.ts';
 import { getInitialChainSettings } from '../../../config/every.ts';
@@ -85,7 +86,7 @@ export async function planBackups(ctx: Context, request: BackupPlanRequest = {})
     cost: await estimateNetworkCost(ctx, { nodes, chains }, vault, request.prices),
     snapshotBudgets: computeRdsSnapshotBudgets(config),
     copyBudgets: computeCopyBudgets(config),
-    problems: findAwsProblems(config).filter(
+    problems: [...findAwsProblems(config), ...findLongCopyQueues(config)].filter(
       ({ subject }) => subject === config.network || selected.some(({ name }) => name === subject),
     ),
   };
