@@ -2,6 +2,7 @@ import { ALARMS } from '../../src/core/alarms/alarms.ts';
 import { findLatestDueSlot } from '../../src/core/chain/settings.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import { buildExecutionName, type Executions } from '../../src/core/executions.ts';
+import { RDS } from '../../src/core/kinds/rds.ts';
 import { isUnderWay, type Maintenance } from '../../src/core/maintenance.ts';
 import type { Journal } from '../../src/core/ports.ts';
 import { getSourceIds } from '../../src/core/restore/source-ids.ts';
@@ -15,7 +16,6 @@ import {
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { isUnanswered } from '../../src/core/sets/unanswered.ts';
 import { listCaptureAddresses, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
-import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import { isQuotaTight } from '../../src/core/snapshots/quota.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
@@ -120,7 +120,7 @@ async function hasRoomForAttempt(
 ): Promise<boolean> {
   const files = failed === undefined ? [] : await Array.fromAsync(vault.list(getSlotRunsPrefix(node, failed.slot)));
   // Retention then removes the failed attempt's snapshots within an hour.
-  if (files.some(isSnapshotReferenceKey)) return !isQuotaTight(await fetchQuotaPercent());
+  if (files.some(({ key }) => RDS.ownsId(key))) return !isQuotaTight(await fetchQuotaPercent());
 
   // A snapshot that has not finished has no reference, so each failure may still have left one.
   const isScheduledAttempt = cause === 'missed' && (failed?.count ?? 0) <= 1;
