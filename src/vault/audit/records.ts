@@ -51,11 +51,13 @@ export async function readAuditRecord(place: AuditPlace, trust: Trust): Promise<
 
 /**
  * For the first audit of a second vault at a new address: the last audit of the former one, reduced to the backups that
- * have expired in the first vault. The others are copied again, which may take days.
+ * have expired in the first vault. The others are copied again, which may take days. An address that is audited in
+ * turn with another continues from its own last audit.
  */
 export async function readFormerAudit(place: AuditPlace, trust: Trust): Promise<Audit | undefined> {
   const { firstVault } = place;
-  if (firstVault === undefined || (await areAuditedInTurn(place, trust))) return undefined;
+  if (firstVault === undefined) return undefined;
+  if (await areAuditedInTurn(place, trust)) return readOwnLastAudit(place, trust);
 
   for await (const { audit } of readTrustedRecords(place, trust)) {
     if (audit === undefined) continue;
@@ -68,6 +70,12 @@ export async function readFormerAudit(place: AuditPlace, trust: Trust): Promise<
     const { completedAt, policy } = audit;
     return { completedAt, policy, seenUntil: 0, losses: [], logs: {}, nodes: Object.fromEntries(nodes) };
   }
+  return undefined;
+}
+
+async function readOwnLastAudit(place: AuditPlace, trust: Trust): Promise<Audit | undefined> {
+  for await (const { vault, audit } of readTrustedRecords(place, trust))
+    if (vault === getVaultId(place.vault) && audit !== undefined) return audit;
   return undefined;
 }
 

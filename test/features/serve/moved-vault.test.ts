@@ -24,6 +24,14 @@ test.each(['copied', 'given up'])(
   },
 );
 
+test('a second attempt at the move raises the alarm again', async () => {
+  for (const hours of [0, 24, 48]) await site.serve([SET_NODE], hours, keepLongerIn('old'));
+  await site.serve([SET_NODE], 48, keepLongerIn('new'));
+
+  expect((await site.serve([SET_NODE], 52, keepLongerIn('old'))).notified).toEqual(['toy-net: VAULT_BEHIND cleared']);
+  expect((await site.serve([SET_NODE], 56, keepLongerIn('new'))).notified).toEqual(['toy-net: VAULT_BEHIND raised']);
+});
+
 test('two disks in turn raise no alarm with the guide’s setup, and both drop expired backups', async () => {
   const swapDisks = async () => {
     await rename(site.resolve('second'), site.resolve('in-hand'));
