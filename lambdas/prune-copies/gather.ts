@@ -140,9 +140,11 @@ async function addRecords(
     if (manifest === undefined) return backup;
 
     const { discarded } = await catalogue.describe(manifest, HELD_ANYWAY);
+    const dataTime = await readDataTime(request, manifest);
     return {
       ...backup,
-      dataTime: await readDataTime(request, manifest),
+      dataTime,
+      hasUnknownDataTime: dataTime === undefined,
       isOfUndoneRestore: getIfChecked(discarded) !== undefined,
       isPartlyRemoved: isDamaged(backup) && hasNumber(removals?.removed, seq),
       holds: holds.filter((hold) => hold.seq === seq).map(({ text }) => text),

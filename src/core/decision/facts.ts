@@ -19,7 +19,7 @@ export interface Backup {
   readonly sealedAt: string;
   /** When its first capture began, if that may be in another month. Default: `sealedAt`. */
   readonly dataTime?: string | undefined;
-  /** `monthly` or `yearly` needs its `dataTime`, and its receipt is cold. */
+  /** `monthly` or `yearly` needs its `dataTime`, and its receipt is cold, missing or changed. */
   readonly hasUnknownDataTime?: boolean;
   /** Why it was taken. Any reason but `schedule` and `manual` pins it. */
   readonly reason: Reason;

@@ -41,7 +41,7 @@ const TEXTS = {
   'kept-in-first': () => 'the first vault keeps it',
   'evidence-unusable': ({ key }: { key: string }) => `${key} cannot be used: run \`ledgerhold verify --all\``,
   'record-cold': ({ key }: { key: string }) => `${key} is in an archive class: nothing expires until it is thawed`,
-  'data-time-unknown': () => 'its receipt is in an archive class, so the month of its data is not known',
+  'data-time-unknown': () => 'its receipt cannot be read, so the month of its data is not known',
   'just-copied': () => 'it was copied within the last two hours',
   'no-manifest': () => 'its manifest has not arrived',
 

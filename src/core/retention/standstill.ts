@@ -4,9 +4,12 @@ import { getReadingIfKnown } from '../sets/positions.ts';
 import { getObservedReading, type ObservedCapture } from '../sets/probed.ts';
 
 /** A participant's capture in the backup `seq`. */
-export interface ParticipantCapture extends ObservedCapture {
+interface ParticipantCapture extends ObservedCapture {
   readonly seq: number;
 }
+
+/** `unreadable`: its receipt is missing or has changed. Undefined: the backup never had a position. */
+export type CaptureRead = ParticipantCapture | 'unreadable' | undefined;
 
 /** Canton's and Splice's age limit for a restore. */
 const LEDGER_AGE_HOURS = 30 * 24;
@@ -28,15 +31,17 @@ function formatPosition(capture: ObservedCapture, byEvents = false): string | un
 
 /**
  * The number of the first backup with the position at which a participant stands still. Undefined if the participant
- * moves, or if no backup has an earlier position. Searches by halves, because each capture takes a request.
+ * moves, or if no backup can have an earlier position. Searches by halves, because each capture takes a request.
  */
 export async function findFirstStuckBackup(
-  newestFirst: readonly (() => Promise<ParticipantCapture | undefined>)[],
+  newestFirst: readonly (() => Promise<CaptureRead>)[],
 ): Promise<number | undefined> {
+  const unreadable: number[] = [];
   const findKnown = async (from: number, to: number) => {
     for (let index = from; index < to; index += 1) {
       const capture = await newestFirst[index]?.();
-      if (capture !== undefined && formatPosition(capture) !== undefined) return { ...capture, index };
+      if (capture === 'unreadable') unreadable.push(index);
+      else if (capture !== undefined && formatPosition(capture) !== undefined) return { ...capture, index };
     }
     return undefined;
   };
@@ -58,5 +63,6 @@ export async function findFirstStuckBackup(
     }
   }
   const hasLasted = Date.parse(newest.startedAt) - Date.parse(first.startedAt) >= MIN_STANDSTILL_MS;
-  return hasEarlierPosition && (hasLasted || hasNoEvents) ? first.seq : undefined;
+  const mayHaveMoved = hasEarlierPosition || unreadable.some((index) => index > first.index);
+  return mayHaveMoved && (hasLasted || hasNoEvents) ? first.seq : undefined;
 }

@@ -116,7 +116,7 @@ async function gatherBackups(
       ...set,
       ...describeBackup(row, { evidence, role, now }),
       dataTime: dataTime.value,
-      hasUnknownDataTime: dataTime.coldKey !== undefined,
+      hasUnknownDataTime: dataTime.value === undefined,
       hasTombstone: stored.tombstone !== undefined,
       isOfUndoneRestore: getIfChecked(discarded) !== undefined,
       isGivenUp: inspected !== undefined || row.isGivenUp,

@@ -15,7 +15,7 @@ test.each<[KeepReason, string]>([
   [{ code: 'rds-unlisted' }, 'in use: it has snapshots in RDS, which only retention on AWS can delete'],
   [{ code: 'snapshots-copied' }, 'its snapshots were copied here from another account or Region'],
   [{ code: 'kept-in-first' }, 'the first vault keeps it'],
-  [{ code: 'data-time-unknown' }, 'its receipt is in an archive class, so the month of its data is not known'],
+  [{ code: 'data-time-unknown' }, 'its receipt cannot be read, so the month of its data is not known'],
   [{ code: 'just-copied' }, 'it was copied within the last two hours'],
   [{ code: 'no-manifest' }, 'its manifest has not arrived'],
   [{ code: 'newest-in-order' }, 'the newest backup that is in order'],

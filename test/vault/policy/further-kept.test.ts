@@ -3,6 +3,7 @@ import { toInstant } from '../../../src/core/names.ts';
 import { findFirstStuckBackup } from '../../../src/core/retention/standstill.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
+import { readManifest } from '../../../src/vault/manifests.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { listProtectedBackups } from '../../support/decision/second-account.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
@@ -20,7 +21,10 @@ function createNode(start: string) {
     const copies = await listCopiedFiles(vault, 'bank', new Date(-1));
     return [...(await listProtectedBackups(copies, { ...request, journal, calendar: createCalendar('UTC') }))];
   };
-  return { ...node, vault, listKeptInSecondAccount };
+  const loseReceipt = async (seq: number) => {
+    for (const { end } of (await readManifest(vault, 'bank', seq))?.value.components ?? []) await vault.remove(end.key);
+  };
+  return { ...node, vault, listKeptInSecondAccount, loseReceipt };
 }
 
 describe('periods count by the time of the data', () => {
@@ -54,6 +58,14 @@ describe('periods count by the time of the data', () => {
     expect((await node.prune({ yearly: 1 })).plan).toMatchObject({ damaged: [], outlived: [{ seq: 3 }] });
   });
 
+  test('one whose receipt is lost stays in both accounts', async () => {
+    const node = await importYearEnds();
+    await node.loseReceipt(3);
+
+    expect((await node.prune({ yearly: 7 })).kept).toEqual([2, 3, 5, 6]);
+    expect(await node.listKeptInSecondAccount({ keepLast: 1, yearly: 7 })).toContain('bank/3');
+  });
+
   test('the second account keeps them too', async () => {
     const kept = await (await importYearEnds()).listKeptInSecondAccount({ keepLast: 1, yearly: 7 });
     expect(kept).toEqual(expect.arrayContaining(['bank/2', 'bank/3', 'bank/5']));
@@ -81,6 +93,14 @@ describe('a participant that stands still', () => {
       [61, 62, 63],
     ]);
     expect(Math.max(...passes.map(({ length }) => length))).toBe(6);
+  });
+
+  test('keeps its only earlier backup although that has lost its receipt', async () => {
+    const node = createNode('2026-01-01T00:00:00Z');
+    await live(node, [1, 2, 2, 2, 2]);
+    await node.loseReceipt(1);
+
+    expect(await live(node, [2])).toEqual([[1, 2, 4, 5, 6]]);
   });
 
   test('loses that protection when it moves again', async () => {
