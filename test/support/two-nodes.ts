@@ -1,4 +1,5 @@
 import { NodeName } from '../../src/core/names.ts';
+import type { RecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
 import { serveOnce } from '../../src/features/serve/serve.ts';
 import type { ProgressEvent } from '../../src/features/shared/context.ts';
@@ -12,9 +13,9 @@ export const SECOND_FOLDER = 'secondVault: { folder: ./second }';
 export function useTwoNodes() {
   const folder = useStatusFolder();
   const getTime = (hours: number) => new Date(BACKED_UP_AT.getTime() + hours * 3_600_000);
-  const backUp = (node: string, hours: number) => {
+  const backUp = (node: string, hours: number, schedule?: RecordedSchedule) => {
     const fixture = { vault: folder.openVault(), keys: folder.keys, now: () => getTime(hours) };
-    return runToyBackup(fixture, toSlot(getTime(hours)), { node: NodeName.parse(node) });
+    return runToyBackup(fixture, toSlot(getTime(hours)), { node: NodeName.parse(node), ...(schedule && { schedule }) });
   };
 
   return {

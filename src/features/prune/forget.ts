@@ -18,7 +18,7 @@ import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
 import { logWarning } from '../shared/log.ts';
-import { createStandingReader, isRetainedOnAws } from '../shared/retired-nodes.ts';
+import { createStandingReader, hasScheduleElsewhere, isRetainedOnAws } from '../shared/retired-nodes.ts';
 import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../shared/vaults.ts';
@@ -91,6 +91,13 @@ async function resolveTarget(ctx: PruneContext, node: string, names: readonly st
     throw new UsageError(
       `${node} is still backed up, so its backups cannot be forgotten`,
       'Retire it first: see docs/retire-node.md.',
+    );
+
+  // On AWS, the node's next backup voids the request.
+  if (!isRetainedOnAws(ctx.config, node) && (await hasScheduleElsewhere(ctx, vault, log)))
+    throw new UsageError(
+      `${node} has a recent backup from another machine or config, and its schedule is still on`,
+      'Retire it there, and restart that `serve`: see docs/retire-node.md. If that machine is gone, wait until the backup is older than three days and the node’s loss limit.',
     );
 
   const seqs = await Array.fromAsync(names, async (name) =>

@@ -5,6 +5,7 @@ import type { Config } from '../../config/schema.ts';
 import { ignoreError, ignoreViolation, LedgerholdError } from '../../core/errors.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
+import type { RecordedSchedule } from '../../core/time/recorded-schedule.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import type { NodeLog } from '../../vault/audit/backups.ts';
@@ -15,7 +16,7 @@ import { readHeadManifest } from '../../vault/manifest-log.ts';
 import { listExistingNodes, type NodeSources } from '../../vault/nodes.ts';
 import { readRecordedSchedule } from '../../vault/schedules.ts';
 import { readKeptSetsNewestFirst } from '../../vault/sets/kept.ts';
-import { resolveGivenOrOwnKeys } from '../../vault/trust.ts';
+import { resolveGivenOrOwnKeys, type Trust } from '../../vault/trust.ts';
 import type { Context } from './context.ts';
 import { listNodeLogs, readKnownBackups } from './known-backups.ts';
 
@@ -29,6 +30,12 @@ export type NodeStanding = 'scheduled' | 'retired' | 'elsewhere';
 /** The other machine may be down for a weekend. */
 const LEAST_SILENCE_SECONDS = 3 * 86_400;
 
+const isSilent = (lastBackupAt: string, schedule: RecordedSchedule | undefined, now: Date): boolean =>
+  getAgeSeconds(lastBackupAt, now) > Math.max(LEAST_SILENCE_SECONDS, schedule?.maxLossSeconds ?? 0);
+
+const resolveTrust = async (ctx: Context, vault: Vault): Promise<Trust> =>
+  resolveGivenOrOwnKeys(vault, (await ctx.readTrustedKeys().catch(ignoreError(LedgerholdError))) ?? []);
+
 export const isInConfig = (config: Config, name: string): boolean =>
   listNodeLogs(config.nodes).some((node) => node.name === name);
 
@@ -36,9 +43,7 @@ export const isInConfig = (config: Config, name: string): boolean =>
 export function createStandingReader(ctx: Context, vault: Vault): (node: NodeLog) => Promise<NodeStanding> {
   const { config } = ctx;
   const scheduled = listNodeLogs(config.nodes.filter((node) => node.enabled || isChainNode(node)));
-  const readTrust = memoizeFirstCall(async () =>
-    resolveGivenOrOwnKeys(vault, (await ctx.readTrustedKeys().catch(ignoreError(LedgerholdError))) ?? []),
-  );
+  const readTrust = memoizeFirstCall(() => resolveTrust(ctx, vault));
   const readConfigs = memoizeFirstCall(async () => readStoredConfigs(vault, await readTrust()));
 
   return async (node) => {
@@ -59,15 +64,26 @@ export function createStandingReader(ctx: Context, vault: Vault): (node: NodeLog
     const now = ctx.clock.now();
     const { schedule } = (await readRecordedSchedule({ vault, network: config.network, trust }, node.name, now)) ?? {};
     const isTurnedOff = schedule?.enabled === false && schedule.chain === undefined;
-    const isSilent =
-      getAgeSeconds(head.value.sealedAt, now) > Math.max(LEAST_SILENCE_SECONDS, schedule?.maxLossSeconds ?? 0);
-    if (isTurnedOff || isSilent) return 'retired';
+    if (isTurnedOff || isSilent(head.value.sealedAt, schedule, now)) return 'retired';
 
     const { verified } = await readConfigs();
     return isOfAnotherConfig(config, verified, schedule?.chain ?? node.name, head.value.sealedAt)
       ? 'elsewhere'
       : 'retired';
   };
+}
+
+/** Whether the vault shows a running schedule that is not this config's. An outdated config calls such a node retired. */
+export async function hasScheduleElsewhere(ctx: Context, vault: Vault, node: NodeLog): Promise<boolean> {
+  const head = await readHeadManifest(vault, getManifestLog(node), node.name);
+  const [takenHere] = await readKnownBackups(ctx, vault, [node]);
+  if (head === undefined || takenHere?.sha256 === head.sha256) return false;
+
+  const now = ctx.clock.now();
+  const reader = { vault, network: ctx.config.network, trust: await resolveTrust(ctx, vault) };
+  const { schedule } = (await readRecordedSchedule(reader, node.name, now)) ?? {};
+
+  return schedule?.enabled === true && !isSilent(head.value.sealedAt, schedule, now);
 }
 
 /** A stored config that shares a node with this one is its earlier version, unless both have been in use at once. */

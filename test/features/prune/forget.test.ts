@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { beforeEach, expect, test } from '@jest/globals';
 import { LedgerholdError } from '../../../src/core/errors.ts';
+import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
 import { forgetBackups } from '../../../src/features/prune/forget.ts';
 import { holdBackup } from '../../../src/features/prune/hold.ts';
@@ -56,6 +57,21 @@ test('a wrong name, a refused question, or a node that is still backed up remove
   await expect(forgetBackups(ctx, { forget: ['toy-1'] })).rejects.toThrow('another config');
   await expect(pruneBackups(ctx, { node: 'toy-1' })).rejects.toThrow('another config');
   expect(listDumps('vault')).toEqual([true, true]);
+});
+
+test('a config that lacks or disables a live node cannot forget it until its schedule has ended', async () => {
+  await site.backUp('toy-1', 0, toRecordedSchedule({ enabled: true, everySeconds: 14_400, timeZone: 'UTC' }));
+  const disabling = [SET_NODE.replace('toy-1', 'toy-1, enabled: false'), OTHER_NODE];
+  const forget = async (nodes: readonly string[], hours: number, dryRun = false) =>
+    forgetBackups(await site.load(nodes, { hours }), { forget: ['toy-1'], dryRun });
+
+  for (const nodes of [[OTHER_NODE], disabling]) await expect(forget(nodes, 1)).rejects.toThrow('still on');
+  expect((await forget(disabling, 73, true)).nodes[0]?.expired).toHaveLength(3);
+  expect(listDumps('vault')).toEqual([true, true]);
+
+  await site.serve(disabling, 4);
+  await forget(disabling, 4);
+  expect(listDumps('vault')).toEqual([false, false]);
 });
 
 test('a preview keeps a retired node’s backup, and names the command that removes it', async () => {
