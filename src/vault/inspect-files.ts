@@ -9,7 +9,12 @@ export interface InspectedFiles extends Pick<Backup, 'isWholeElsewhere'> {
   readonly whole: readonly CitedObject[];
   /** The files that are missing or have changed. */
   readonly damaged: readonly CitedObject[];
+  /** Why the other vault's copy of a damaged file was not read. */
+  readonly otherVaultError?: VaultUnavailable;
 }
+
+/** By backup number. A cold backup was not read, so what is on record about it stands. */
+export type Inspections = ReadonlyMap<number, InspectedFiles | 'cold'>;
 
 /**
  * Creates a function that reads a backup's files, and looks for the damaged ones in the other vault. `openOther`
@@ -35,7 +40,7 @@ export function createFileInspector(vault: Vault, openOther: () => Promise<Vault
       const damaged = new Map([...listedThere.damaged, ...own.damaged].map((file) => [file.key, file]));
       return { ...own, damaged: [...damaged.values()], isWholeElsewhere: true };
     } catch (error) {
-      if (error instanceof VaultUnavailable) return { ...own, isWholeElsewhere: 'unknown' };
+      if (error instanceof VaultUnavailable) return { ...own, isWholeElsewhere: 'unknown', otherVaultError: error };
       throw error;
     }
   };

@@ -179,3 +179,25 @@ test('a delivery names all the cold files that a member needs, and does not blam
   s3.tiers.clear();
   expect((await run('deliver')).json).toMatchObject({ members: [{ outcome: 'whole' }] });
 });
+
+test('`prune --damaged` repairs a backup beside a cold one', async () => {
+  s3.archive(OLD_FILES);
+  removeObjects(/^first.*T00:01:00Z.*\.age$/);
+
+  expect(await run('prune --damaged --node master')).toMatchObject({ status: 0 });
+  expect(countWallets('first')).toBe(2);
+});
+
+test.each([
+  ['its copy', /^second.*T00:00:00Z.*\.age$/],
+  ['the rest of it', /^first.*master\/runs.*T00:00:00Z/],
+])('`prune --damaged` keeps a damaged backup if %s is cold, and prints the thaw', async (_, pattern) => {
+  removeObjects(/^first.*T00:00:00Z.*\.age$/);
+  const cold = s3.archive(pattern);
+
+  const { exit, stderr } = await runCli(['prune', '--damaged', '--node', 'master'], getOptions());
+  expect(exit).toBe(1);
+  expect(stderr).toContain('master/1 is neither repaired nor given up');
+  for (const name of cold) expect(stderr).toContain(name);
+  expect([...s3.memory.objects.keys()].filter((key) => key.includes('/tombstones/'))).toEqual([]);
+});

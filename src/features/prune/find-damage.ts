@@ -1,10 +1,17 @@
+import { hasOpenLoss } from '../../core/decision/condition.ts';
+import { ignoreError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
-import { createFileInspector, type InspectedFiles } from '../../vault/inspect-files.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
+import { ColdObject, type VaultUnavailable } from '../../core/vault.ts';
+import { findColdKeys, toColdError } from '../../vault/cold.ts';
+import { listCitedObjects } from '../../vault/copies/cited-objects.ts';
+import { createFileInspector, type InspectedFiles, type Inspections } from '../../vault/inspect-files.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { putBackFile } from '../../vault/read-back/put-back.ts';
+import type { LiveSet } from '../../vault/retention/candidates.ts';
 import type { RetentionPlan } from '../../vault/retention/retain.ts';
 import { tryRecordResults } from '../shared/evidence.ts';
-import { logProgress } from '../shared/log.ts';
+import { logProgress, logWarning } from '../shared/log.ts';
 import { assertDiskStillMounted, openJanitor, openVault } from '../shared/vaults.ts';
 import type { PruneContext } from './context.ts';
 
@@ -16,25 +23,50 @@ export async function findDamage(
   ctx: PruneContext,
   { node, sets }: RetentionPlan,
   dryRun: boolean,
-): Promise<ReadonlyMap<number, InspectedFiles>> {
+): Promise<Inspections> {
   const { vault, signal } = ctx;
   const createInspector = () => createFileInspector(vault, () => openSecondVault(ctx), signal);
   let inspect = createInspector();
-  const inspected = new Map<number, InspectedFiles>();
+
+  const inspectAndRepair = async (manifest: Manifest): Promise<InspectedFiles> => {
+    const files = await inspect(manifest);
+    if (files.isWholeElsewhere !== true || dryRun) return files;
+
+    await putBackFiles(ctx, files);
+    // The last one remembers the digests of the damaged files.
+    inspect = createInspector();
+    return inspect(manifest);
+  };
+
+  const inspected = new Map<number, InspectedFiles | 'cold'>();
   for (const { set } of sets) {
     logProgress(ctx, `reading every byte of ${set.stored.id}`);
-    let files = await inspect(set.stored.manifest.value);
-    if (files.isWholeElsewhere === true && !dryRun) {
-      await putBackFiles(ctx, files);
-      // The last one remembers the digests of the damaged files.
-      inspect = createInspector();
-      files = await inspect(set.stored.manifest.value);
-    }
-    inspected.set(set.seq, files);
+    const files = await inspectAndRepair(set.row.manifest).catch(ignoreError(ColdObject));
+    if (files === undefined) await reportColdBackup(ctx, set);
+    else warnOfKeptDamage(ctx, set, files.otherVaultError);
+
+    inspected.set(set.seq, files ?? 'cold');
   }
-  const results = [...inspected].flatMap(([seq, files]): Result[] => toReadResults(seq, files));
+
+  const results = [...inspected].flatMap(([seq, files]): Result[] =>
+    files === 'cold' ? [] : toReadResults(seq, files),
+  );
   if (!dryRun) await tryRecordResults(ctx, 'prune', new Map([[node, results]]));
   return inspected;
+}
+
+/** Only a damaged backup is worth a thaw. */
+async function reportColdBackup(ctx: PruneContext, set: LiveSet): Promise<void> {
+  logProgress(ctx, `${set.stored.id} is in cold storage, and was not checked`);
+  if (!hasOpenLoss(set.row)) return;
+
+  const keys = (await listCitedObjects(ctx.vault, set.row.manifest)).map(({ key }) => key);
+  warnOfKeptDamage(ctx, set, toColdError(ctx.vault, await findColdKeys(ctx.vault, keys)));
+}
+
+function warnOfKeptDamage(ctx: PruneContext, { stored }: LiveSet, cause: VaultUnavailable | undefined): void {
+  if (cause !== undefined)
+    logWarning(ctx, `${stored.id} is neither repaired nor given up: ${cause.message}. ${cause.remedy}`);
 }
 
 async function putBackFiles(ctx: PruneContext, { damaged }: InspectedFiles): Promise<void> {

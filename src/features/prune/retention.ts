@@ -13,7 +13,7 @@ import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
 import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
 import type { NodeFailureHandler } from '../../vault/copies/copy-vault.ts';
 import { readVaultFormat } from '../../vault/format.ts';
-import type { InspectedFiles } from '../../vault/inspect-files.ts';
+import type { Inspections } from '../../vault/inspect-files.ts';
 import { toRetentionFailure, toRetentionResults } from '../../vault/retention/results.ts';
 import {
   applyRetention,
@@ -70,7 +70,7 @@ export async function applyNodeRetention(
 
 interface RetentionOptions {
   /** Reads the backups of the usual plan. If given, damaged backups expire too. */
-  readonly inspect?: ((plan: RetentionPlan) => Promise<ReadonlyMap<number, InspectedFiles>>) | undefined;
+  readonly inspect?: ((plan: RetentionPlan) => Promise<Inspections>) | undefined;
   /** Larger pgBackRest repositories are judged by their recorded reads. Default: no limit. */
   readonly maxReadBytes?: number;
   /** Default: the config's. */

@@ -111,6 +111,7 @@ async function gatherBackups(
     const { users = [], neededBy, isReleased = false } = getIfChecked(row.holds) ?? {};
     const dataTime = await catchCold(readDataTime({ vault, keep, calendar: createCalendar(timeZone) }, row.manifest));
     const { discarded } = await catalogue.describe(row.manifest, HELD_ANYWAY);
+    const inspection = inspected?.get(set.seq);
 
     return {
       ...set,
@@ -119,8 +120,8 @@ async function gatherBackups(
       hasUnknownDataTime: dataTime.value === undefined,
       hasTombstone: stored.tombstone !== undefined,
       isOfUndoneRestore: getIfChecked(discarded) !== undefined,
-      isGivenUp: inspected !== undefined || row.isGivenUp,
-      isWholeElsewhere: inspected?.get(set.seq)?.isWholeElsewhere,
+      isGivenUp: (inspected !== undefined && inspection !== 'cold') || row.isGivenUp,
+      isWholeElsewhere: inspection === 'cold' ? undefined : inspection?.isWholeElsewhere,
       holds: users.map(({ text }) => text),
       neededBy,
       isReleased,

@@ -18,7 +18,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readEvidence, type StoredEvidence } from '../evidence.ts';
 import { readVaultFormat } from '../format.ts';
 import { forwardVault } from '../forward.ts';
-import type { InspectedFiles } from '../inspect-files.ts';
+import type { Inspections } from '../inspect-files.ts';
 import { getSnapshotCopyKey, getTombstoneKey, getTombstonesPrefix } from '../layout.ts';
 import { readBackupLock } from '../locks.ts';
 import type { StoredSet } from '../manifests.ts';
@@ -51,7 +51,7 @@ export interface InventoryRequest extends OutsideListings {
   /** Also verifies that each manifest cites the one before it. This may double the manifests to read. */
   readonly verifiesLinks?: boolean | undefined;
   /** By backup number: what reading every byte has just shown. */
-  readonly inspected?: ReadonlyMap<number, InspectedFiles> | undefined;
+  readonly inspected?: Inspections | undefined;
   /** What reading some backups has just shown, and is not on record yet. */
   readonly fileResults?: readonly Result[] | undefined;
   /** What pgBackRest has just verified. If given, its earlier good results do not count. */
@@ -230,7 +230,8 @@ async function readRow(entry: LogEntry, listed: Listed): Promise<BackupRow | und
       outside.set(id, toUnseenInRds(id, 'this vault has copies of them, which its workflow watches'));
 
   const chunks: Chunks = hasLeft ? new Map() : await readChunks(request.vault, manifest, objects);
-  const damagedNow = request.inspected?.get(seq)?.damaged.map(({ key }) => key);
+  const inspection = request.inspected?.get(seq);
+  const damagedNow = inspection === 'cold' ? undefined : inspection?.damaged.map(({ key }) => key);
   const answers = assessBackup(manifest, { ...objects, role, evidence, outside, chunks, damagedNow });
 
   const listedChunks = [...chunks.values()].flatMap((each) => (each === 'damaged' ? [] : each));
