@@ -201,3 +201,11 @@ test.each([
   for (const name of cold) expect(stderr).toContain(name);
   expect([...s3.memory.objects.keys()].filter((key) => key.includes('/tombstones/'))).toEqual([]);
 });
+
+test('a report does not count a cold copy as verified', async () => {
+  s3.archive(/^second.*\.(age|zst)$/);
+
+  const { stdout } = await runCli(['report', '--from', '2026-11-01'], getOptions());
+  expect(stdout).toMatch(/unknown +Backups have a second copy/);
+  expect(stdout.match(/Files in cold storage were not checked/g)).toHaveLength(2);
+});

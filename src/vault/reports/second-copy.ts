@@ -1,3 +1,4 @@
+import { isColdFinding } from '../../core/cold.ts';
 import { formatCount } from '../../core/format-count.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
@@ -58,23 +59,25 @@ async function judgeCopies(facts: ReportFacts, second: Vault, node: ReportedNode
   const kept = node.inPeriod.filter(({ isExpired }) => !isExpired);
   const evidence = citeEnds(kept.length === 0 ? node.inPeriod : kept);
   if (kept.length === 0) return { result: 'unknown', text: 'All backups of the period have expired.', evidence };
-  const damage = await (node.isChain ? verifyChainCopy : verifySetCopies)(facts, second, node.node, kept);
+  const copies = await (node.isChain ? verifyChainCopy : verifySetCopies)(facts, second, node.node, kept);
   const checked = await mapConcurrent(kept, async (backup) => ({
     backup,
-    problem: await findCopyProblem(second, backup, damage),
+    problem: await findCopyProblem(second, backup, copies.get(backup.id)),
   }));
   const copied = checked.flatMap(({ backup, problem }) => (problem === undefined ? [backup] : []));
   const isPending = ({ backup, problem }: (typeof checked)[number]) =>
     problem?.mayFollow === true && facts.now - backup.sealedAt < COPY_HOURS * 3_600_000;
   const pending = checked.filter(isPending).length;
   const lacking = checked.filter((each) => each.problem !== undefined && !isPending(each));
+  const hasColdCopy = copied.some(({ id }) => copies.get(id)?.isCold);
   // The record of a snapshot's copy is not signed.
   const isRecorded = copied.some(({ set }) => set && listData(set.manifest).some(({ kind }) => kind.copy === 'aws'));
   const basis = getBasis(copied);
+  const unchecked = hasColdCopy ? ' Files in cold storage were not checked.' : '';
   return {
-    result: lacking.length > 0 ? 'not-met' : copied.length === 0 ? 'unknown' : 'met',
+    result: lacking.length > 0 ? 'not-met' : copied.length === 0 || hasColdCopy ? 'unknown' : 'met',
     basis: basis === 'verified' && isRecorded ? 'recorded' : basis,
-    text: `${copied.length} of ${formatCount(kept.length - pending, node.isChain ? 'run' : 'kept backup')} in ${second.url}.`,
+    text: `${copied.length} of ${formatCount(kept.length - pending, node.isChain ? 'run' : 'kept backup')} in ${second.url}.${unchecked}`,
     details: [
       ...(pending === 0 ? [] : [`Not counted: ${pending} of the last ${COPY_HOURS} hours, not copied yet`]),
       ...lacking.map(({ backup, problem }) => `${backup.id}: ${problem?.text}`),
@@ -84,15 +87,20 @@ async function judgeCopies(facts: ReportFacts, second: Vault, node: ReportedNode
   };
 }
 
-/** What is wrong with a backup in the second vault, by its id. Null if nothing is; absent if it was not verified. */
-type Damage = ReadonlyMap<string, string | null>;
+interface VerifiedCopy {
+  readonly damage: string | undefined;
+  readonly isCold: boolean;
+}
+
+/** By the backup's id. A copy that was not verified is absent. */
+type VerifiedCopies = ReadonlyMap<string, VerifiedCopy>;
 
 async function verifySetCopies(
   facts: ReportFacts,
   vault: Vault,
   node: string,
   kept: readonly ReportedBackup[],
-): Promise<Damage> {
+): Promise<VerifiedCopies> {
   const named = kept.map(({ id }) => parseSetSeq(id));
   const sets = await verifyStoredSets(vault, node, { named, others: 'none' }, facts);
   const rows = await takeInventoryOfCopies(facts, vault, node, named);
@@ -100,9 +108,10 @@ async function verifySetCopies(
     rows.map(({ seq, defects: [first] }) => [seq, first && `${first.about} is missing or has changed`]),
   );
   return new Map(
-    sets.map(({ seq, expired, findings }) => {
+    sets.map(({ seq, expired, findings, archived }) => {
       const problem = findings.find(({ level }) => level === 'violation')?.text ?? defects.get(seq);
-      return [formatSetId(node, seq), expired ? 'its files were removed' : (problem ?? null)];
+      const damage = expired ? 'its files were removed' : problem;
+      return [formatSetId(node, seq), { damage, isCold: archived.length > 0 }];
     }),
   );
 }
@@ -112,24 +121,24 @@ async function verifyChainCopy(
   vault: Vault,
   node: string,
   kept: readonly ReportedBackup[],
-): Promise<Damage> {
+): Promise<VerifiedCopies> {
   const { trust, signal, verified } = facts;
   const { report } = await verifyHistory(node, { vault, trust, signal, network: verified.network, depth: 'structure' });
-  const text = report.findings.find(({ level }) => level === 'violation')?.text ?? null;
-  return new Map(kept.map(({ id }) => [id, text]));
+  const damage = report.findings.find(({ level }) => level === 'violation')?.text;
+  const isCold = report.findings.some(isColdFinding);
+  return new Map(kept.map(({ id }) => [id, { damage, isCold }]));
 }
 
 async function findCopyProblem(
   second: Vault,
   backup: ReportedBackup,
-  damage: Damage,
+  verified: VerifiedCopy | undefined,
 ): Promise<{ readonly text: string; readonly mayFollow?: true } | undefined> {
   const bytes = await second.get(backup.key);
   if (bytes === undefined) return { text: 'not copied', mayFollow: true };
   if (sha256(bytes) !== backup.sha256) return { text: 'the second vault has another manifest' };
-  const text = damage.get(backup.id);
-  if (text === undefined) return { text: 'its copy could not be verified', mayFollow: true };
-  if (text !== null) return { text: `in the second vault, ${text}` };
+  if (verified === undefined) return { text: 'its copy could not be verified', mayFollow: true };
+  if (verified.damage !== undefined) return { text: `in the second vault, ${verified.damage}` };
   if (backup.set === undefined) return undefined;
   const { manifest } = backup.set;
   for (const { component, kind } of listData(manifest)) {
