@@ -1,8 +1,9 @@
-import { Stack } from 'aws-cdk-lib';
+import { Stack, Token } from 'aws-cdk-lib';
 import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
 import { getSecondVaultKeyAlias } from '../src/core/deployed-names.ts';
 import { formatEncryption, getKmsKey, type ServerSideEncryption } from '../src/core/server-side-encryption.ts';
+import { PropsInvalid } from './props-invalid.ts';
 
 type BucketKey = Pick<IKey, 'keyArn'>;
 
@@ -16,6 +17,19 @@ export function setUploadEncryption(bucket: object, key: BucketKey, setting: Ser
 
   const uploadKey = getKmsKey(setting);
   if (uploadKey !== undefined) uploadKeysByBucketKey.set(key, [...(uploadKeysByBucketKey.get(key) ?? []), uploadKey]);
+}
+
+/** S3 rejects every upload that names a key of another Region. A stack without `env` cannot be checked. */
+export function assertUploadKeyInRegion(scope: Construct, setting: ServerSideEncryption | undefined): void {
+  const { region } = Stack.of(scope);
+  const key = getKmsKey(setting);
+  if (key === undefined || Token.isUnresolved(key) || Token.isUnresolved(region)) return;
+
+  if (!key.includes(`:kms:${region}:`))
+    throw new PropsInvalid(
+      `\`serverSideEncryption\` names ${key}, which S3 cannot use in ${region}`,
+      `Name a key in ${region}, or write aws:kms for the bucket’s own key.`,
+    );
 }
 
 export const getUploadEncryption = (bucket: object): ServerSideEncryption | undefined => encryptionByBucket.get(bucket);

@@ -19,7 +19,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
 import { Watch } from '../alarms/watch.ts';
-import { setUploadEncryption } from '../bucket-encryption.ts';
+import { assertUploadKeyInRegion, setUploadEncryption } from '../bucket-encryption.ts';
 import { SecondVault } from '../copies/second-vault.ts';
 import { getStackMachineArn } from '../grants.ts';
 import type { ResourceProps } from '../props.ts';
@@ -138,6 +138,7 @@ export class LedgerBackup extends Construct {
     this.storage =
       props.storage ??
       new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion, props.own, rolePath);
+    assertUploadKeyInRegion(this, props.serverSideEncryption);
     setUploadEncryption(this.storage.bucket, this.storage.bucketKey, props.serverSideEncryption);
     this.identities = new IdentitiesSecrets(this, 'Identities', this.storage, captures);
     const places = { storage: this.storage, captures, fargate, recipients };

@@ -52,3 +52,12 @@ test('every function and task of a deployment names the key of its vault, and it
     Annotations.fromStack(stack).hasNoInfo('*', Match.stringLikeRegexp('serverSideEncryption'));
   }
 });
+
+test('a key of another Region is refused before it can fail every backup', () => {
+  const serverSideEncryption = { kmsKey: KEY.replace('eu-central-1', 'us-east-1') };
+  const document = { network: 'acme', aws: { ...BASE_CONFIG.aws, serverSideEncryption }, nodes: [NODE] };
+  const config = parseConfigForCdkDeploy('ledgerhold.yaml', JSON.stringify(document));
+
+  const app = new App({ context: { [UNBUNDLED]: true } });
+  expect(() => createAllStacks(app, config, document)).toThrow('cannot use in eu-central-1');
+});
