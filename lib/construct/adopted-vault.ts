@@ -36,8 +36,11 @@ export function applyAdoptedVault(scope: Construct, props: LedgerholdProps): Led
     );
   const kept = isUnreviewed ? { ...settings, secondVault: undefined, retention: undefined } : settings;
   const quota = isUnreviewed ? secondVault?.snapshotQuota : snapshotQuota;
+  const encryption = (isUnreviewed ? secondVault?.serverSideEncryption : undefined) ?? props.serverSideEncryption;
+  const namesLostKey = encryption !== undefined && KEY_ARN.test(encryption) && !isHere(encryption);
   return {
     ...others,
+    ...(encryption !== undefined && { serverSideEncryption: namesLostKey ? 'aws:kms' : encryption }),
     ...(quota !== undefined && { snapshotQuota: quota }),
     ...(isUnreviewed && { nodes: props.nodes.map(withoutRetention) }),
     ...(!isUnreviewed && { ...(secondVault && { secondVault }), ...(retention && { retention }) }),

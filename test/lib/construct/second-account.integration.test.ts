@@ -11,6 +11,7 @@ import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { Ledgerhold, type LedgerholdProps } from '../../../lib/cdk.ts';
+import { applyAdoptedVault } from '../../../lib/construct/adopted-vault.ts';
 import { UNBUNDLED } from '../../../lib/step-lambda.ts';
 import { moveToSecondAccount } from '../../../src/config/aws/second-account.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
@@ -51,6 +52,7 @@ test('with `adoptedVault` the app backs up into the second vault, and cdk-nag ac
     notify,
     otherRegion,
     retention: { keepLast: 1 },
+    serverSideEncryption: 'arn:aws:kms:eu-west-1:111111111111:key/c',
     retained: { bucket: 'lost', keys: { signing: 'arn:aws:kms:eu-west-1:111111111111:key/b' } },
     nodes: [{ name: 'one', protocol: 'canton', components: { participant }, deployment }],
   });
@@ -64,6 +66,7 @@ test('with `adoptedVault` the app backs up into the second vault, and cdk-nag ac
   expect(text).not.toMatch(/retention|111111111111/);
   expect(JSON.parse(text)).toMatchObject({
     vault: { s3: { bucket: 'acme-second' } },
+    aws: { serverSideEncryption: 'aws:kms' },
     signing: { earlier: adoptedVault.earlierKeys },
     notify,
     restore: { otherRegion },
@@ -92,6 +95,16 @@ function addDumpedNode(stack: Stack, props: Partial<LedgerholdProps>): Ledgerhol
 test('`adoptedVault` in the lost account is refused, with the `env` to give', () => {
   const stack = createStack({}, { ...env, account: '111111111111' });
   expect(() => addDumpedNode(stack, { adoptedVault })).toThrow(/not in the account and Region/);
+});
+
+test('an adopted vault keeps the encryption that its bucket demands', () => {
+  const props = {
+    network: 'acme',
+    nodes: [],
+    adoptedVault,
+    secondVault: { ...secondVault, serverSideEncryption: 'AES256' },
+  };
+  expect(applyAdoptedVault(createStack(), props).serverSideEncryption).toBe('AES256');
 });
 
 const lost = { ...env, account: '111111111111' };
