@@ -140,7 +140,13 @@ export async function expireBackupsInSecondVault(
       prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location, maxReadBytes, node: name, keep: each });
 
     try {
-      const { apply } = await prepareScheduled(ctx, name, 'second', keep, prepare);
+      const { plan, apply } = await prepareScheduled(ctx, name, 'second', keep, prepare);
+      if (plan.coldRecord !== undefined)
+        logWarning(
+          ctx,
+          `${name}: no copy expires in the second vault while ${plan.coldRecord} is in cold storage (docs/cold-storage.md)`,
+        );
+
       lines.push(...describeRetention(await apply(signal)));
     } catch (error) {
       if (onNodeFailure === undefined || signal.aborted || !(error instanceof LedgerholdError)) throw error;

@@ -13,6 +13,7 @@ import type { ManagedSnapshot } from '../../core/snapshots/janitor.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { withBorrowedDocuments } from '../cold.ts';
 import { listRecoveries } from '../history/backups.ts';
 import { readGivenUpIdentities } from '../rollbacks.ts';
 import type { BackupRow, Inventory, InventoryRequest } from '../sets/inventory.ts';
@@ -60,7 +61,7 @@ export async function gatherFacts(
   inventory: Inventory,
   live: readonly LiveSet[],
 ): Promise<NodeFacts<GatheredSet>> {
-  const { vault, node, keep: policy, timeZone, now, pruningWindows, forgotten } = request;
+  const { node, keep: policy, timeZone, now, pruningWindows, forgotten } = request;
   const { role, evidence, catalogue, log } = inventory;
 
   const all = live.map(({ row }) => row.manifest);
@@ -71,7 +72,11 @@ export async function gatherFacts(
   // A damaged backup may be the only one from before a standstill, but must not hide one either.
   const searched = all.length === undamaged.length ? [all] : [undamaged, all];
   const search = (manifests: readonly Manifest[]) =>
-    readStandstills(vault, manifests, { policy, maxAgeHours, now: findTimeForHolds(manifests, now) });
+    readStandstills(withWarmReceipts(request), manifests, {
+      policy,
+      maxAgeHours,
+      now: findTimeForHolds(manifests, now),
+    });
   const standstills = await catchCold(mapConcurrent(searched, search, 1));
 
   const ofLog = [...log.findings, ...log.entries.flatMap(({ findings }) => findings)];
@@ -130,6 +135,10 @@ async function gatherBackups(
     };
   });
 }
+
+/** The first vault keeps the receipts of expired backups too, and a manifest names their digests. */
+const withWarmReceipts = ({ vault, firstVault }: RetentionRequest): Vault =>
+  firstVault === undefined ? vault : withBorrowedDocuments(vault, firstVault);
 
 async function catchCold<T>(reading: Promise<T>): Promise<{ readonly value?: T; readonly coldKey?: string }> {
   try {

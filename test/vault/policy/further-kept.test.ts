@@ -2,8 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import { toInstant } from '../../../src/core/names.ts';
 import { findFirstStuckBackup } from '../../../src/core/retention/standstill.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
+import { ColdObject, type Vault } from '../../../src/core/vault.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
+import { forwardVault } from '../../../src/vault/forward.ts';
 import { readManifest } from '../../../src/vault/manifests.ts';
+import { isKeyOfKind } from '../../../src/vault/parse-key.ts';
+import { planRetention } from '../../../src/vault/retention/retain.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { listProtectedBackups } from '../../support/decision/second-account.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
@@ -156,4 +160,34 @@ describe('a participant that stands still', () => {
     expect(await findFirstStuckBackup(captures.toReversed())).toBe(moved === 0 ? undefined : moved + 1);
     expect(requests).toBeLessThanOrEqual(14);
   });
+});
+
+test('cold receipts stop expiry, unless the first vault has them', async () => {
+  const node = createNode('2026-01-01T00:00:00Z');
+  await node.backUp({ bound: 0, end: 1 });
+
+  const refuse = (key: string) =>
+    new ColdObject('memory://second', key, { command: 'thaw', name: key, isUnderWay: false });
+  const second: Vault = {
+    ...forwardVault(node.vault),
+    url: 'memory://second',
+    get: (key, limit) => (isKeyOfKind(key, 'receipt') ? Promise.reject(refuse(key)) : node.vault.get(key, limit)),
+    async *read(key, range) {
+      if (isKeyOfKind(key, 'receipt')) throw refuse(key);
+      yield* node.vault.read(key, range);
+    },
+  };
+  const request = {
+    vault: second,
+    network: NETWORK,
+    node: 'bank',
+    keep: { keepLast: 1 },
+    timeZone: 'UTC',
+    publicKeys: [keys.publicKey],
+    now: new Date(node.time.ms),
+    maxSetAgeHours: 720,
+  };
+
+  expect((await planRetention(request)).coldRecord).toContain('/receipts/');
+  expect((await planRetention({ ...request, firstVault: node.vault })).coldRecord).toBeUndefined();
 });
