@@ -77,7 +77,8 @@ export async function gatherFacts(
       maxAgeHours,
       now: findTimeForHolds(manifests, now),
     });
-  const standstills = await catchCold(mapConcurrent(searched, search, 1));
+  // No standstill keeps a backup that a person names.
+  const standstills = await catchCold(mapConcurrent(forgotten === undefined ? searched : [], search, 1));
 
   const ofLog = [...log.findings, ...log.entries.flatMap(({ findings }) => findings)];
   const hadOwnPolicy = all.at(-1)?.facts[OWN_RETENTION_FACT] !== undefined;

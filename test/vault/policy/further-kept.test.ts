@@ -162,7 +162,7 @@ describe('a participant that stands still', () => {
   });
 });
 
-test('cold receipts stop expiry, unless the first vault has them', async () => {
+test('cold receipts stop expiry, unless the first vault has them, or a person names the backup', async () => {
   const node = createNode('2026-01-01T00:00:00Z');
   await node.backUp({ bound: 0, end: 1 });
 
@@ -190,4 +190,5 @@ test('cold receipts stop expiry, unless the first vault has them', async () => {
 
   expect((await planRetention(request)).coldRecord).toContain('/receipts/');
   expect((await planRetention({ ...request, firstVault: node.vault })).coldRecord).toBeUndefined();
+  expect((await planRetention({ ...request, forgotten: new Set([1]) })).sets).toMatchObject([{ keep: false }]);
 });
