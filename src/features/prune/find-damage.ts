@@ -1,8 +1,8 @@
 import { hasOpenLoss } from '../../core/decision/condition.ts';
-import { ignoreError } from '../../core/errors.ts';
+import { ignoreError, type LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { ColdObject, type VaultUnavailable } from '../../core/vault.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { findColdKeys, toColdError } from '../../vault/cold.ts';
 import { listCitedObjects } from '../../vault/copies/cited-objects.ts';
 import { createFileInspector, type InspectedFiles, type Inspections } from '../../vault/inspect-files.ts';
@@ -64,7 +64,7 @@ async function reportColdBackup(ctx: PruneContext, set: LiveSet): Promise<void> 
   warnOfKeptDamage(ctx, set, toColdError(ctx.vault, await findColdKeys(ctx.vault, keys)));
 }
 
-function warnOfKeptDamage(ctx: PruneContext, { stored }: LiveSet, cause: VaultUnavailable | undefined): void {
+function warnOfKeptDamage(ctx: PruneContext, { stored }: LiveSet, cause: LedgerholdError | undefined): void {
   if (cause !== undefined)
     logWarning(ctx, `${stored.id} is neither repaired nor given up: ${cause.message}. ${cause.remedy}`);
 }
