@@ -95,7 +95,14 @@ async function judgeRetention(facts: ReportFacts, node: ReportedNode, keep: Rete
 async function chooseBackups(facts: ReportFacts, node: ReportedNode, keep: RetentionPolicy, made: MadeBackup[]) {
   const { vault, policy, period } = facts;
   const calendar = createCalendar(policy?.timeZone ?? 'UTC');
-  const chosen = new Map(selectByPolicy(made.toReversed(), keep, calendar, mayBeIntact));
+  const best = selectByPolicy(made.toReversed(), keep, calendar, mayBeIntact);
+
+  // In a period without an intact backup, one that expired long ago must not hide the loss of the one that is kept.
+  const served = new Set(best.flatMap(([backup, reason]) => (mayBeIntact(backup) ? describePolicyReason(reason) : [])));
+  const kept = selectByPolicy(made.toReversed(), keep, calendar, ({ row }) => row !== undefined);
+  const lost = kept.filter(([, reason]) => !served.has(describePolicyReason(reason)));
+
+  const chosen = new Map([...lost, ...best]);
   if (keep.monthly === undefined && keep.yearly === undefined) return chosen;
   const givenUp = await mapConcurrent(await listGivenUpSince(vault, node.node, period.from), ({ seq }) =>
     readManifestIfIntact(vault, node.node, seq).catch(ignoreError(ColdObject)),
