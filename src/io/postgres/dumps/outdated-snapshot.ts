@@ -19,7 +19,7 @@ export async function assertTablesUnchanged(snapshot: Snapshot): Promise<void> {
   if (change !== undefined) throw createTableChangedError(snapshot, change);
 }
 
-/** Rejects with `TableChanged`. Call it after the dump, because no table lock prevents the renaming of a schema. */
+/** Rejects with `TableChanged`. Call it after the dump, because no table lock protects a schema's name or an enum. */
 export async function assertSchemasUnchanged(snapshot: Snapshot): Promise<void> {
   // A dump of many hours is not discarded because the snapshot's own connection was lost.
   const change = await snapshot.findChange('schemas').catch(ignoreError(CaptureFailed));

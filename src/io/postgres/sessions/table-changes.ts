@@ -43,7 +43,13 @@ const CHANGE_QUERIES = {
     WHERE relnamespace::regnamespace::text NOT IN (quote_ident(nspname), relnamespace::text)`,
 } as const;
 
-/** `tables` includes the names of their schemas. */
+/** The enums that may have changed: a catalog row has an `xmax` after any update, even one that was rolled back. */
+const TOUCHED_ENUMS = `SELECT DISTINCT enumtypid, enumtypid::regtype::text
+  FROM pg_enum e JOIN pg_type t ON t.oid = enumtypid JOIN pg_namespace n ON n.oid = typnamespace
+  WHERE e.xmax::text <> '0' AND nspname !~ '^pg_' AND has_schema_privilege(n.oid, 'USAGE')
+    AND enumtypid::regtype::text <> enumtypid::text`;
+
+/** `tables` includes the names of their schemas. Both include the values of enums, which no table lock protects. */
 export type ChangeScope = keyof typeof CHANGE_QUERIES;
 
 /**
@@ -54,5 +60,17 @@ export async function findChangeSinceSnapshot(session: Session, scope: ChangeSco
   await session.run(REFRESH_CATALOG_CACHE);
   const rows = await session.queryRows(`SELECT min(change) FROM (${CHANGE_QUERIES[scope]}) changes (change)`);
 
-  return rows[0]?.[0] ?? undefined;
+  return rows[0]?.[0] ?? (await findRenamedEnumValue(session));
+}
+
+/** A dump declares an enum with the snapshot's labels, but its rows have the current ones. */
+async function findRenamedEnumValue(session: Session): Promise<string | undefined> {
+  for (const [oid, quotedName] of await session.queryRows(TOUCHED_ENUMS)) {
+    // An enum's value cannot be cast to its OID, but both have the same hash.
+    const renamed = await session.queryRows(`SELECT hashoid(oid), enumlabel::text FROM pg_enum WHERE enumtypid = ${oid}
+      EXCEPT SELECT hashenum(value), value::text FROM unnest(enum_range(NULL::${quotedName})) value`);
+    if (renamed.length > 0) return `a value of the enum ${quotedName} was renamed`;
+  }
+
+  return undefined;
 }

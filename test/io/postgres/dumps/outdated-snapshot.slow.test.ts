@@ -19,6 +19,7 @@ const SCHEMA = `DROP SCHEMA IF EXISTS app, retired CASCADE; CREATE SCHEMA app; S
   CREATE TABLE positions AS SELECT 1 AS id, 'row-position' AS body;
   CREATE TABLE contracts AS SELECT 1 AS id, 'row-contract' AS body;
   CREATE TABLE "Odd. Näme" ("user" int, gone int); ALTER TABLE "Odd. Näme" DROP gone;
+  CREATE TYPE "State" AS ENUM ('open', 'done'); CREATE TABLE tasks AS SELECT 'open'::"State" AS state;
   CREATE TABLE heir () INHERITS ("Odd. Näme");
   CREATE TABLE events (id int, body text) PARTITION BY LIST (id);
   CREATE TABLE events_1 PARTITION OF events FOR VALUES IN (1);
@@ -35,11 +36,14 @@ const SWAP = `CREATE TABLE next AS TABLE contracts; DELETE FROM contracts;
 const REPLACE_COLUMN = `ALTER TABLE contracts ADD next text; UPDATE contracts SET next = body;
   ALTER TABLE contracts DROP body; ALTER TABLE contracts RENAME next TO body`;
 
+const RENAME_VALUE = `ALTER TYPE "State" RENAME VALUE 'open' TO 'new'`;
+
 type Migration = [what: string, sql: string, reason: string];
 
 const MAIN_MIGRATIONS: Migration[] = [
   ['a truncation', REFILL, 'app.contracts was truncated or rewritten'],
   ['a swap', SWAP, 'app.contracts was renamed'],
+  ['a renamed enum value', `LOCK tasks; ${RENAME_VALUE}`, 'enum app."State" was renamed'],
   ['a drop', 'DROP TABLE heir', 'app.heir was dropped'],
   ['a truncated partition', "TRUNCATE events_1; INSERT INTO events VALUES (1, 'row-event')", 'app.events_1 was'],
   ['a renaming of the positions', 'ALTER TABLE positions RENAME TO offsets', 'was dropped or renamed'],
@@ -134,9 +138,12 @@ describeWithPostgres('a dump during a migration', () => {
     });
   });
 
-  test('starts again if a schema is renamed after the tables were locked', async () => {
+  test.each([
+    ['a schema', 'ALTER SCHEMA app RENAME TO retired'],
+    ['an enum value', `${RENAME_VALUE}; ALTER TYPE "State" ADD VALUE 'open' BEFORE 'new'`],
+  ])('starts again if %s is renamed after the tables were locked', async (_, renaming) => {
     const store: DumpOptions['store'] = async (dump) => {
-      if (restarts.length === 0) await node.query('ALTER SCHEMA app RENAME TO retired');
+      if (restarts.length === 0) await node.query(renaming);
       return options.store(dump);
     };
     await dumpDatabase(getDirectSource(), { ...options, store });
@@ -147,8 +154,10 @@ describeWithPostgres('a dump during a migration', () => {
 
   test('is not restarted by changes that leave its rows intact', async () => {
     await node.query('CREATE TEMP TABLE scratch (); CREATE MATERIALIZED VIEW totals AS SELECT 1');
+    await node.query(`BEGIN; ${RENAME_VALUE}; ROLLBACK`);
     const harmless = `TRUNCATE scratch; REFRESH MATERIALIZED VIEW totals; DELETE FROM contracts;
       ALTER TABLE contracts ADD extra int DEFAULT 1; CREATE INDEX ON contracts (id);
+      ALTER TYPE "State" ADD VALUE 'late' BEFORE 'done';
       CREATE TABLE events_3 PARTITION OF events FOR VALUES IN (3)`;
     await dumpDatabase(getDirectSource(), changingEachTime(harmless));
 
