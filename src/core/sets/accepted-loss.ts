@@ -12,7 +12,7 @@ export const AcceptedLoss = z.strictObject({
   seq: Seq,
   /** The `about` of each defect. */
   lost: z.array(z.string()),
-  /** The person who has given the backup up. Absent if its policy has ended: then the backup stays. */
+  /** The person who has given the backup up. Without one, only the alarm ends, and the backup stays. */
   by: z.string().optional(),
   at: Instant,
   signer: Sha256,

@@ -1,4 +1,5 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import { hasOpenLoss } from '../../core/decision/condition.ts';
 import { describeKeepReason } from '../../core/decision/keep-reasons.ts';
 import { formatBytes } from '../../core/format-bytes.ts';
 import { formatCount } from '../../core/format-count.ts';
@@ -12,6 +13,7 @@ import { listExistingNodes } from '../../vault/nodes.ts';
 import type { LiveSet } from '../../vault/retention/candidates.ts';
 import { toRetentionResults } from '../../vault/retention/results.ts';
 import type { RetentionPlan } from '../../vault/retention/retain.ts';
+import { acceptLoss } from '../../vault/sets/accepted-losses.ts';
 import { FORGET_WAIT_DAYS, requestForget } from '../../vault/sets/forget-requests.ts';
 import { readCallerName } from '../shared/caller.ts';
 import { openSigner } from '../shared/config.ts';
@@ -23,9 +25,9 @@ import { tryRecordSchedules } from '../shared/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../shared/vaults.ts';
 import type { PruneContext } from './context.ts';
+import { findDamage } from './find-damage.ts';
 import { giveUpDamagedCopies } from './give-up-copies.ts';
 import {
-  acceptLosses,
   catchNodeError,
   createElsewhereError,
   openPruneContext,
@@ -126,11 +128,7 @@ async function forgetNode(ctx: PruneContext, target: Target, dryRun: boolean): P
   if (!dryRun) {
     await tryRecordSchedules(ctx, [node], { ...ctx, warn: (line) => logWarning(ctx, line) });
     // No newer backup will come, so this is the only way to end the alarm of one that cannot go now.
-    const remaining = (isOnAws ? named : staying).map(({ set }) => set);
-    await acceptLosses(
-      ctx,
-      remaining.filter(({ row }) => row.defects.length > 0),
-    );
+    await repairOrAcceptDamage(ctx, { ...plan, sets: isOnAws ? named : staying }, isOnAws);
     pruned = { ...pruned, ...(await (isOnAws ? askStack(ctx, plan, leaving) : removeNow(ctx, apply))) };
   }
 
@@ -141,6 +139,29 @@ async function forgetNode(ctx: PruneContext, target: Target, dryRun: boolean): P
     ofCopies.then((more) => ({ ...pruned, notes: more })),
   );
   return { ...pruned, notes: [...notes, ...(second.notes ?? [])], ...(second.error && { error: second.error }) };
+}
+
+/** Of a backup that stays, only the damage that the second vault cannot repair is accepted. */
+async function repairOrAcceptDamage(ctx: PruneContext, plan: RetentionPlan, isOnAws: boolean): Promise<void> {
+  const damaged = plan.sets.filter(({ set }) => hasOpenLoss(set.row));
+  if (damaged.length === 0) return;
+
+  const inspected = await findDamage(ctx, { ...plan, sets: damaged.filter(({ keep }) => keep) }, false);
+  const signing = { ...ctx, signer: await openSigner(ctx) };
+  // A person's name gives the backup up, and the stack would remove it without the wait.
+  const by = isOnAws ? undefined : await readCallerName(ctx);
+
+  for (const { set } of damaged) {
+    const files = inspected.get(set.seq);
+    if (files === 'cold' || files?.isWholeElsewhere !== undefined) continue;
+
+    const lost = new Set(set.row.defects.map(({ about }) => about));
+    for (const { key } of files?.whole ?? []) lost.delete(key);
+    for (const { key } of files?.damaged ?? []) lost.add(key);
+
+    const defects = [...lost].map((about) => ({ about }));
+    if (defects.length > 0) await acceptLoss(signing, { manifest: set.row.manifest, defects }, by);
+  }
 }
 
 async function removeNow(ctx: PruneContext, apply: PreparedRetention['apply']): Promise<Partial<PrunedNode>> {

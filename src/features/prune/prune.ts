@@ -245,7 +245,7 @@ function describeGivenUp({ set, keep, reasons }: Decision): string {
   return `${set.stored.id} is damaged, but stays (${needs.join('; ')}). Its loss is accepted, which ends the alarm`;
 }
 
-export async function acceptLosses(ctx: PruneContext, sets: readonly LiveSet[]): Promise<void> {
+async function acceptLosses(ctx: PruneContext, sets: readonly LiveSet[]): Promise<void> {
   for (const { row } of sets.filter((set) => !set.row.isGivenUp))
     await acceptLoss({ ...ctx, signer: await openSigner(ctx) }, row, await readCallerName(ctx));
 }

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { beforeEach, expect, test } from '@jest/globals';
 import { LedgerholdError } from '../../../src/core/errors.ts';
+import { ACCEPTED_LOSSES_PREFIX } from '../../../src/core/sets/accepted-loss.ts';
 import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
 import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts';
 import { forgetBackups } from '../../../src/features/prune/forget.ts';
@@ -44,6 +45,16 @@ test.each([false, true])('the remedy for a retired node’s damage ends its alar
   await forgetBackups(ctx, { forget: ['toy-1/2'] });
   expect((await site.serve([OTHER_NODE], 48)).notified).toEqual(['toy-1: SET_DAMAGED cleared']);
   expect(listDumps('vault')).toEqual([true, false]);
+});
+
+test('forgetting repairs a held backup from the second vault', async () => {
+  const { ctx } = await site.serve([OTHER_NODE], 0);
+  await holdBackup(ctx, { backup: 'toy-1/1', reason: 'Audit' });
+  await rm(site.getDump('vault', 'toy-1', -8));
+
+  await forgetBackups(ctx, { forget: ['toy-1'] });
+  expect(listDumps('vault')).toEqual([true, false]);
+  expect(existsSync(site.resolve(`vault/${ACCEPTED_LOSSES_PREFIX}toy-1`))).toBe(false);
 });
 
 test('a wrong name, a refused question, or a node that is still backed up removes nothing', async () => {

@@ -100,6 +100,18 @@ test('the deployed function removes a retired node’s snapshots as previewed, a
   expect(stack.rds.state.snapshots.size).toBe(0);
 });
 
+test('a damaged backup also stays for eight days after `--forget`, without an alarm', async () => {
+  await using stack = await startWithThreeBackups('{ keepLast: 3 }');
+  const { snapshots } = stack.rds.state;
+  snapshots.delete([...snapshots.keys()][0] ?? '');
+  await renameNode(stack);
+  await stack.json('prune', '--forget', 'bank/1');
+
+  expect(await retain(stack, { keepLast: 3 })).toMatchObject({ expired: [], damaged: [] });
+  stack.shiftClock(9 * DAY_MS);
+  expect(await retain(stack, { keepLast: 3 })).toMatchObject({ expired: ['bank/1'] });
+});
+
 test('a request to forget has no effect after a newer backup, or with a forged signature', async () => {
   await using stack = await startStack();
   const request = (signer: Signer) => requestForget({ vault: stack.vault, signer, clock: stack }, 'bank', [1], 'ann');
