@@ -3,10 +3,11 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import { Instant, NetworkName, NodeName, Seq, Sha256, toInstant } from '../../core/names.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../core/sets/accepted-loss.ts';
 import { DAY_MS } from '../../core/time/day.ts';
+import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { putSigned, readIfIntact } from '../documents.ts';
-import { getSignatureKey } from '../layout.ts';
+import { getLeasesPrefix, getSignatureKey } from '../layout.ts';
 import { readHeadManifest, SETS } from '../manifest-log.ts';
 import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
 
@@ -72,7 +73,19 @@ export async function readForgetRequests(vault: Vault, node: string, trust: Trus
     if (signature === undefined || !(await isSignedByTrustedKey(vault, trust, document))) continue;
 
     const storedMs = Math.max(modifiedAt.getTime(), signature.modifiedAt.getTime());
+    if (await hasAttemptSince(vault, node, storedMs)) continue;
+
     requests.push({ ...document.value, dueAt: new Date(storedMs + FORGET_WAIT_DAYS * DAY_MS) });
   }
   return requests;
+}
+
+/** Even a run that fails shows that the node is enabled again. Its slot may have begun a whole interval earlier. */
+async function hasAttemptSince(vault: Vault, node: string, sinceMs: number): Promise<boolean> {
+  const prefix = getLeasesPrefix(node);
+  const earliestSlot = toSlot(new Date(sinceMs - FORGET_WAIT_DAYS * DAY_MS));
+
+  for await (const { modifiedAt } of vault.list(prefix, `${prefix}${earliestSlot}`))
+    if (modifiedAt.getTime() > sinceMs) return true;
+  return false;
 }

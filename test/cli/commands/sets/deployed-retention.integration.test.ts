@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { run as retainNode } from '../../../../lambdas/retain-node/run.ts';
@@ -7,8 +7,10 @@ import { NodeName } from '../../../../src/core/names.ts';
 import type { Signer } from '../../../../src/core/ports.ts';
 import type { RetentionPolicy } from '../../../../src/core/sets/retention-policy.ts';
 import { DAY_MS } from '../../../../src/core/time/day.ts';
+import { toSlot } from '../../../../src/core/time/schedule.ts';
 import { createFolderJanitor } from '../../../../src/local/folder-vault.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
+import { getLeasesPrefix } from '../../../../src/vault/layout.ts';
 import { requestForget } from '../../../../src/vault/sets/forget-requests.ts';
 import { serve } from '../../../support/loopback.ts';
 import { startStack, type TestStack } from '../../../support/restore/rds-stack.ts';
@@ -120,5 +122,18 @@ test('a request to forget has no effect after a newer backup, or with a forged s
   await request(generateKeys().signer);
 
   stack.shiftClock(9 * DAY_MS);
+  expect(await retain(stack, {})).toMatchObject({ expired: [] });
+});
+
+test('a request to forget is void once a run has claimed a slot', async () => {
+  await using stack = await startStack();
+  await requestForget({ vault: stack.vault, signer: stack.keys.signer, clock: stack }, 'bank', [1], 'ann');
+
+  stack.shiftClock(DAY_MS);
+  const lease = `${getLeasesPrefix('bank', toSlot(stack.now()))}00000001.json`;
+  await stack.vault.putOnce(lease, Buffer.from('{}'));
+  await utimes(join(stack.folder, 'vault', lease), stack.now(), stack.now());
+
+  stack.shiftClock(8 * DAY_MS);
   expect(await retain(stack, {})).toMatchObject({ expired: [] });
 });
