@@ -98,8 +98,8 @@ async function resolveTarget(ctx: PruneContext, node: string, names: readonly st
   // On AWS, the node's next backup voids the request.
   if (!isRetainedOnAws(ctx.config, node) && (await hasScheduleElsewhere(ctx, vault, log)))
     throw new UsageError(
-      `${node} has a recent backup from another machine or config, and its schedule is still on`,
-      'Retire it there, and restart that `serve`: see docs/retire-node.md. If that machine is gone, wait until the backup is older than three days and the node’s loss limit.',
+      `${node} has a recent backup from another machine or config, whose schedule may still be on`,
+      'Retire it there, and run this command with that config and state folder: see docs/retire-node.md. Or wait until the backup is older than three days and the node’s loss limit.',
     );
 
   const seqs = await Array.fromAsync(names, async (name) =>

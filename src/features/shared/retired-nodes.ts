@@ -12,7 +12,7 @@ import type { NodeLog } from '../../vault/audit/backups.ts';
 import { getManifestLog } from '../../vault/chain/history.ts';
 import { filterConcurrent } from '../../vault/concurrency.ts';
 import { readStoredConfigs, type StoredConfig, shareNode } from '../../vault/configs.ts';
-import { readHeadManifest } from '../../vault/manifest-log.ts';
+import { readHeadManifest, SETS } from '../../vault/manifest-log.ts';
 import { listExistingNodes, type NodeSources } from '../../vault/nodes.ts';
 import { readRecordedSchedule } from '../../vault/schedules.ts';
 import { readKeptSetsNewestFirst } from '../../vault/sets/kept.ts';
@@ -75,7 +75,7 @@ export function createStandingReader(ctx: Context, vault: Vault): (node: NodeLog
 
 /** Whether the vault shows a running schedule that is not this config's. An outdated config calls such a node retired. */
 export async function hasScheduleElsewhere(ctx: Context, vault: Vault, node: NodeLog): Promise<boolean> {
-  const head = await readHeadManifest(vault, getManifestLog(node), node.name);
+  const head = await readHeadManifest(vault, SETS, node.name);
   const [takenHere] = await readKnownBackups(ctx, vault, [node]);
   if (head === undefined || takenHere?.sha256 === head.sha256) return false;
 
@@ -83,7 +83,10 @@ export async function hasScheduleElsewhere(ctx: Context, vault: Vault, node: Nod
   const reader = { vault, network: ctx.config.network, trust: await resolveTrust(ctx, vault) };
   const { schedule } = (await readRecordedSchedule(reader, node.name, now)) ?? {};
 
-  return schedule?.enabled === true && !isSilent(head.value.sealedAt, schedule, now);
+  // A standby that disables the node records its schedule as off, so that record alone proves nothing.
+  const isRunning = (each: RecordedSchedule | undefined): boolean =>
+    each?.enabled === true && !isSilent(head.value.sealedAt, each, now);
+  return isRunning(head.value.schedule) || isRunning(schedule);
 }
 
 /** A stored config that shares a node with this one is its earlier version, unless both have been in use at once. */

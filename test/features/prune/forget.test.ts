@@ -9,6 +9,7 @@ import { forgetBackups } from '../../../src/features/prune/forget.ts';
 import { holdBackup } from '../../../src/features/prune/hold.ts';
 import { pruneBackups } from '../../../src/features/prune/prune.ts';
 import { takeNodeInventory } from '../../../src/features/shared/inventory.ts';
+import { listNodeLogs, rememberNewestBackups } from '../../../src/features/shared/known-backups.ts';
 import { explainKeptSets } from '../../../src/features/status/sets/kept-for.ts';
 import { SET_NODE } from '../../support/status-folder.ts';
 import { OTHER_NODE, useTwoNodes } from '../../support/two-nodes.ts';
@@ -70,17 +71,21 @@ test('a wrong name, a refused question, or a node that is still backed up remove
   expect(listDumps('vault')).toEqual([true, true]);
 });
 
-test('a config that lacks or disables a live node cannot forget it until its schedule has ended', async () => {
+test('a config that lacks or disables a live node cannot forget it unless it took the last backup', async () => {
   await site.backUp('toy-1', 0, toRecordedSchedule({ enabled: true, everySeconds: 14_400, timeZone: 'UTC' }));
   const disabling = [SET_NODE.replace('toy-1', 'toy-1, enabled: false'), OTHER_NODE];
   const forget = async (nodes: readonly string[], hours: number, dryRun = false) =>
     forgetBackups(await site.load(nodes, { hours }), { forget: ['toy-1'], dryRun });
 
-  for (const nodes of [[OTHER_NODE], disabling]) await expect(forget(nodes, 1)).rejects.toThrow('still on');
+  for (const nodes of [[OTHER_NODE], disabling]) await expect(forget(nodes, 1)).rejects.toThrow('still be on');
   expect((await forget(disabling, 73, true)).nodes[0]?.expired).toHaveLength(3);
   expect(listDumps('vault')).toEqual([true, true]);
 
-  await site.serve(disabling, 4);
+  const { ctx } = await site.serve(disabling, 4);
+  await pruneBackups(ctx, { node: 'toy-1' });
+  await expect(forget(disabling, 4)).rejects.toThrow('still be on');
+
+  await rememberNewestBackups(ctx, listNodeLogs(ctx.config.nodes));
   await forget(disabling, 4);
   expect(listDumps('vault')).toEqual([false, false]);
 });
