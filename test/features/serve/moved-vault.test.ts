@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { cp, mkdir, rename } from 'node:fs/promises';
+import { cp, mkdir, rename, rm } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
 import { SET_NODE } from '../../support/status-folder.ts';
@@ -48,4 +48,16 @@ test('two disks in turn raise no alarm with the guide’s setup, and both drop e
   }
   for (const disk of ['second', 'away'])
     expect(existsSync(site.getDump(disk, 'toy-1', disk === 'away' ? 0 : 24))).toBe(false);
+});
+
+test('a partly lost copy raises no alarm after its loss is accepted, and its remains stay', async () => {
+  const serve = (day: number) => site.serve([SET_NODE], 24 * day, keepLongerIn('second'));
+  const dump = site.getDump('second', 'toy-1', 0);
+  for (const day of [0, 1, 2]) await serve(day);
+  await rm(dump);
+
+  await acceptVaultLoss((await serve(3)).ctx, {});
+  expect(await serve(11)).toMatchObject({ notified: ['toy-net: VAULT_BEHIND cleared'], errors: [] });
+  expect(await serve(19)).toMatchObject({ notified: [], errors: [] });
+  expect(existsSync(dump.replace('app.bin', 'ledger.bin'))).toBe(true);
 });

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { listOpenLosses } from '../../../core/audit.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { NetworkName } from '../../../core/names.ts';
+import { ColdObject } from '../../../core/vault.ts';
 import { readAuditRecord } from '../../../vault/audit/records.ts';
 import { auditNow, recordAudit } from '../../../vault/audit/schedule.ts';
 import { type AddressedLosses, describeOpenLosses } from '../../../vault/checks/loss.ts';
@@ -15,6 +16,7 @@ import { listNodeLogs } from '../../shared/known-backups.ts';
 import { listWitnessedBackups, openAuditedVaults } from '../../shared/losses.ts';
 import { openVaultToFill } from '../../shared/vaults.ts';
 import { findOpenFill, openFillJournal } from '../records/fills.ts';
+import { acceptPartialCopies } from './accept-partial-copies.ts';
 
 export const AcceptedLossJson = z.object({
   vault: z.string(),
@@ -52,6 +54,12 @@ export async function acceptVaultLoss(ctx: Context, { dryRun = false }): Promise
       await recordAudit(ports, { signer: signing.signer, isForced: true, accepts: true });
     const hiddenUntil = times.length === 0 ? undefined : Math.max(...times);
     await acceptLosses(signing, { known, hiddenUntil }, { network, by: ctx.actor });
+
+    const second = withLosses.find(({ role }) => role === 'second');
+    if (second !== undefined) {
+      const open = listOpenLosses(second.audit);
+      await acceptPartialCopies(ctx, signing, second.vault, open).catch(ignoreError(ColdObject));
+    }
   }
 
   const losses = findings.map(({ text }) => text);
