@@ -35,7 +35,7 @@ function lacksConnection(working: ReadonlySet<string>, backup: HealthRequest['ba
   const isParticipant = working.has('ledger api indexer');
   if (isParticipant) return !working.has('connected-synchronizer');
 
-  const isCanton = working.has('db-storage');
+  const isCanton = working.has('db-storage') || working.has('memory_storage');
   if (!isCanton || CONNECTED_PARTS.some((part) => working.has(part))) return false;
 
   // Early sequencers of 3.5 list only their database.

@@ -37,6 +37,7 @@ test.each([
   ['/bank/health?full', 'sequencer', '6.8', PARTICIPANT],
   ['/health', 'participant', '5.2', STORAGE],
   ['/health', 'mediator', '5.2', STORAGE],
+  ['/health', 'participant', '7.2', 'memory_storage : Ok()'],
   ['/health', 'sequencer', '7.2', STORAGE],
 ])('%s shows no connection for a backup with a %s of schema %s: %j', (path, role, schema, body) => {
   expect(findHealthProblem(body, buildRequest(path, role, schema))).toBe('no connection to a synchronizer');
