@@ -79,11 +79,17 @@ export async function findCurrentLosses(ports: AuditPorts, nodes: readonly NodeL
 const ACCEPT = 'If the loss is intended or final, run `ledgerhold catch-up --accept-loss`.';
 const ATTACK = 'If nobody can explain this, follow docs/attack.md.';
 
-function adviseRefill({ vault }: VaultLosses): string {
+function adviseRefill({ vault, audit }: VaultLosses): string {
   const refill =
     'What the first vault still has is copied again. If the second vault was moved, copy the other files from its old place (docs/move-vault.md).';
   const inTurn = 'To use two disks in turn, move `secondVault.retention` to `retention`, and accept this loss once.';
-  return vault.url.startsWith('file:') ? `${refill} ${inTurn}` : refill;
+
+  const example = listOpenLosses(audit).find(({ code }) => code === 'BACKUP_LOST' || code === 'RECORD_CHANGED');
+  const replace =
+    example &&
+    `No record is overwritten: if one such as ${example.key} differs from the first vault’s, move it out of the second, and copy the first vault’s to its place.`;
+
+  return [refill, replace ?? [], vault.url.startsWith('file:') ? inTurn : []].flat().join(' ');
 }
 
 export async function toLossFindings(losses: Losses, now: Date): Promise<CheckFinding[]> {

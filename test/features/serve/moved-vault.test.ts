@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { cp, mkdir, rename, rm } from 'node:fs/promises';
+import { cp, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
 import { SET_NODE } from '../../support/status-folder.ts';
@@ -60,4 +60,21 @@ test('a partly lost copy raises no alarm after its loss is accepted, and its rem
   expect(await serve(11)).toMatchObject({ notified: ['toy-net: VAULT_BEHIND cleared'], errors: [] });
   expect(await serve(19)).toMatchObject({ notified: [], errors: [] });
   expect(existsSync(dump.replace('app.bin', 'ledger.bin'))).toBe(true);
+});
+
+test('the remedy for a rotten manifest in the second vault ends the alarm', async () => {
+  const serve = (day: number) => site.serve([SET_NODE], 24 * day, keepLongerIn('second'));
+  const key = 'sets/toy-1/manifests/00000001.json';
+  const file = site.resolve(`second/${key}`);
+  for (const day of [0, 1, 2]) await serve(day);
+  await rm(file);
+  await writeFile(file, 'rotten');
+
+  const { findings } = (await serve(3)).assessment;
+  expect(findings.find(({ alarm }) => alarm === 'VAULT_BEHIND')?.remedy).toContain(`${key} differs`);
+
+  await rename(file, site.resolve('moved.json'));
+  await cp(site.resolve(`vault/${key}`), file);
+  const notified = ['toy-1: SECOND_VAULT_BEHIND cleared', 'toy-net: VAULT_BEHIND cleared'];
+  expect(await serve(4)).toMatchObject({ notified, errors: [] });
 });
