@@ -109,7 +109,13 @@ function toFindingsOfClosestUnionVariant(
   const branches = issue.errors.map((errors) => ({ errors, hasWrongType: errors.some(isWrongTypeAtRoot) }));
   const ofType = branches.filter(({ hasWrongType }) => !hasWrongType);
   const [best] = (ofType.length > 0 ? ofType : branches).sort((a, b) => a.errors.length - b.errors.length);
-  return dropIssuesCausedByWrongType(best?.errors ?? []).flatMap((each) => toFindings(each, path, sourceMap));
+  const findings = dropIssuesCausedByWrongType(best?.errors ?? []).flatMap((each) => toFindings(each, path, sourceMap));
+
+  // A list of valid words would hide the other forms, which the union's own advice names.
+  const { candidates, word = '' } = findings[0] ?? {};
+  const isFarFromWords = candidates !== undefined && findNearestWord(word, candidates) === undefined;
+  const hasOwnAdvice = issue.message.startsWith('write ');
+  return ofType.length === 0 && isFarFromWords && hasOwnAdvice ? [{ path, message: issue.message }] : findings;
 }
 
 const isWrongTypeAtRoot = (issue: Issue): boolean =>

@@ -235,3 +235,8 @@ test.each([
   const problems = findAwsProblems(parseConfig('ledgerhold.yaml', text), { isDeploying: true });
   expect(problems.filter(({ id }) => id === 'unknown-region')).toHaveLength(count);
 });
+
+test('the error for a bare key ARN shows the form with `kmsKey`', () => {
+  const text = 'vault: { s3: { bucket: first, serverSideEncryption: "arn:aws:kms:eu-west-1:111111111111:key/a" } }';
+  expect(problemsOf(text).map(({ message }) => message)).toContain('write AES256, aws:kms or { kmsKey: ARN }');
+});
