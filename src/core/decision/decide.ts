@@ -89,6 +89,7 @@ export function listWanted(view: View): Kept[][] {
     applyPolicyRules(view),
     isAllReliable ? [] : applyPolicyRules(withoutUnreliable),
     applyRules(KEEP_RULES.byReceipts, view),
+    isAllReliable ? [] : applyRules(KEEP_RULES.byReceipts, withoutUnreliable),
     applyRules(KEEP_RULES.waiting, view),
   ];
 }

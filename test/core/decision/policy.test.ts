@@ -90,6 +90,14 @@ test('holds do not end during a long pause, or in the week after it', () => {
   expect([find(10, 1, 2), find(11, 1, 2, 99), find(51, 1, 50), find(5)]).toEqual([10, 2, 1, 5].map(toDate));
 });
 
+test('a year whose only backup no key opens does not push out the year of an imported dump', () => {
+  const list = (newest: Sample) =>
+    listKept([{ day: 360, dataTime: toTime(-10) }, { day: 361 }, { day: 366, ...newest }], { policy: { yearly: 2 } });
+
+  expect(list({})).toEqual([2, 3]);
+  expect(list({ hasNoKey: true })).toEqual([1, 2, 3]);
+});
+
 test('keepByDataTime: an imported dump stands for the year of its data', () => {
   const of = (day: number, more?: Sample): Sample => ({ dataTime: toTime(day), ...more });
   const terms = { policy: { yearly: 2 } };
