@@ -134,6 +134,8 @@ export interface NodeFacts<B extends Backup = Backup> {
   readonly standstillsIfWhole?: readonly Standstill[];
   readonly recoveries?: readonly Recovery[];
   readonly pruningWindows?: PruningWindows | undefined;
+  /** Some manifests are missing. A repair may bring their backups back, with dates that are not known now. */
+  readonly hasAcceptedGap?: boolean;
   /** The newest backup was taken under the node's own policy, and `policy` is the network's. */
   readonly hasLostOwnPolicy?: boolean;
   /** The key of the newest record of reads and tests, if it cannot be used. */

@@ -17,12 +17,13 @@ export interface RetainedHistory {
   readonly cover?: HistoryCover;
 }
 
-export function planHistory({ backups, policy, recoveries = [], pruningWindows }: NodeFacts): RetainedHistory {
+export function planHistory(node: NodeFacts): RetainedHistory {
+  const { backups, policy, recoveries = [], pruningWindows, hasAcceptedGap } = node;
   const entries = backups.flatMap(({ ledger }) => ledger ?? []).map(toHistoryEntry);
   const facts = buildHistory({ backups: entries, recoveries, period: policy.history, pruningWindows });
   if (policy.history === undefined) return { facts };
 
-  return { facts, cover: chooseHistoryCover(facts) };
+  return { facts, cover: chooseHistoryCover(facts, hasAcceptedGap) };
 }
 
 export const toHistoryEntry = (ledger: LedgerFacts): HistoryBackup => ({

@@ -32,7 +32,7 @@ type Keep = (seq: number, reason: HistoryReason) => void;
 const isReliable = (link: Link): link is ProvenLink => isProvenAndGood(link) && link.backup.hasDefect !== true;
 
 /** Chooses the fewest good backups that have all transactions of the period, for each participant and sequencer. */
-export function chooseHistoryCover(history: History): HistoryCover {
+export function chooseHistoryCover(history: History, hasAcceptedGap = false): HistoryCover {
   const { timelines, period } = history;
   const kept = new Map<number, HistoryReason[]>();
   const keep: Keep = (seq, reason) => {
@@ -52,7 +52,7 @@ export function chooseHistoryCover(history: History): HistoryCover {
       }
     }
   }
-  if (timelines.length > 0 && period !== 'forever') keepLongPauses(history, keep);
+  if (timelines.length > 0 && period !== 'forever') keepLongPauses(history, hasAcceptedGap, keep);
   const linksBySeq = Map.groupBy(timelines.flatMap(listLinks), ({ seq }) => seq);
   const proven = [...linksBySeq].filter(([, links]) => links.every((link) => link.isInPeriod && isProven(link)));
   return { kept, waiting, replacements, proven: new Set(proven.map(([seq]) => seq)) };
@@ -80,7 +80,7 @@ function keepWitnesses({ boundary, links }: Stretch, previous: Link | undefined,
   }
 }
 
-function keepLongPauses(history: History, keep: Keep): void {
+function keepLongPauses(history: History, hasAcceptedGap: boolean, keep: Keep): void {
   const newestFirst = selectBackupsInPeriod(history);
   for (const [index, newer] of newestFirst.entries()) {
     const older = newestFirst[index + 1];
@@ -90,8 +90,10 @@ function keepLongPauses(history: History, keep: Keep): void {
   // The newest backup before the period ends it. Without that one, an earlier pause would extend the period again.
   const oldest = newestFirst.at(-1);
   const [end, ...earlier] = selectBackupsInPeriod({ ...history, period: 'forever' }).slice(newestFirst.length);
-  if (oldest !== undefined && end !== undefined && earlier.some((each) => isLongPause(each, oldest)))
-    keep(end.manifest.seq, { code: 'history-long-pause' });
+  if (oldest === undefined || end === undefined) return;
+
+  const mayFollowPause = hasAcceptedGap || earlier.some((each) => isLongPause(each, oldest));
+  if (mayFollowPause) keep(end.manifest.seq, { code: 'history-long-pause' });
 }
 
 /** Keeps the backups that connect a stretch, and returns the good ones among them, oldest first. */

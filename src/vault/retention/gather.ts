@@ -4,6 +4,7 @@ import type { Backup, NodeFacts, UnlistedData } from '../../core/decision/facts.
 import { isDamaged, isInOrder } from '../../core/decision/view.ts';
 import type { Finding } from '../../core/proof.ts';
 import { getIfChecked, listFaults } from '../../core/restore/faults.ts';
+import { GAP_ACCEPTED } from '../../core/sets/gap.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { listIdentities } from '../../core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../core/sets/pruning-windows.ts';
@@ -94,6 +95,7 @@ export async function gatherFacts(
     standstillsIfWhole: standstills.value?.flat() ?? [],
     recoveries: policy.history === undefined ? [] : listRecoveries(node, await catalogue.readRestoreLog()),
     pruningWindows,
+    hasAcceptedGap: ofLog.some(({ code }) => code === GAP_ACCEPTED),
     hasLostOwnPolicy: role === 'first' && request.isOwnPolicy === false && hadOwnPolicy,
     unreadableEvidence: evidence.unreadable,
     coldRecord: ofLog.find(isColdFinding)?.about ?? standstills.coldKey,

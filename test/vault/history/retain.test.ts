@@ -5,7 +5,9 @@ import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { describeHistoryOfPlan } from '../../../src/features/prune/history.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
+import { acceptGap } from '../../../src/vault/gaps.ts';
 import { readNewGaps, recordNewGaps } from '../../../src/vault/history/new-gaps.ts';
+import { getManifestKey } from '../../../src/vault/layout.ts';
 import { planRetention } from '../../../src/vault/retention/retain.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { listProtectedBackups } from '../../support/decision/second-account.ts';
@@ -220,6 +222,27 @@ test('a long pause before the period does not turn expired backups into a gap', 
     expect(listHistoryGaps(await node.readFacts(keep.history)).map(({ text }) => text)).toEqual([]);
   }
   expect((await node.prune(keep)).kept).toEqual([1, 11, 12, 13]);
+});
+
+test('a backup from before a long pause that returns from an accepted gap does not extend the period', async () => {
+  const node = await backUpDaily([[0, 10]]);
+  const { vault } = node;
+  const keep = { keepLast: 1, history: (1.5 * DAY_MS) / 1000 };
+  node.time.ms += 150 * DAY_MS;
+  await node.add([[5, 20]]);
+
+  const key = getManifestKey('bank', 1);
+  const manifest = vault.objects.get(key) ?? new Uint8Array();
+  await vault.remove(key);
+  const ports = { vault, signer: keys.signer, clock: { now: () => new Date(node.time.ms) } };
+  await acceptGap(ports, { node: 'bank', from: 1, to: 1 }, NETWORK, 'ann');
+  for (let bound = 15; bound < 60; bound += 10) {
+    await node.add([[bound, bound + 15]]);
+    await node.prune(keep);
+  }
+
+  await vault.putOnce(key, manifest);
+  expect(listHistoryGaps(await node.readFacts(keep.history))).toEqual([]);
 });
 
 test('a damaged backup that is given up stays while it ends the period', async () => {
