@@ -8,10 +8,10 @@ import { maskSecrets } from '../src/config/without-secrets.ts';
 import { CONFIG_OUTPUT } from '../src/core/deployed-names.ts';
 import { Alarms } from './alarms/alarms.ts';
 import { addStackOutput } from './aws-target.ts';
+import { countTokens, ensureScheduleStack, isInCrowdedStack } from './crowded.ts';
 import type { Settings } from './props.ts';
 import { scheduleHourlyCall } from './schedule-starts.ts';
 import type { LedgerBackup } from './sets/ledger-backup.ts';
-import { countTokens, ensureScheduleStack, isInCrowdedStack } from './stacks/crowded.ts';
 import { StepLambda } from './step-lambda.ts';
 import { getSigningEnvironment, type Storage } from './storage.ts';
 

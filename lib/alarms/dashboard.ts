@@ -22,7 +22,7 @@ import { getDashboardName, getRecoveryMachineName } from '../../src/core/deploye
 import { buildStateMachineUrl } from '../../src/core/executions.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
 import type { NetworkName } from '../../src/core/names.ts';
-import { isInCrowdedStack } from '../stacks/crowded.ts';
+import { isInCrowdedStack } from '../crowded.ts';
 import { findShownParts, type ShownParts } from './shown-parts.ts';
 
 export interface LedgerDashboardProps {

@@ -10,10 +10,10 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
+import { isGivenUp, tryReadTombstone } from '../sets/given-up.ts';
 import { type Inventory, takeInventory } from '../sets/inventory.ts';
 import { findNewestManifest } from '../sets/newest.ts';
 import { listRecoveries, toHistoryBackup } from './backups.ts';
-import { isGivenUp, tryReadTombstone } from './given-up.ts';
 
 /** What the config says about a node's history. */
 export type HistoryTerms = Pick<HistoryFacts, 'period' | 'pruningWindows'>;

@@ -12,7 +12,7 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { readAuditRecord } from '../audit/records.ts';
 import { readEvidenceWithKeys, type StoredEvidence } from '../evidence.ts';
-import { listGivenUpSince } from '../history/given-up.ts';
+import { listGivenUpSince } from '../sets/given-up.ts';
 import { toDamageFinding } from '../verify/recorded-damage.ts';
 import { citeEnds, listKeptRows, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 import { listReadRows } from './reads.ts';

@@ -13,9 +13,9 @@ import {
 import { createCalendar } from '../../core/time/calendar.ts';
 import { ColdObject } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { isGivenUp, listGivenUpSince, tryReadTombstone } from '../history/given-up.ts';
 import { readManifestIfIntact } from '../manifests.ts';
 import { readDataTime } from '../retention/receipts.ts';
+import { isGivenUp, listGivenUpSince, tryReadTombstone } from '../sets/given-up.ts';
 import type { BackupRow } from '../sets/inventory.ts';
 import {
   buildNodeRows,

@@ -8,8 +8,8 @@ import { listData } from '../../core/kinds/kinds.ts';
 import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
-import { isGivenUp } from '../history/given-up.ts';
 import type { Trust } from '../trust.ts';
+import { isGivenUp } from './given-up.ts';
 import { openRemovalLog } from './removals.ts';
 
 export function describeTombstone(tombstone: { readonly value: Tombstone } | undefined): PresenceFacts['tombstone'] {

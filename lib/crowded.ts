@@ -1,6 +1,6 @@
 import { NestedStack, Stack, Tokenization } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { Settings } from '../props.ts';
+import type { Settings } from './props.ts';
 
 /*
  * The vault's stack names every node: in the config, the watchdog's schedules, the dashboard and the policies. A value
