@@ -10,13 +10,16 @@ import type { AuditPorts } from '../../src/vault/audit/request.ts';
 import { type RecordedAuditOptions, recordAudit } from '../../src/vault/audit/schedule.ts';
 import { findCurrentLosses, toLossFindings } from '../../src/vault/checks/loss.ts';
 import { copyMissingVaultObjects } from '../../src/vault/copies/copy-vault.ts';
-import { readEvidence } from '../../src/vault/evidence.ts';
+import { readEvidence, recordResults } from '../../src/vault/evidence.ts';
 import { forwardVault } from '../../src/vault/forward.ts';
 import { acceptGap } from '../../src/vault/gaps.ts';
 import { getManifestKey, getTombstoneKey } from '../../src/vault/layout.ts';
 import { acceptLosses } from '../../src/vault/losses.ts';
-import { readManifest } from '../../src/vault/manifests.ts';
+import { readManifest, requireSetBySelector } from '../../src/vault/manifests.ts';
 import { applyRetention, planRetention } from '../../src/vault/retention/retain.ts';
+import { acceptLoss } from '../../src/vault/sets/accepted-losses.ts';
+import { expireSet } from '../../src/vault/sets/expire.ts';
+import { takeInventory } from '../../src/vault/sets/inventory.ts';
 import { openOwnRemovalLog, openRemovalLog, recordRemovals } from '../../src/vault/sets/removals.ts';
 import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
@@ -449,6 +452,51 @@ describe('the versions', () => {
     zero(other);
     await expire(1);
     expect([...vault.objects.keys()].filter((key) => key.includes('/tombstones/0'))).toEqual([]);
+  });
+});
+
+describe('the accepted loss of a copy’s file', () => {
+  const ports = () => ({ vault, janitor: vault, network: NETWORK, trust, signer, clock, by: 'test' });
+  const passDay = () => void (now = new Date(now.getTime() + DAY_MS));
+
+  async function loseAndAccept(): Promise<void> {
+    const { manifest, dump } = await readBackup(1);
+    await second.remove(dump);
+    await audit(ofSecond({ keepLast: 9 }));
+    passDay();
+    await acceptLoss(ports(), { manifest, defects: [{ about: dump }] }, 'ann');
+    passDay();
+  }
+
+  async function expireOldest(): Promise<void> {
+    const stored = await requireSetBySelector(vault, 'bank/1');
+    await expireSet({ stored, snapshots: new Map() }, ['no rule keeps it'], ports());
+    await copyMissingVaultObjects(vault, second);
+  }
+
+  beforeEach(async () => {
+    await copyMissingVaultObjects(vault, second);
+    await audit(ofSecond({ keepLast: 9 }));
+  });
+
+  test('stays accepted when the backup expires', async () => {
+    await loseAndAccept();
+    await expireOldest();
+    expect(await audit(ofSecond({ keepLast: 9 }))).toEqual([]);
+  });
+
+  test('does not excuse a second loss after its repair', async () => {
+    const { dump } = await readBackup(1);
+    const bytes = second.objects.get(dump) ?? Buffer.of();
+    await expireOldest();
+    await loseAndAccept();
+    const readCopy = async () => (await takeInventory({ vault: second, firstVault: vault, node, trust, now })).rows[0];
+    expect(await readCopy()).toMatchObject({ isGivenUp: true });
+
+    await second.putOnce(dump, bytes);
+    await recordResults(ports(), node, [{ kind: 'read', seq: 1, vault: 'second', files: [dump] }]);
+    await second.remove(dump);
+    expect(await readCopy()).toMatchObject({ isGivenUp: false, defects: [{ isAccepted: false }] });
   });
 });
 

@@ -7,7 +7,7 @@ import {
   findFilesLeft,
   type PresenceFacts,
 } from '../../../src/core/decision/presence.ts';
-import { PINNED, type Sample, type Terms, toFacts, UNORDERED } from '../../support/decision/facts.ts';
+import { PINNED, type Sample, type Terms, toFacts, toTime, UNORDERED } from '../../support/decision/facts.ts';
 
 const ask = (facts: PresenceFacts): string => Object.values(decidePresence(facts)).join(': ');
 
@@ -77,6 +77,17 @@ test('a copy that is gone is lost if the policy, a pin or a hold wants that very
 
 test('the copy of a period is lost only if no other backup of that period is left', () => {
   expect(listLost([{}, { ...GONE, day: 1.5 }, GONE, {}], { daily: 7 })).toEqual([3]);
+});
+
+test('an imported dump of an earlier month does not replace the copy of the month of its import', () => {
+  const around = (dataDay: number): Sample[] => [
+    { day: 33, dataTime: toTime(dataDay) },
+    { day: 40, dataTime: toTime(40), ...GONE },
+    { day: 65, dataTime: toTime(65) },
+  ];
+
+  expect(listLost(around(20), { monthly: 3 })).toEqual([2]);
+  expect(listLost(around(33), { monthly: 3 })).toEqual([]);
 });
 
 test('a copy in the history is lost only if no other backups have its range', () => {

@@ -109,6 +109,24 @@ test('retention is not met if a backup that the policy keeps has expired since t
   expect(await judge(5, START + 21 * HOUR)).toMatchObject({ result: 'met', figures: { expiredEarlier: 1 } });
 });
 
+test('a backup that expired before the period does not hide the loss of the one that is kept for its day', async () => {
+  const fixture = await createDay([-20, -16]);
+  const stored = await requireSetBySelector(fixture.vault, 'toy-1/2');
+  const ports = { ...getPorts(fixture), janitor: fixture.vault };
+  await expireSet({ stored, snapshots: new Map() }, ['damaged: a file is missing or changed'], ports);
+  await fixture.backUp([0]);
+
+  const options = withNode({ retention: { daily: 2 } }, { assessesRetention: true });
+  const judge = async () => findRow(await fixture.report(options), 'retention');
+  expect(await judge()).toMatchObject({ result: 'met' });
+
+  fixture.vault.objects.delete('sets/toy-1/runs/at--20/1/app.bin');
+  expect(await judge()).toMatchObject({
+    result: 'not-met',
+    details: expect.arrayContaining([expect.stringMatching(/^toy-1\/1, .* is damaged$/)]),
+  });
+});
+
 test('retention is not met if an imported dump that stands for its year is lost, or given up', async () => {
   const fixture = await createReportFixture();
   const node = createPruningNode(fixture.vault, fixture.vault, fixture.keys, START);
