@@ -349,6 +349,16 @@ describe.each([
       expect(await audit(ofSecond())).toEqual(['BACKUP_LOST 1', 'BACKUP_LOST 2', ...emptied]);
     });
 
+    test('an emptied folder has lost the expired backups that the first vault’s policy wants', async () => {
+      const following = { ...ofSecond({ keepLast: 1 }), getFollowedPolicy: () => ({ keepLast: 2 }) };
+      await audit(following);
+      await second.removeAll();
+      await copyMissingVaultObjects(vault, second);
+
+      const emptied = hasVersions ? ['VAULT_EMPTIED sets/bank/manifests/'] : [];
+      expect(await audit(following)).toEqual(['BACKUP_LOST 2', ...emptied]);
+    });
+
     test('no lifecycle rule explains expired backups that vanish together with a kept one', async () => {
       await audit(ofSecond());
       const before = new Map(second.objects);

@@ -1,6 +1,8 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import { isSetNode } from '../../config/order.ts';
 import { listOpenLosses } from '../../core/audit.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import { quoteShellPath } from '../../core/shell-quote.ts';
 import { isSameVault } from '../../core/vault.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
@@ -35,6 +37,9 @@ export interface AuditedVault extends AuditPorts {
   readonly address: string;
 }
 
+const findStatedPolicy = ({ config }: LoadedConfig, node: string): RetentionPolicy =>
+  config.nodes.filter(isSetNode).find(({ name }) => name === node)?.retention ?? config.retention ?? {};
+
 /** The vaults that this machine audits, the first one first. The second account on AWS audits its own. */
 export async function openAuditedVaults(ctx: VaultContext, given?: Trust): Promise<[AuditedVault, ...AuditedVault[]]> {
   const { clock, signal } = ctx;
@@ -49,14 +54,17 @@ export async function openAuditedVaults(ctx: VaultContext, given?: Trust): Promi
   const second = await openVault(location, loaded);
   if (isSameVault(second, vault)) return [first];
   // A folder without a policy of its own follows the first vault's, so it need not keep an expired backup.
-  const keep = location.retention ?? (location.folder === undefined ? undefined : { keepLast: 1 });
+  const followsFirst = location.retention === undefined && location.folder !== undefined;
+  const keep = followsFirst ? { keepLast: 1 } : location.retention;
+  const getFollowedPolicy = followsFirst ? (node: string) => findStatedPolicy(loaded, node) : undefined;
   const assertReachable = async () => {
     if (location.folder !== undefined && (await second.stat(FORMAT_KEY)) === undefined)
       await assertDiskStillMounted(location, loaded.path);
   };
   const address = formatVaultLocation(location, loaded.path);
   const retention = keep && { keep, timeZone: loaded.config.timeZone };
-  return [first, { ...first, vault: second, role: 'second', firstVault: vault, retention, address, assertReachable }];
+  const target = { retention, getFollowedPolicy, address, assertReachable };
+  return [first, { ...first, ...target, vault: second, role: 'second', firstVault: vault }];
 }
 
 /** Finds what has left the context's vaults. A vault that `--vault` names is compared only with its own records. */

@@ -120,14 +120,19 @@ async function readWantedCopies(
     if (backup.manifest !== undefined) manifests.push(backup.manifest);
   }
 
+  const followed = listing.getFollowedPolicy?.(node.name);
   const facts = {
     place: 'second-vault',
-    backups: await describeCopies(audited, retention, manifests, gone),
+    backups: await describeCopies(audited, { ...retention, keep: followed ?? retention.keep }, manifests, gone),
     calendar: createCalendar(retention.timeZone),
     now: clock.now(),
     recoveries: listRecoveries(node.name, (await readRestoreLog(firstVault, node.name).catch(ignoreViolation)) ?? []),
   } as const;
   const findWantedBy = (policy: RetentionPolicy): Set<number> => findWantedCopies({ ...facts, policy }, gone);
+
+  // Two disks in turn each lack some expired backups, so the first vault's policy counts only for an emptied folder.
+  const isStillLost = [...gone].some((seq) => wasLostBefore(audited, seq));
+  if (followed !== undefined && (isStillLost || (await deletions.wasEmptied()))) return findWantedBy(followed);
 
   const wanted = findWantedBy(retention.keep);
   if (previous?.policy === formatRetention(retention.keep) || (await deletions.wasEmptied())) return wanted;

@@ -32,6 +32,18 @@ test('a second attempt at the move raises the alarm again', async () => {
   expect((await site.serve([SET_NODE], 56, keepLongerIn('new'))).notified).toEqual(['toy-net: VAULT_BEHIND raised']);
 });
 
+test('an empty folder without a policy lacks what only the old one had of the first vault’s policy', async () => {
+  const following = `retention: { keepLast: 9 }\n${SECOND_FOLDER}`;
+  for (const hours of [0, 24, 48]) await site.serve([SET_NODE], hours, keepLongerIn('old'));
+
+  expect((await site.serve([SET_NODE], 72, following)).notified).toEqual(['toy-net: VAULT_BEHIND raised']);
+  const { ctx, assessment } = await site.serve([SET_NODE], 76, following);
+  expect(assessment.findings.find(({ alarm }) => alarm === 'VAULT_BEHIND')?.message).toContain('toy-1/1');
+
+  await acceptVaultLoss(ctx, {});
+  expect((await site.serve([SET_NODE], 80, following)).notified).toEqual(['toy-net: VAULT_BEHIND cleared']);
+});
+
 test('two disks in turn raise no alarm with the guide’s setup, and both drop expired backups', async () => {
   const swapDisks = async () => {
     await rename(site.resolve('second'), site.resolve('in-hand'));

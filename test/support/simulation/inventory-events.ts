@@ -165,9 +165,14 @@ async function emptySecondVault(sim: Sim): Promise<void> {
   for (const each of had) sim.harmed.add(each);
   for (const key of second.listKeys('')) second.delete(key);
   await checkReaders(sim);
-  // Data outside the vault is deleted with the original, and a folder without a policy follows the first vault.
-  const followsFirst = !hasDumps(sim) || (!hasVersions(sim) && sim.secondPolicy === undefined);
-  const isOver = (each: Made) => sim.judgeFiles(second, each) === 'whole' || (followsFirst && sim.isExpired(each));
+
+  // Data outside the vault is deleted with the original, and a folder without a policy follows the first vault's.
+  const followsFirst = !hasVersions(sim) && sim.secondPolicy === undefined;
+  const wants = [...listCountWants(sim.listOwn(), sim.policy), ...listHistoryWants(sim, sim.policy.historyDays)];
+  const needed = wants.filter((want) => listGood(sim, sim.vault, want).length === 0).flatMap(({ backups }) => backups);
+  const isSpare = (each: Made) => !hasDumps(sim) || (followsFirst && !needed.includes(each));
+
+  const isOver = (each: Made) => sim.judgeFiles(second, each) === 'whole' || (sim.isExpired(each) && isSpare(each));
   await expectCall(sim, () => had.every(isOver));
 }
 
