@@ -73,7 +73,7 @@ async function listDatabasesOfOtherNodes(
     try {
       const facts = await readFacts({ ...server, url: setUrlDatabase(server.url, name) });
       const found = recognizeDatabase(facts);
-      if (found === undefined) return isUninitializedNode(facts);
+      if (found === undefined) return isUninitializedNode(name, facts);
       if (found.role !== 'app') return true;
       return found.readsFrom.length > 0 && !own.some((each) => found.readsFrom.includes(each?.identity ?? ''));
     } catch (error) {

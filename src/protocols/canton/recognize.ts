@@ -6,7 +6,7 @@ import { NODE_TABLE } from './positions.ts';
 import { isPruning, PRUNING_QUERIES } from './pruning.ts';
 import { readAppSourceParticipants } from './relations.ts';
 import { appReader, mediatorReader, ordererReader, participantReader, sequencerReader } from './roles.ts';
-import { readConfiguredGeneration } from './successors.ts';
+import { hasNoTables, readConfiguredGeneration } from './successors.ts';
 
 export interface Recognized {
   readonly role: string;
@@ -57,9 +57,16 @@ export const isKnownApp = (name: string, facts: Facts): boolean =>
   GATEWAY_STORE.every((table) => hasTable(facts, table)) ||
   (facts[GATEWAY_KEYS.table] ?? []).some(({ status }) => status !== 'no-such-column');
 
-/** Whether a Canton node has created its tables in a database, but has no data of any role yet. */
-export const isUninitializedNode = (facts: Facts): boolean =>
-  hasTable(facts, NODE_TABLE) && recognizeDatabase(facts) === undefined;
+const SYNCHRONIZER_DATABASE = /sequencer|mediator|cantonbft/i;
+
+/**
+ * Whether a database is a Canton node's, but has no data of any role yet. An orderer creates its tables only when its
+ * sequencer is initialized, so a database without them is judged by its name.
+ */
+export function isUninitializedNode(name: string, facts: Facts): boolean {
+  if (hasNoTables(facts)) return SYNCHRONIZER_DATABASE.test(name);
+  return hasTable(facts, NODE_TABLE) && recognizeDatabase(facts) === undefined;
+}
 
 /** Tells a database's role from the answers to Canton's position queries. Undefined if it has no node's data. */
 export function recognizeDatabase(facts: Facts): Recognized | undefined {

@@ -43,7 +43,7 @@ export function hasNoEvents(role: string, facts: Facts): boolean {
 }
 
 /** Whether a database has answered, but has none of the queried tables. Canton creates them at its first start. */
-function hasNoTables(facts: Facts): boolean {
+export function hasNoTables(facts: Facts): boolean {
   const answers = Object.values(facts);
   return answers.length > 0 && answers.every((schemas) => schemas.length === 0);
 }

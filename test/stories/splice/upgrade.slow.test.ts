@@ -61,7 +61,6 @@ describeWithPostgres('a synchronizer upgrade', () => {
       await network.recover(0, '--lost', 'node');
 
       await network.initialize(1);
-      await network.sequence(1, []);
       expect(await succeed(network, 'backup')).toContain('leave out mediator-1, sequencer-1, cantonbft-1');
       await network.recover(0);
 
@@ -108,6 +107,7 @@ describeWithPostgres('a synchronizer upgrade', () => {
     expect(await readWatchedAges(network)).toEqual(Array(9).fill(0));
 
     await network.deploy(1);
+    expect(await discoverComponents(network, 'postgres')).toHaveProperty('sequencer');
     expect(await claimDeployedRun(network)).toMatchObject({ notStarted: SUCCESSOR, components: { length: 6 } });
 
     await network.initialize(1);

@@ -14,7 +14,7 @@ const MANUAL_STEPS = ['stop-node', 'outside-members', 'additions-node', 'ready-n
 
 const formatId = (serial: number): string => `global::${NAMESPACE}::${35 + serial}-${serial}`;
 
-/** Every Canton node creates all tables at its first start, whatever its role. */
+/** Every Canton database has all tables, whatever its role. */
 const TABLES = `
   CREATE TABLE common_node_id (identifier text, namespace text);
   CREATE TABLE common_static_strings (id int, string text, source int);
@@ -82,7 +82,7 @@ export async function startUpgradedNetwork() {
     return runCli(args, { cwd, env, now });
   };
 
-  /** Sequences an event, which `readers` then receive. */
+  /** Sequences an event, which the sequencer itself and `readers` then receive. */
   const sequence = async (serial: number, readers = [`mediator_${serial}`, 'participant']) => {
     const ts = now().getTime() * 1000;
     const height = `${serial === 0 ? 900_000 : 0} + count(*)`;
@@ -91,10 +91,11 @@ export async function startUpgradedNetwork() {
       `cantonbft_${serial}`,
       `INSERT INTO ord_metadata_output_blocks SELECT ${height} FROM ord_metadata_output_blocks`,
     );
-    for (const reader of readers) {
+    for (const reader of [`sequencer_${serial}`, ...readers]) {
       await sql(
         reader,
         `INSERT INTO common_sequenced_events VALUES (${serial}, ${ts});
+         UPDATE sequencer_watermarks SET watermark_ts = ${ts};
          UPDATE lapi_parameters SET ledger_end = ledger_end + 1;
          UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${ts};`,
       );
@@ -120,13 +121,21 @@ export async function startUpgradedNetwork() {
       shiftMs += hours * 3_600_000;
     },
     deploy: async (serial: number) => {
-      for (const role of ROLES) await sql(`${role}_${serial}`, TABLES);
+      for (const role of ['mediator', 'sequencer']) await sql(`${role}_${serial}`, TABLES);
     },
     initialize: async (serial: number) => {
       for (const role of ['mediator', 'sequencer']) {
         const configure = `INSERT INTO ${role}_synchronizer_configuration VALUES ('${formatId(serial)}')`;
         await sql(`${role}_${serial}`, `${identify(role)} ${configure}`);
       }
+
+      // As on Canton 3.5, the orderer creates its tables only now, and at once makes blocks without events.
+      await sql(`cantonbft_${serial}`, `${TABLES} INSERT INTO ord_metadata_output_blocks VALUES (0)`);
+      await sql(
+        `sequencer_${serial}`,
+        `INSERT INTO seq_block_height VALUES (0, 0);
+         INSERT INTO sequencer_watermarks VALUES (${now().getTime() * 1000}, true);`,
+      );
     },
     configureValidator: () =>
       writeConfig('splice', { 'validator-app': formatComponent('validator-app', 'app'), participant }),

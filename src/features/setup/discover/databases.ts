@@ -110,7 +110,7 @@ export async function findDatabases(
   for (const { name, role } of new Map(omitted.map((each) => [each.key, each])).values())
     ctx.report({ type: 'warning', message: `The ${role} database ${name} is left out: it will not be backed up.` });
   if (uninitialized.size > 0) {
-    const message = `These Canton databases have no data yet, and will not be backed up: ${[...uninitialized].join(', ')}. ${SUCCESSOR_ADVICE}`;
+    const message = `These databases have no Canton data yet, and will not be backed up: ${[...uninitialized].join(', ')}. ${SUCCESSOR_ADVICE}`;
     ctx.report({ type: 'warning', message });
   }
   return [...chosen, ...(await chooseApps(ctx, others, inspected, chosen, via))];
@@ -272,7 +272,7 @@ async function inspectServer(ctx: DiscoveryContext, address: string, via: string
     if (recognized) found.push({ ...recognized, ...place });
     if (recognized || !facts || !mayNeedBackup({ name, comment })) continue;
 
-    if (isUninitializedNode(facts)) uninitialized.push(name);
+    if (isUninitializedNode(name, facts)) uninitialized.push(name);
     else others.push({ ...ADDED_APP, ...place, isApp: name === database || isKnownApp(name, facts) });
   }
   if (unreadable.length > 0) {
