@@ -16,7 +16,9 @@ export function listErrorKinds(folders = '{src,lambdas,lib}'): [name: string, ki
       const kind = /kind(?:: ErrorKind)? = '(\w+)'/.exec(body)?.[1];
       found.set(name, [...(found.get(name) ?? []), { parent, kind }]);
     }
-    for (const [, name = '', kind] of source.matchAll(/const (\w+) = define\w+\(\s*'\1',\s*'(\w+)'/g)) {
+    for (const [, name = '', kind] of source.matchAll(
+      /(?:const|class) (\w+) (?:=|extends) define\w+\(\s*'\1',\s*'(\w+)'/g,
+    )) {
       found.set(name, [...(found.get(name) ?? []), { parent: 'LedgerholdError', kind }]);
     }
   }
