@@ -4,8 +4,15 @@ import type { ErrorKind } from '../src/core/errors.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
-/** The base class, one that is always caught, two that take another error's name, and the members' API's. */
-const NEVER_SHOWN = ['LedgerholdError', 'PositionUnclear', 'FailedOnAws', 'MemberFaultError', 'ApiRefused'];
+/** The base class, one that is always caught, three that take another error's name, and the members' API's. */
+const NEVER_SHOWN = [
+  'LedgerholdError',
+  'PositionUnclear',
+  'FailedOnAws',
+  'MemberFaultError',
+  'SnapshotInProgress',
+  'ApiRefused',
+];
 
 /** Finds the error classes in these folders. A name has several kinds only if it is defined twice. */
 export function listErrorKinds(folders = '{src,lambdas,lib}'): [name: string, kinds: ErrorKind[]][] {
