@@ -104,6 +104,8 @@ test('no config key is silently ignored by an AWS deployment', () => {
   // Restore tests read these from the published document, which is left out here.
   const stored = ['participant.inApp', 'first.positions.url', 'first.positions.databaseName'];
   const effective = new Set(stored.map((key) => `nodes[].components.${key}`));
+  // The second account's quota decides only about warnings.
+  for (const kind of ['instances', 'clusters']) effective.add(`secondVault.snapshotQuota.${kind}`);
   const open = results.flatMap(({ config, deployed, unused }) =>
     listLeaves(config)
       .filter(({ key }) => !unused.some((each) => isWithin(key, each)))

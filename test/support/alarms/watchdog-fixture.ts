@@ -77,7 +77,8 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
     findKeyProblem: (arn) => findKeyUnusableReason(kms, arn),
     inspectKey: createKeyInspector(accountConnection),
     secretState: (arn) => fetchSecretVersionOrFault(secrets, arn),
-    fetchSnapshotInventory: (network, servers) => readSnapshotInventory(rdsServer.client, network, servers),
+    // Toy backups name no RDS server to filter by.
+    fetchSnapshotInventory: (network) => readSnapshotInventory(rdsServer.client, network),
     fetchSnapshotQuotas: () => fetchSnapshotQuotas(rdsServer.client),
   });
   const environment = Object.fromEntries(watchdog.env.map((name) => [name, '']));

@@ -69,6 +69,14 @@ export const DEPLOYABLE: readonly object[] = [
     rehearsal: false,
   }),
   withKeys({
+    aws: { ...aws, snapshotQuota: { instances: 400, clusters: 600 }, serverSideEncryption: { kmsKey: createKeyArn() } },
+    secondVault: {
+      s3: { ...s3, serverSideEncryption: { kmsKey: createKeyArn('eu-west-1:222222222222') } },
+      snapshotQuota: { instances: 800, clusters: 900 },
+    },
+    nodes: [canton, { ...canton, name: 'two', components: { participant: { rdsCluster: 'two-db' } } }],
+  }),
+  withKeys({
     aws: {
       ...aws,
       regionInNames: true,
