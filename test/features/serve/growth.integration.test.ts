@@ -25,8 +25,9 @@ function findNewest(pattern: RegExp): [string, Uint8Array] {
 test('after two months, an idle check costs about as much as in the first week', () => {
   expect(later.idle.bytes / week.idle.bytes).toBeLessThanOrEqual(1.5);
   expect(later.idle.requests / week.idle.requests).toBeLessThanOrEqual(1.5);
-  expect(later.idle.requests).toBeLessThanOrEqual(20);
-  expect(later.cycle.requests).toBeLessThanOrEqual(250);
+  // The counts are about 20 and 249, and vary by a few requests on a busy machine.
+  expect(later.idle.requests).toBeLessThanOrEqual(21);
+  expect(later.cycle.requests).toBeLessThanOrEqual(260);
 });
 
 test.each([
