@@ -34,6 +34,9 @@ ${listRolePermissions(app)
   .join('')}`;
 }
 
+/** Links to a role that no longer exists lead to the role that does its work. */
+const FORMER_ANCHORS: Readonly<Record<string, string>> = { 'Watch/Watchdog/ScheduleRole': 'readbackschedulerole' };
+
 const renderRoleSection = (
   { name, stack, statements, foreign }: RolePermissions,
   paths: [string, string][],
@@ -42,7 +45,7 @@ const renderRoleSection = (
   const rows = statements.map(({ statement, because }) => renderStatementRow(statement, because, formatValue));
   return `
 ## ${name}
-
+${name in FORMER_ANCHORS ? `\n<a id="${FORMER_ANCHORS[name]}"></a>\n` : ''}
 | may | on | only if | why |
 |---|---|---|---|
 ${[...rows, ...foreign.map((policy) => `| | ${formatCode(JSON.stringify(policy))} | | a policy of somebody else |`)].join('\n')}

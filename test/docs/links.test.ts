@@ -76,7 +76,7 @@ describe('the manual', () => {
   });
 
   test('links to the pages and headings of released manuals still work (keep a heading’s old anchor as `<a id>`)', () => {
-    const links = globSync('test/fixtures/released/*/links.txt', { cwd: ROOT }).flatMap((file) =>
+    const links = globSync('test/fixtures/released/*/*links.txt', { cwd: ROOT }).flatMap((file) =>
       read(file).trim().split('\n'),
     );
     const pages = Map.groupBy(links, (link) => link.replace(/#.*/, ''));
