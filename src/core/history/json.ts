@@ -46,6 +46,8 @@ export const LedgerHistoryJson = z.object({
   notChecked: z.array(z.string()).optional(),
   /** The archive of a node in RDS. Its backups decide how far the node may prune. */
   archive: z.string().optional(),
+  /** The address of the config's second vault, which was not read and may have more history. Absent with `--vault`. */
+  secondVault: z.string().optional(),
   components: z.array(
     z.object({
       component: z.string(),

@@ -93,7 +93,7 @@ function describeExpiringHistory(node: SetNode, history: History | undefined): C
       gaps.flatMap((each) => (each.cause === 'unproven' ? [] : `${formatSpan(each, unit)} of ${component}`)),
     ),
   );
-  const text = `${node.name} prunes its history, so old transactions will be in no backup once their backups expire${gap === undefined ? '' : `, as ${gap} are already`}`;
+  const text = `${node.name} prunes its history, so old transactions will be in no backup of this vault once their backups expire${gap === undefined ? '' : `, as ${gap} are already`}`;
   const alternative = findHistoryAlternative(node);
   return toWarnFinding(
     text,

@@ -75,6 +75,7 @@ export function describeHistoryOfPlan({ sets, history }: RetentionPlan): string[
   if (cover !== undefined) return listHistoryGaps(facts).map(({ text }) => text);
   const expiring = new Set(sets.flatMap(({ set, keep }) => (keep ? [] : set.seq)));
   return (expiring.size === 0 ? [] : describeLosses(facts, expiring)).map(
-    (lost) => `${lost} were pruned, and will be in no backup. To keep the ledger’s history, set \`retention.history\``,
+    (lost) =>
+      `${lost} were pruned, and will be in no backup of this vault. To keep the ledger’s history, set \`retention.history\``,
   );
 }

@@ -6,10 +6,11 @@ import {
 } from '../../../core/history/describe.ts';
 import type { ComponentHistory, LedgerHistory, StretchHistory } from '../../../core/history/json.ts';
 import { formatPeriod } from '../../../core/sets/retention-policy.ts';
+import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { RenderAdvice } from '../advice.ts';
 
-export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice): string[] {
+export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice, offset?: string): string[] {
   const { notAssessed, isVerified, components, notChecked = [] } = history;
   return [
     describeHistoryStatus(history),
@@ -21,6 +22,7 @@ export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice
     ...formatNotChecked(notChecked),
     ...(notAssessed.length > 0 ? [`Not assessed: ${notAssessed.join(', ')}.`] : []),
     render(describeRetention(history)),
+    ...suggestSecondVault(history, offset),
     ...(isVerified ? [] : ['No signature was verified: give a key with --public-key.']),
   ];
 }
@@ -34,6 +36,17 @@ function describeRetention({ period, archive }: LedgerHistory): string {
     return `Snapshots expire. For the lasting history, run \`ledgerhold history --node ${archive}\`.`;
   if (period === null) return 'Pruned transactions stay in backups only if the config has `retention.history`.';
   return `Retention keeps the history ${period === 'forever' ? 'for ever' : `for ${formatPeriod(period)}`}.`;
+}
+
+/** The second vault has its own retention, so it can have what the first one lacks. */
+function suggestSecondVault({ node, secondVault, components }: LedgerHistory, missingOffset?: string): string[] {
+  const hasGap = components.some(({ stretches }) => stretches.some(({ gaps }) => gaps.length > 0));
+  const lacksHistory = hasGap || missingOffset !== undefined;
+  if (secondVault === undefined || !lacksHistory) return [];
+
+  const search = missingOffset === undefined ? '' : ` --offset ${missingOffset}`;
+  const command = `ledgerhold history --node ${node}${search} --vault ${quoteShellArg(secondVault)}`;
+  return [`The second vault may have more: run \`${command}\`.`];
 }
 
 function listStretchRows({ boundary, ranges, gaps }: StretchHistory, component: ComponentHistory): string[][] {
@@ -80,7 +93,10 @@ export const formatBackupRanges = ({ components }: LedgerHistory): string[] =>
 export function formatFoundOffset(history: LedgerHistory, offset: string, render: RenderAdvice): string[] {
   const { node, components, found = [], notChecked = [] } = history;
   if (found.length === 0)
-    return [`No good backup of ${node} is known to have offset ${offset}.`, ...formatLedgerHistory(history, render)];
+    return [
+      `No good backup of ${node} is known to have offset ${offset}.`,
+      ...formatLedgerHistory(history, render, offset),
+    ];
   const lines = found.map(({ component, stretch, backup, data }) => {
     const cause = components.find((each) => each.component === component)?.stretches[stretch]?.boundary ?? null;
     return `Offset ${offset} of ${component} is in ${backup}${data === undefined ? '' : ` (${data})`}${cause === null ? '' : `, after ${BOUNDARY_WORDS[cause]}`}.`;

@@ -9,7 +9,7 @@ import { NodeName } from '../../../core/names.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { readNodeHistory } from '../../shared/history.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { findValidConfig } from '../../shared/vaults.ts';
+import { findValidConfig, formatVaultLocation } from '../../shared/vaults.ts';
 
 export interface LedgerHistoryRequest {
   readonly node: string;
@@ -29,6 +29,7 @@ export async function readLedgerHistory(
   if (offset !== undefined && !timelines.some(({ unit }) => unit === 'offset'))
     throw new UsageError(`${node} has no participant, so it has no offsets`, 'Leave out --offset.');
   const archive = await readArchive(ctx, node, history);
+  const secondVault = findSecondVaultAddress(ctx);
   const parts = history.backups.at(-1)?.manifest.components ?? [];
   return {
     vault: (await ctx.openVault()).url,
@@ -38,6 +39,7 @@ export async function readLedgerHistory(
     status,
     ...(notChecked.length > 0 && { notChecked: [...notChecked] }),
     ...(archive && { archive: toArchiveName(node) }),
+    ...(secondVault !== undefined && { secondVault }),
     components: timelines.map((timeline) => ({
       component: timeline.component,
       unit: timeline.unit,
@@ -47,6 +49,11 @@ export async function readLedgerHistory(
     notAssessed: parts.flatMap(({ component, role }) => (getHistoryUnit(role) ? [] : component)),
     ...(offset !== undefined && { found: timelines.flatMap((each) => findOffset(each, BigInt(offset))) }),
   };
+}
+
+function findSecondVaultAddress(ctx: VaultContext): string | undefined {
+  const loaded = ctx.access.vault === undefined ? findValidConfig(ctx) : undefined;
+  return loaded?.config.secondVault && formatVaultLocation(loaded.config.secondVault, loaded.path);
 }
 
 const FORMER = { isFormer: true, prunable: null, prunableOnceRead: null } as const;

@@ -107,6 +107,24 @@ test('history of the second vault shows the gap that verify has found there', as
   expect(await readStatus(' --vault second')).toMatchObject({ status: 'gaps' });
 });
 
+test.each([
+  ['history', 'kept  offsets 6 to 40'],
+  ['history --offset 15', 'Offset 15 of participant is in bank/2'],
+])('%s prints the command that finds what only the second vault has kept', async (line, found) => {
+  const { run } = await backUp(WITH_GAP, 'retention: { keepLast: 1 }');
+  await cp(folder.resolve('vault'), folder.resolve('second'), { recursive: true });
+  await run('prune');
+  await folder.load([toNode()], { more: `secondVault: { folder: ./second, ${HISTORY} }` });
+
+  const first = await run(line);
+  const [, command = ''] = /second vault may have more: run `ledgerhold ([^`]+)`/.exec(first.stdout) ?? [];
+  const second = await run(command);
+
+  expect(first.stdout).not.toContain(found);
+  expect(second.stdout).toContain(found);
+  expect(second.stdout).not.toContain('may have more');
+});
+
 test('--offset names a backup whose place cannot be listed, and says so', async () => {
   const node = await backUp([]);
   await node.backUp({ bound: 0, end: 9, notes: { volumeSnapshot: 'ns/one' } });
@@ -120,7 +138,9 @@ test('without history, prune says what will be in no backup, and exits with 0', 
   const { run } = await backUp(WITH_GAP, 'retention: { keepLast: 1 }');
   expect(await run('prune --dry-run')).toMatchObject({
     exit: 0,
-    stdout: expect.stringContaining('bank: offsets 6 to 40 of participant were pruned, and will be in no backup.'),
+    stdout: expect.stringContaining(
+      'bank: offsets 6 to 40 of participant were pruned, and will be in no backup of this vault.',
+    ),
   });
 });
 
