@@ -17,6 +17,11 @@ export const refuseRecord = (by: string, why: string): Recorded => ({
   why: `${why}. Run \`ledgerhold ${by}\` with the config, its signing key and write access to the vault.`,
 });
 
+const KEY_NOT_USED: Recorded = {
+  isRecorded: false,
+  why: 'the config’s signing key has not signed in this vault. Results are recorded after the first backup with this key.',
+};
+
 /**
  * Records results in the context's vault, by node, if this machine has the vault's signing key and may write there.
  * A failure is returned, because the command's own result stands without a record.
@@ -36,8 +41,7 @@ export async function tryRecordResults(
     const signer = await openSigner(loaded);
     const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(loaded, signer));
     // Other readers would not trust a record by a key that has never signed here.
-    if ((await vault.stat(getPublicKeyObjectKey(await signer.fingerprint()))) === undefined)
-      return refuse('the config’s signing key has not signed in this vault');
+    if ((await vault.stat(getPublicKeyObjectKey(await signer.fingerprint()))) === undefined) return KEY_NOT_USED;
     await mapNodes(results, ([node, ofNode]) =>
       recordResults({ vault, network, trust, signer, clock: ctx.clock, by }, node, ofNode),
     );

@@ -77,7 +77,7 @@ function formatConclusion({ dryRun, copies }: Pick<Result, 'dryRun' | 'copies'>)
   if (has('failed')) return 'Not every copy could be used, so the vault may still be behind.';
   if (!has('newer')) return 'No copy that could be read is newer than the vault.';
   if (dryRun) return 'A copy is newer. Nothing was changed: stop `serve`, and run this without --dry-run.';
-  return 'The vault has caught up. Run `ledgerhold verify --all`, then `ledgerhold backup`.';
+  return 'The vault has caught up. Run `ledgerhold verify --all`. Restore any node that was lost or attacked before you run `ledgerhold backup`.';
 }
 
 export function formatAcceptedLoss({ vault, dryRun, losses }: Json<typeof AcceptedLossJson>): string[] {

@@ -11,7 +11,8 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
   const isWaiting = waits.some(({ progress }) => progress.some(({ isOver }) => !isOver));
   const verdicts = {
     forked: 'The network would fork. Do not start it.',
-    'not-compared': 'Not everything could be compared. Do not start it yet.',
+    'not-compared':
+      'Not everything could be compared. Do not start it yet, or if it is running, do not submit commands.',
     // Runbooks that were printed earlier tell the reader to expect the last sentence.
     fits: `No fork found.${isWaiting ? ' Do not submit commands yet.' : ''} No component is ahead of what it reads from (${compared} compared).`,
   };

@@ -24,7 +24,8 @@ export function formatSetList(list: SetList, now: Date, node: string | undefined
   const { vault, sets } = list;
   if (sets.length === 0 && node !== undefined)
     return [`No backups of ${node} in ${vault}. Leave out --node to see those of all nodes.`];
-  if (sets.length === 0) return [`No backups in ${vault} yet. Take the first with ${render('`ledgerhold backup`')}.`];
+  if (sets.length === 0)
+    return [`No backups in ${vault} yet. If this vault is new, take the first with ${render('`ledgerhold backup`')}.`];
   const rows = [HEADER, ...sets.map((set) => [...buildSetTableRow(set, now), render(formatKeptFor(set))])];
   const hidden = [
     ...(list.areSignaturesChecked ? [] : ['SIGNATURE']),

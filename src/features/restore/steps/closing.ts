@@ -18,7 +18,7 @@ export function listWaitItems(ctx: VaultContext, { protocol, components }: Resto
   const { waits = [] } = getProtocol(protocol).restore;
   if (!waits.some(({ role }) => components.some((each) => each.role === role))) return [];
   const command = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
-  return [`\`${command}\` exits when your apps may submit to the ledger again.`];
+  return [`\`${command}\` exits with code 0 when your apps may submit to the ledger again.`];
 }
 
 const findScope = (item: string, { protocol }: RecoveredNode) =>

@@ -127,7 +127,8 @@ test.each([
   expect([status, recovery.after.join().includes('Let no app')]).toEqual(['RECOVERED', hasWait]);
 });
 
-const WAIT = '`ledgerhold restore check plan.json --wait` exits when your apps may submit to the ledger again.';
+const WAIT =
+  '`ledgerhold restore check plan.json --wait` exits with code 0 when your apps may submit to the ledger again.';
 
 /** `nodes`: the role of each node, by its name. */
 function listClosingItems(protocol: typeof canton, nodes: Record<string, string>, steps: readonly string[]) {

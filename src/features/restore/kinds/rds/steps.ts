@@ -119,7 +119,7 @@ async function describeRdsRecovery(
       summary.push(`  ${component}: ${describeTarget(target)}`, ...notes.map((note) => `    ${note}`));
       if (target.replaces === undefined) continue;
       after.add(
-        'The CDK app needs no change. Do not take back a change that has replaced a database: CloudFormation would replace it again.',
+        'The CDK app needs no change. Do not revert a change that has replaced a database: CloudFormation would replace it again.',
       );
     }
     if (listRdsTargets(plan).length > 0 && (await readOpenReplacements(vault, plan.node)).length > 0)

@@ -117,7 +117,7 @@ export function describeRecovered(
   after: readonly string[] = isUndoRun(record)
     ? []
     : [
-        `\`${ctx.formatCommand(['restore', 'check', plan, '--wait'])}\` exits when your apps may submit to the ledger again.`,
+        `\`${ctx.formatCommand(['restore', 'check', plan, '--wait'])}\` exits with code 0 when your apps may submit to the ledger again.`,
       ],
 ): WorkflowReport {
   const { resumedAt, ...outcome } = readRecoveryOutcome(record);
