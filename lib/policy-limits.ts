@@ -1,4 +1,4 @@
-import { Annotations, Stage } from 'aws-cdk-lib';
+import { Annotations, FeatureFlags, Stage } from 'aws-cdk-lib';
 import { CfnManagedPolicy, CfnPolicy, Role } from 'aws-cdk-lib/aws-iam';
 import type { IConstruct } from 'constructs';
 import { readProperties } from './roles.ts';
@@ -55,22 +55,33 @@ export const estimatePolicyCharacters = (policy: unknown): number =>
 
 /**
  * Says at synthesis if `granted` managed policies, and those into which CDK moves what overflows a role's inline policy,
- * exceed the quota.
+ * exceed the quota. `isFleet`: the grant has a compact layout, because the exact one is too large.
  */
-export function watchPolicyCount(scope: IConstruct, identity: IConstruct, granted: number): void {
+export function watchPolicyCount(scope: IConstruct, identity: IConstruct, granted: number, isFleet = false): void {
   const validate = (): [] => {
     const children = identity instanceof Role ? identity.node.children : [];
     const count = granted + children.filter(({ node }) => node.id.startsWith('OverflowPolicy')).length;
     if (count <= MAX_MANAGED_POLICIES) return [];
 
     const raise = count <= MAX_RAISED_POLICIES ? `raise IAM's quota of ${MAX_MANAGED_POLICIES} for a role, or ` : '';
-    const text = `${identity.node.path} needs ${count} managed policies to restore: ${raise}split the network`;
+    const isGrantTooLarge = granted > MAX_MANAGED_POLICIES;
+    const flags = isGrantTooLarge ? '' : suggestFeatureFlags(identity);
+    const text = `${identity.node.path} needs ${count} managed policies to restore: ${raise}split the network${flags}`;
+
     // An app that released versions pass with `--strict` gets only a note.
-    const add = granted > MAX_MANAGED_POLICIES ? 'addWarningV2' : 'addInfoV2';
+    const add = isGrantTooLarge || isFleet ? 'addWarningV2' : 'addInfoV2';
     Annotations.of(scope)[add]('ledgerhold:policy-quota', text);
     return [];
   };
   scope.node.addValidation({ validate });
+}
+
+/** With these, more statements fit into an inline policy. `cdk init` sets them. */
+const COMPACT_POLICY_FLAGS = ['@aws-cdk/aws-iam:minimizePolicies', '@aws-cdk/core:enablePartitionLiterals'];
+
+function suggestFeatureFlags(scope: IConstruct): string {
+  const unset = COMPACT_POLICY_FLAGS.filter((flag) => !FeatureFlags.of(scope).isEnabled(flag));
+  return unset.length === 0 ? '' : `. It may be enough to enable ${unset.join(' and ')} in cdk.json`;
 }
 
 const watched = new WeakMap<IConstruct, Set<IConstruct>>();

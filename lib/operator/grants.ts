@@ -159,7 +159,7 @@ function grantDatabases(
   used: number,
 ): Grant[] {
   warnOfUnknownMembers(storage, context);
-  const { growing, shared, reserved, policies } = chooseLayout(storage, context);
+  const { growing, shared, reserved, policies, isFleet } = chooseLayout(storage, context);
   const all = policies.flat();
   const grant = (grantee: IGrantable, arns: readonly string[], index = 0) =>
     addPermissions(grantee, storage, [
@@ -178,7 +178,7 @@ function grantDatabases(
   const staysUntouched =
     isImmutable && context.ecs === undefined && estimateCharacters(all) <= RELEASED_INLINE_CHARACTERS;
   if (kind === undefined || fitsInline || staysUntouched) return grant(inline, all);
-  watchPolicyCount(storage, identity, policies.length);
+  watchPolicyCount(storage, identity, policies.length, isFleet);
   const scope = Resource.isOwnedResource(identity) && inline === given ? identity : storage;
   return policies.flatMap((arns, index) => {
     const id = `Restore-${storage.network}-${identity.node.addr}-${index}`;
@@ -196,6 +196,7 @@ interface PolicyLayout {
   readonly reserved: number;
   /** The ARNs of `growing` in each policy. */
   readonly policies: readonly string[][];
+  readonly isFleet: boolean;
 }
 
 /** The most exact layout that fits into a role, or else the smallest. */
@@ -246,7 +247,7 @@ function buildLayout(
   const reserved = measure(storage, shared);
   const arns = [...new Set(growing.flatMap(([, resources]) => resources))];
   const policies = splitIntoPolicies(arns, reserved, isFleet ? (arn) => findArnCharacters(storage, arn) : undefined);
-  return { growing, shared, reserved, policies };
+  return { growing, shared, reserved, policies, isFleet };
 }
 
 const listSecretArns = ({ logins, secretArns = [] }: GrantContext): string[] => [

@@ -24,7 +24,7 @@ import { createFleetApp } from '../support/fleet/apps.ts';
 import { listUsages } from '../support/fleet/aws-limits.ts';
 import { buildFleetDocument, FLEET_ENV, formatSecretArn, listValidatorNames } from '../support/fleet/config.ts';
 import { type DeployedStack, resolveStacks } from '../support/fleet/deployed-stacks.ts';
-import { onlyInLongRun } from '../support/seeds.ts';
+import { onlyInLongRun, testInLongRun } from '../support/seeds.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-fleet-'));
@@ -36,6 +36,7 @@ const FLAGS = {
   'of `cdk init`': JSON.parse(
     readFileSync(join(ROOT, 'node_modules/aws-cdk-lib/recommended-feature-flags.json'), 'utf8'),
   ),
+  'for compact policies': { '@aws-cdk/aws-iam:minimizePolicies': true, '@aws-cdk/core:enablePartitionLiterals': true },
   unset: {},
 };
 
@@ -87,7 +88,7 @@ describe.each<Row>([
     [70, 'the construct', 'of `cdk init`'],
     [70, 'a config file', 'unset'],
     [100, 'a config file', 'unset'],
-    [100, 'the construct', 'unset'],
+    [100, 'the construct', 'for compact policies'],
   ),
 ])('%i validators from %s, with the feature flags %s', (count, layout, flags) => {
   const names = listValidatorNames(count);
@@ -183,6 +184,20 @@ describe.each<Row>([
     expect(['billing', `${live[0]}-test`].map(toArn).filter(mayModify)).toEqual([]);
     expect(mayRead(formatSecretArn('billing'))).toBe(false);
   });
+});
+
+testInLongRun('without feature flags, 100 validators exceed one quota, and a warning names the flags', () => {
+  const app = createApp();
+  createFleetApp(app, 100);
+
+  const assembly = app.synth();
+  const warnings = assembly.stacks
+    .flatMap(({ messages }) => messages)
+    .filter(({ level }) => String(level) === 'warning');
+
+  expect(listExceeded(resolveStacks(assembly))).toMatchObject([{ what: 'managed policies', used: 11 }]);
+  for (const text of ['needs 11 managed policies', ...Object.keys(FLAGS['for compact policies'])])
+    expect(warnings.map(({ entry }) => entry.data)).toContainEqual(expect.stringContaining(text));
 });
 
 test('the example of a super validator synthesizes within the limits of AWS, once it is filled in', () => {

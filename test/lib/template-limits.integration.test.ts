@@ -75,21 +75,25 @@ test('the ECS clusters of 100 customers are granted by their prefix, and each se
 });
 
 test.each([
-  [10, 'info', /needs 11 managed policies to restore: raise/],
-  [25, 'warning', /needs 26 managed policies to restore: split/],
-])('%i managed policies count together with the one that overflows the inline policy', (granted, level, text) => {
-  const app = new App({ outdir });
-  const role = new Role(new Stack(app, 'Mine'), 'OnCall', { assumedBy: new AccountRootPrincipal() });
-  for (let n = 0; n < 12; n++)
-    role.addToPolicy(
-      new PolicyStatement({ actions: ['s3:GetObject'], resources: [`arn:aws:s3:::b${n}/${'x'.repeat(900)}`] }),
-    );
-  watchPolicyCount(role, role, granted);
+  [10, 'info', false, /needs 11 managed policies to restore: raise/],
+  [10, 'warning', true, /needs 11 managed policies to restore: raise.*enable @aws-cdk\/aws-iam:minimizePolicies/],
+  [25, 'warning', true, /needs 26 managed policies to restore: split/],
+])(
+  '%i managed policies count together with the one that overflows the inline policy (%s)',
+  (granted, level, isFleet, text) => {
+    const app = new App({ outdir });
+    const role = new Role(new Stack(app, 'Mine'), 'OnCall', { assumedBy: new AccountRootPrincipal() });
+    for (let n = 0; n < 12; n++)
+      role.addToPolicy(
+        new PolicyStatement({ actions: ['s3:GetObject'], resources: [`arn:aws:s3:::b${n}/${'x'.repeat(900)}`] }),
+      );
+    watchPolicyCount(role, role, granted, isFleet);
 
-  expect(app.synth().getStackByName('Mine').messages).toMatchObject([
-    { level, entry: { data: expect.stringMatching(text) } },
-  ]);
-});
+    expect(app.synth().getStackByName('Mine').messages).toMatchObject([
+      { level, entry: { data: expect.stringMatching(text) } },
+    ]);
+  },
+);
 
 test('a stack that 0.8.0 filled to the last resource still fits', () => {
   const resourcesOfRelease = 124;
