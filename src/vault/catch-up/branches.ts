@@ -6,10 +6,11 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { createSeqRange } from '../concurrency.ts';
-import { type Document, readDocument } from '../documents.ts';
+import { type Document, readDocument, readIfIntact } from '../documents.ts';
+import { findAcceptedGap } from '../gaps.ts';
 import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
 import { listFolderNames } from '../listing.ts';
-import type { ManifestLog } from '../manifest-log.ts';
+import { type ManifestLog, SETS } from '../manifest-log.ts';
 import { isAsSigned } from '../members/compare-logs.ts';
 import { findNewestNumber, probeNewestNumber, toLog } from '../numbered.ts';
 import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
@@ -71,7 +72,7 @@ export interface BranchContext {
   readonly network: string;
   /** Trusted keys by fingerprint. Keys that one of them endorses in the copy are added. */
   readonly trust: Map<string, string>;
-  /** Collects the copy's public keys and endorsements that its manifests need. */
+  /** Collects the copy's public keys, endorsements and accepted gaps that its manifests need. */
   readonly keysNeeded: Set<string>;
   readonly signal: AbortSignal;
 }
@@ -88,12 +89,22 @@ export async function readBranches(
   const theirHead = await (copy.isMember ? probeNewestNumber(exists) : findNewestNumber(copy.vault, numbered));
   const ownHead = await findNewestNumber(vault, numbered);
   let common = Math.min(ownHead, theirHead);
-  while (common > 0 && !(await hasSameBytes(vault, copy.vault, log.getKey(node, common)))) common -= 1;
+  while (common > 0 && !(await isCommonManifest(context, log, node, common))) common -= 1;
   if (common === theirHead) return undefined;
   await assertBranchNotSetAside(vault, copy.vault, log.getKey(node, common + 1));
+
+  const lost = new Set<number>();
+  const isLostForGood = async (seq: number) =>
+    copy.isRecovered === true ? !(await exists(seq)) : isInAcceptedGap(context, log, node, seq);
   const readBranch = async (from: Vault, head: number) => {
-    const mayBeLost = from === copy.vault && copy.isRecovered === true;
-    const read = async (seq: number) => (mayBeLost && !(await exists(seq)) ? [] : requireIntact(from, log, node, seq));
+    const read = (seq: number) =>
+      requireIntact(from, log, node, seq).catch(async (error: unknown) => {
+        const isFaultOfCopy = error instanceof CatchUpRefused && from === copy.vault;
+        if (!isFaultOfCopy || !(await isLostForGood(seq))) throw error;
+
+        lost.add(seq);
+        return [];
+      });
     return (await mapConcurrent(createSeqRange(head).slice(common), read)).flat();
   };
   const [own, theirs] = await Promise.all([readBranch(vault, ownHead), readBranch(copy.vault, theirHead)]);
@@ -103,7 +114,7 @@ export async function readBranches(
   for (const manifest of theirs) {
     signal.throwIfAborted();
     const { key, value, sha256 } = manifest;
-    const isLinked = value.previous === previous || (copy.isRecovered === true && !(await exists(value.seq - 1)));
+    const isLinked = value.previous === previous || lost.has(value.seq - 1);
     if (!isLinked || value.network !== context.network || log.getKey(value.node, value.seq) !== key)
       throw new CatchUpRefused(`${key} in ${copy.vault.url} does not continue this history`, 'Use another copy.');
 
@@ -116,6 +127,40 @@ export async function readBranches(
 
   await mapConcurrent(others, (manifest) => assertSignedByTrustedKey(context, manifest));
   return { log, node, common, own, theirs };
+}
+
+/** If the copy has lost a manifest, the next one still has its digest. */
+async function isCommonManifest(
+  context: BranchContext,
+  log: ManifestLog<AnyManifest>,
+  node: string,
+  seq: number,
+): Promise<boolean> {
+  const { vault, copy } = context;
+  if (await hasSameBytes(vault, copy.vault, log.getKey(node, seq))) return true;
+  if (!(await isInAcceptedGap(context, log, node, seq))) return false;
+
+  const own = await readIfIntact(vault, log.getKey(node, seq), log.schema);
+  const next = await readIfIntact(copy.vault, log.getKey(node, seq + 1), log.schema);
+  return own !== undefined && next?.value.previous === own.sha256;
+}
+
+/** Whether the copy lacks this manifest, and has a trusted acceptance of that. The vault then needs the acceptance too. */
+async function isInAcceptedGap(
+  context: BranchContext,
+  log: ManifestLog<AnyManifest>,
+  node: string,
+  seq: number,
+): Promise<boolean> {
+  const { copy, network, trust, keysNeeded } = context;
+  if (log !== SETS || (await copy.vault.stat(log.getKey(node, seq))) !== undefined) return false;
+
+  const gap = await findAcceptedGap({ vault: copy.vault, network, trust }, node, seq);
+  if (gap === undefined) return false;
+
+  await assertSignedByTrustedKey(context, gap);
+  for (const key of listSignedKeys(gap)) keysNeeded.add(key);
+  return true;
 }
 
 export const listSignedKeys = ({ key, sha256 }: Document<unknown>): string[] => [getSignatureKey(key, sha256), key];

@@ -11,8 +11,9 @@ import { planCatchUp } from '../../../src/vault/catch-up/plan.ts';
 import { readChainBackups } from '../../../src/vault/checks/chain.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
+import { acceptGap } from '../../../src/vault/gaps.ts';
 import { getManifestKey, getTakeoverKey, getTombstoneKey } from '../../../src/vault/layout.ts';
-import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
+import { listManifestSeqs, readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
 import { appendRestoreEntry, findNewestRestoreOrUndo } from '../../../src/vault/restores.ts';
 import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
 import { readOpenRollbacks } from '../../../src/vault/rollbacks.ts';
@@ -99,6 +100,48 @@ async function expectBothSound(vault: MemoryVault, second: MemoryVault, network?
   for (const each of [vault, second]) expect(await verify(each)).toMatchObject({ status: 'proven', findings: [] });
   expect(await plan(vault, second, network)).toBeUndefined();
 }
+
+describe('catching up from a copy that lacks a manifest', () => {
+  /** The copy has the backups of days 1, 3 and 4, and the vault the first `count` of all four. */
+  async function createGap(count: number, { signer } = keys) {
+    const days = [1, 2, 3, 4];
+    const copy = new MemoryVault();
+    await backUp(copy, days.slice(0, count));
+    const vault = clone(copy);
+    await backUp(copy, days.slice(count));
+
+    copy.objects.delete(getManifestKey('toy-1', 2));
+    await acceptGap({ vault: copy, signer, clock }, { node: 'toy-1', from: 2, to: 2 }, 'toy-net', 'operator');
+    return { vault, copy };
+  }
+
+  test.each([
+    [0, [1, 3, 4]],
+    [1, [1, 3, 4]],
+    [2, [1, 2, 3, 4]],
+  ])('a vault with %i backups gets the others if the gap was accepted', async (count, seqs) => {
+    const { vault, copy } = await createGap(count);
+
+    expect(await catchUp(vault, copy)).toEqual({ fork: undefined, own: [] });
+
+    expect(await listManifestSeqs(vault, 'toy-1')).toEqual(seqs);
+    expect((await verify(vault)).findings.filter(({ level }) => level === 'violation')).toEqual([]);
+    expect(await plan(vault, copy)).toBeUndefined();
+  });
+
+  test('is refused if an unknown key has accepted the gap', async () => {
+    const { vault, copy } = await createGap(0, generateKeys());
+
+    await expect(plan(vault, copy)).rejects.toMatchObject({ name: 'CatchUpRefused' });
+  });
+
+  test('is refused if the gap has grown', async () => {
+    const { vault, copy } = await createGap(0);
+    copy.objects.delete(getManifestKey('toy-1', 3));
+
+    await expect(plan(vault, copy)).rejects.toMatchObject({ name: 'CatchUpRefused' });
+  });
+});
 
 describe('catching up a vault that was rolled back', () => {
   test.each([
