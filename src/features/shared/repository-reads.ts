@@ -45,12 +45,17 @@ export function openRepositoryReader(
   name: string,
   withArchives = false,
 ): RepositoryReader | undefined {
-  const node = config.nodes.filter(isSetNode).find((each) => each.name === name);
-  if (node === undefined) return undefined;
-  const archives = withArchives ? listArchives(node) : [];
-  const all = [...archives, ...getDatabaseRepositories(node).values()];
+  const nodes = config.nodes.filter(isSetNode);
+  const node = nodes.find((each) => each.name === name);
+  const archives = withArchives && node !== undefined ? listArchives(node) : [];
+  const owners = node === undefined ? nodes : [node];
+  const all = [...archives, ...owners.flatMap((each) => [...getDatabaseRepositories(each).values()])];
   const repositories = [...new Map(all.map((each) => [formatRepository(each), each])).values()];
   if (repositories.length === 0) return undefined;
+
+  // After a node was renamed, the config has the repository of its earlier backups under the new name.
+  const select = (kept: readonly KeptBackup[]) =>
+    node === undefined ? repositories.filter((each) => hasBackupsOf(each, kept)) : repositories;
   const options = { environment: omitSecretVariables(ctx.childEnv, config), signal: ctx.signal };
   return {
     list: async () => {
@@ -60,16 +65,20 @@ export function openRepositoryReader(
           if (isPresent) sizes.set(formatPgBackRestId({ ...repository, label }), info.repository.delta);
         sizes.set(formatRepository(repository), await measureLog(repository, options));
       };
+      const kept = await listKeptBackups(vault, name);
       // The checks report an archive that does not answer. It must not keep our own backups from being read.
-      for (const each of repositories) await (archives.includes(each) ? ignoreNodeError(measure(each)) : measure(each));
-      const present = (await listKeptBackups(vault, name)).filter(({ ids }) => ids.every((id) => sizes.has(id)));
+      for (const each of select(kept)) await (archives.includes(each) ? ignoreNodeError(measure(each)) : measure(each));
+      const present = kept.filter(({ ids }) => ids.every((id) => sizes.has(id)));
       return {
         seqs: present.map(({ seq }) => seq),
         archives: archives.map(formatRepository).filter((each) => sizes.has(each)),
         bytes: [...sizes.values()].reduce((sum, size) => sum + size, 0),
       };
     },
-    read: async () => readRepositories(ctx, repositories, await listKeptBackups(vault, name), options),
+    read: async () => {
+      const kept = await listKeptBackups(vault, name);
+      return readRepositories(ctx, select(kept), kept, options);
+    },
   };
 }
 
@@ -78,6 +87,9 @@ interface KeptBackup {
   /** Of its pgBackRest backups; at least one. */
   readonly ids: readonly string[];
 }
+
+const hasBackupsOf = (repository: Repository, kept: readonly KeptBackup[]): boolean =>
+  kept.some(({ ids }) => ids.some((id) => id.startsWith(`${formatRepository(repository)}/`)));
 
 async function listKeptBackups(vault: Vault, node: string): Promise<KeptBackup[]> {
   const backups: KeptBackup[] = [];
