@@ -40,8 +40,12 @@ const readContents = (sim: Sim, store: Store): Contents => ({
   store,
   whole: new Set(sim.made.filter((each) => sim.judge(store, each) === 'whole')),
   withHistory: new Set(sim.made.filter((each) => sim.judge(store, each, [each.participant]) === 'whole')),
-  files: new Set(sim.made.flatMap(({ parts }) => parts.filter(({ key }) => store.has(key)))),
+  files: new Set(sim.made.flatMap((each) => listRemains(sim, store, each))),
 });
+
+/** Data outside the vault ends with the tombstone. Its reference stays only until pgBackRest can delete that data. */
+const listRemains = (sim: Sim, store: Store, backup: Made): Part[] =>
+  backup.parts.filter(({ key, outside }) => store.has(key) && (outside === undefined || !sim.isExpired(backup)));
 
 /** Data outside the vault is deleted with the original, so only dumps follow the second vault's own policy. */
 function listUnmetWants(sim: Sim, { store, whole }: Contents): Want[] {

@@ -166,11 +166,12 @@ async function emptySecondVault(sim: Sim): Promise<void> {
   for (const key of second.listKeys('')) second.delete(key);
   await checkReaders(sim);
 
-  // Data outside the vault is deleted with the original, and a folder without a policy follows the first vault's.
-  const followsFirst = !hasVersions(sim) && sim.secondPolicy === undefined;
-  const wants = [...listCountWants(sim.listOwn(), sim.policy), ...listHistoryWants(sim, sim.policy.historyDays)];
+  // Data outside the vault is deleted with the original. From spec/formats/audit-v1.md: a folder has lost a backup only
+  // if its policy, or else the first vault's, wants it for a reason that no remaining backup serves.
+  const policy = sim.secondPolicy ?? sim.policy;
+  const wants = [...listCountWants(sim.listOwn(), policy), ...listHistoryWants(sim, policy.historyDays)];
   const needed = wants.filter((want) => listGood(sim, sim.vault, want).length === 0).flatMap(({ backups }) => backups);
-  const isSpare = (each: Made) => !hasDumps(sim) || (followsFirst && !needed.includes(each));
+  const isSpare = (each: Made) => !hasDumps(sim) || (!hasVersions(sim) && !needed.includes(each));
 
   const isOver = (each: Made) => sim.judgeFiles(second, each) === 'whole' || (sim.isExpired(each) && isSpare(each));
   await expectCall(sim, () => had.every(isOver));
@@ -333,6 +334,7 @@ export const RENAME: InventoryEvent = {
   run: async (sim) => {
     sim.node = `${sim.node}-2`;
     sim.writeConfig();
-    await passWeeks(sim, 4);
+    // Long enough for an unread backup to become overdue.
+    await passWeeks(sim, 5);
   },
 };
