@@ -108,10 +108,18 @@ export async function prune(sim: Sim, damaged = false): Promise<void> {
     sim.fail(PREVIEW, `prune removes [${expired.join(', ')}], and its preview [${previewed?.join(', ')}]`);
 }
 
-export async function catchUp(sim: Sim, from?: string): Promise<void> {
-  const request = from === undefined ? {} : { from: [from] };
+export async function catchUp(sim: Sim, from?: string, skipDamaged = false): Promise<void> {
+  const request = { skipDamaged, ...(from !== undefined && { from: [from] }) };
   const result = await run(sim, `catch-up ${from ?? ''}`, (ctx) => catchUpVault(ctx, request));
-  for (const error of result?.errors ?? []) sim.log(`    ${describeFailure(error)}`);
+  const errors = result?.errors ?? [];
+  for (const error of errors) sim.log(`    ${describeFailure(error)}`);
+
+  // The operator follows this advice only for a file that they have given up.
+  const givenUpKeys = [...sim.givenUp].flatMap(({ parts }) => parts.map(({ key }) => key));
+  const maySkip = errors.some(
+    ({ message, remedy }) => remedy.includes('--skip-damaged') && givenUpKeys.some((key) => message.includes(key)),
+  );
+  if (maySkip && !skipDamaged) await catchUp(sim, from, true);
 }
 
 export const backUp = (sim: Sim) => run(sim, 'backup', (ctx) => backUpNode(ctx, { reason: 'manual' }));
