@@ -34,7 +34,7 @@ ${listRolePermissions(app)
   .join('')}`;
 }
 
-/** Links to a role that no longer exists lead to the role that does its work. */
+/** Additional anchors, by role, that keep published links working. */
 const FORMER_ANCHORS: Readonly<Record<string, string>> = { 'Watch/Watchdog/ScheduleRole': 'readbackschedulerole' };
 
 const renderRoleSection = (

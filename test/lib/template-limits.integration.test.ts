@@ -77,7 +77,7 @@ test('the ECS clusters of 100 customers are granted by their prefix, and each se
 test.each([
   [10, 'info', false, /needs 11 managed policies to restore: raise/],
   [10, 'warning', true, /needs 11 managed policies to restore: raise.*enable @aws-cdk\/aws-iam:minimizePolicies/],
-  [25, 'warning', true, /needs 26 managed policies to restore: split/],
+  [25, 'warning', false, /needs 26 managed policies to restore: split/],
 ])(
   '%i managed policies count together with the one that overflows the inline policy (%s)',
   (granted, level, isFleet, text) => {
