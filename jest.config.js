@@ -32,7 +32,9 @@ const moduleSharing = {
 };
 
 const swcOptions = {
-  sourceMaps: true,
+  // A separate map reaches Istanbul as a string, which it copies into the module as one property for each character.
+  sourceMaps: 'inline',
+  inlineSourcesContent: false,
   jsc: { target: 'es2023', parser: { syntax: 'typescript' } },
   module: { type: 'es6' },
 };
