@@ -237,11 +237,14 @@ const isOfSecondAccount = (denial: string): boolean => denial.includes(':::secon
 
 async function runAs(role: string, command: string) {
   using _role = assumeRole(role);
+  const { aws, resources } = deployment;
+  const earlierNeeds = aws.needs.length;
   const { exit, stderr } = await runCli(['--stack', 'Ledgerhold-acme', ...command.split(' ')], { cwd: folder });
+
+  // The fakes refuse some requests at once, and only record the others.
+  const denied = new Set([...aws.denials.splice(0), ...(await listDenials(resources, aws.needs.slice(earlierNeeds)))]);
   // No grant reaches the second vault or the nodes' secrets. The commands do without.
-  const denials = deployment.aws.denials
-    .splice(0)
-    .filter((each) => !isOfSecondAccount(each) && !each.includes('GetSecretValue'));
+  const denials = [...denied].filter((each) => !isOfSecondAccount(each) && !each.includes('GetSecretValue'));
   return { exit, denials, ...([2, 4].includes(exit) && { stderr }) };
 }
 
@@ -536,7 +539,6 @@ describe('with the construct’s grants and the stack’s name', () => {
 
   // 3: the fake's databases have no positions to compare.
   test.each([
-    ['read', 'status', 0],
     ['read', 'list', 0],
     ['read', 'verify master/2 --no-record', 0],
     ['backup', 'backup --node validator', 0],
@@ -545,6 +547,13 @@ describe('with the construct’s grants and the stack’s name', () => {
     ['restore', extract, 0],
   ])('the CDK construct’s `%s` grant allows the command `%s`', async (role, command, exit) => {
     expect(await runAs(role, command)).toEqual({ exit, denials: [] });
+  });
+
+  test('with the `read` grant, `status` succeeds although it may not invoke the probe', async () => {
+    expect(await runAs('read', 'status')).toEqual({
+      exit: 0,
+      denials: [expect.stringMatching(/lambda:InvokeFunction .*_Probe_probed$/)],
+    });
   });
 
   test('the CDK construct’s `hold` and `maintenance` grants allow their commands', () => {

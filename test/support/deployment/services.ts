@@ -66,7 +66,7 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
         more.map((need) => ({ role, ...need })),
       );
       denials.push(...denied);
-      const isJson = 'x-amz-target' in request.headers;
+      const isJson = service === 'lambda' || 'x-amz-target' in request.headers;
       if (denied.length > 0) response.writeHead(403).end(isJson ? JSON_DENIAL : XML_DENIAL);
       return denied.length > 0;
     };
@@ -85,7 +85,9 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
     }
     if (service === 'lambda') {
       const name = request.url?.split('/')[3] ?? '';
-      record({ action: 'lambda:InvokeFunction', resource: resources.find((each) => each.name === name)?.arn ?? name });
+      const resource = resources.find((each) => each.name === name)?.arn ?? name;
+      if (await refuses({ action: 'lambda:InvokeFunction', resource })) return undefined;
+      record({ action: 'lambda:InvokeFunction', resource });
       return response.end(JSON.stringify(await compute.invoke(name, JSON.parse(body))));
     }
     const [, operation] = /\.(\w+)$/.exec(String(request.headers['x-amz-target'])) ?? [];
