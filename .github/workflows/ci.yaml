@@ -27,7 +27,7 @@ jobs:
         # The parts of test/runner/long.sh.
         run: >-
           ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name)
-          && '["long quick", "long simulation", "long models", "long acceptance", "long emulators", "long servers", "long extras"]'
+          && '["long quick", "long variants", "long simulation", "long models", "long acceptance", "long emulators", "long servers", "long extras"]'
           || '["gate"]') }}
     runs-on: ubuntu-24.04
     # Debian and root, as the gate is developed. Some tests mount file systems and run commands as other users.

@@ -2,12 +2,20 @@
 # [PART…]: more of what the gate tests: a new seed, five times the seeded runs, further PostgreSQL versions and larger
 # sizes. Without a part it runs them all. With `--list` first, it only prints their names.
 set -eu
-parts='quick simulation models acceptance emulators servers extras'
+parts='quick variants simulation models acceptance emulators servers extras'
 
 run_jest() { node --run jest -- "$@"; }
 
 # With Jest's own environment and runtime, to show that no test depends on what the files share in the gate.
-run_isolated() { LEDGERHOLD_OWN_SANDBOXES=1 node --run jest -- "$@"; }
+# That and the coverage slow the tests down, so their further variants are a separate part.
+run_isolated() { LEDGERHOLD_TIMES=1 LEDGERHOLD_OWN_SANDBOXES=1 node --run jest -- "$@"; }
+
+# The quick test files that LEDGERHOLD_TIMES changes.
+run_quick_variants() {
+  # shellcheck disable=SC2046
+  run_jest --randomize --runTestsByPath $(grep -rlE --include='*.test.ts' "support/(seeds|damage)\.ts'" test |
+    grep -vE '\.(slow|model|long|live)\.')
+}
 
 # run_seeded GREP_ARGUMENT…: of the slow files, only those that a seed or LEDGERHOLD_TIMES changes.
 run_seeded() {
@@ -18,6 +26,7 @@ run_seeded() {
 run_part() {
   case $1 in
     quick) run_isolated --selectProjects unit smoke integration --randomize --coverage ;;
+    variants) run_quick_variants ;;
     simulation) run_jest --selectProjects model --testPathPatterns '/test/simulation/' ;;
     models) run_jest --selectProjects model --testPathIgnorePatterns '/test/simulation/' ;;
     acceptance) run_seeded '^test/acceptance/' ;;
