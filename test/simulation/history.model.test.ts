@@ -3,7 +3,7 @@ import { assessHistory } from '../../src/core/history/gaps.ts';
 import type { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import { CountingVault } from '../fakes/counting-vault.ts';
 import { createPruningNode, DAY_MS } from '../support/history/node.ts';
-import { listSeeds } from '../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds } from '../support/seeds.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 
 /** The transactions of one day. After a recovery, other transactions get the same offsets. */
@@ -156,7 +156,7 @@ function createWorld(seed: number) {
   return { random, state, events, runLedger, backUp, prune, compareGaps, listStored, backups };
 }
 
-test.each(listSeeds(2))(
+test.each(listSeeds(IS_LONG_RUN ? 2 : 1))(
   'over years of pruning, outages, recoveries and damage, retention causes no gap, and every gap is reported (seed %i)',
   async (seed) => {
     const world = createWorld(seed);

@@ -5,7 +5,7 @@
  */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { IS_LONG_RUN, listSeeds, onlyInLongRun } from '../support/seeds.ts';
+import { IS_LONG_RUN, listSeeds, onlyInLongRun, testInLongRun } from '../support/seeds.ts';
 import type { Variant } from '../support/simulation/inventory.ts';
 import type { InventoryBugName } from '../support/simulation/inventory-bugs.ts';
 import type { StoryName } from '../support/simulation/inventory-stories.ts';
@@ -53,7 +53,8 @@ describe.each<[story: StoryName, bug: InventoryBugName, complaint: RegExp]>([
     TIMEOUT_MS,
   );
 
-  test(`the oracle fails if ${bug}`, async () => {
+  // This tests the oracle and not the product.
+  testInLongRun(`the oracle fails if ${bug}`, async () => {
     const { failures } = await simulator.run([1], { bug, inventory: { kind: 'dumps', stores: 'folders', story } });
     expect(failures[0]?.logLines.at(-1)).toMatch(complaint);
   });

@@ -26,7 +26,7 @@ import {
 import { readCodeBlocks } from '../support/guide.ts';
 import { type Loopback, serve } from '../support/loopback.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { IS_LONG_RUN } from '../support/seeds.ts';
+import { IS_LONG_RUN, testInLongRun } from '../support/seeds.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 import { generateKeys } from '../support/sets/toy-sets.ts';
 import { appendEvent, queryValue, startVolumeDatabases } from '../support/sets/volume-databases.ts';
@@ -260,7 +260,8 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
 
   if (name !== 'MinIO') return;
 
-  test('a vault that was emptied and used again gets both histories back', async () => {
+  // In the gate, `recover.test.ts` shows this on a fake.
+  testInLongRun('a vault that was emptied and used again gets both histories back', async () => {
     const dumps = await listDumps('first');
     await remove('first', await listKeys(openBucket('first'), ''));
     const command = await expectPage('first');

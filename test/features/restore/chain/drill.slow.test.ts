@@ -21,6 +21,7 @@ import {
   waitForBlock,
 } from '../../../support/chain/geth.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { testInLongRun } from '../../../support/seeds.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const keys = generateKeys();
@@ -171,28 +172,39 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 });
 
 describeWithGeth('1.13.15', 'a real Clique network of three signers', (binary) => {
-  test('a multi-node proof-of-authority (Clique) chain is restored to the same last block and state', async () => {
-    await using folder = await createTempFolder();
-    const vault = createFolderVault(join(folder.path, 'vault'));
-    const network = await startClique(binary, folder.path);
-    const [node] = network.nodes;
-    if (node === undefined) throw new Error('no signer');
-    try {
-      await waitForBlock(node, 3);
-      await sendTransactions(node, 3);
-      const settings = { vault, keys, node: 'consortium', slot: 'one', compression: 'zstd', blocksPerFile: 4 } as const;
-      const { sealChain } = await backUpChain(network.nodes, settings);
-      const head = await headOf(node, sealChain?.head ?? -1);
-      const result = await drillOf(
-        { vault, genesis: network.genesis, head },
-        binary,
-        ['--state.scheme=hash'],
-        folder.path,
-      );
-      expect(result.steps.filter(({ outcome }) => outcome !== 'passed')).toEqual([]);
-      expect(result.steps.at(-1)?.text).toContain(`block ${head.number}, ${head.hash}, state root ${head.stateRoot}`);
-    } finally {
-      await network.stop();
-    }
-  });
+  // In the gate, `consortium.slow.test.ts` tests and restores a Clique chain with this version.
+  testInLongRun(
+    'a multi-node proof-of-authority (Clique) chain is restored to the same last block and state',
+    async () => {
+      await using folder = await createTempFolder();
+      const vault = createFolderVault(join(folder.path, 'vault'));
+      const network = await startClique(binary, folder.path);
+      const [node] = network.nodes;
+      if (node === undefined) throw new Error('no signer');
+      try {
+        await waitForBlock(node, 3);
+        await sendTransactions(node, 3);
+        const settings = {
+          vault,
+          keys,
+          node: 'consortium',
+          slot: 'one',
+          compression: 'zstd',
+          blocksPerFile: 4,
+        } as const;
+        const { sealChain } = await backUpChain(network.nodes, settings);
+        const head = await headOf(node, sealChain?.head ?? -1);
+        const result = await drillOf(
+          { vault, genesis: network.genesis, head },
+          binary,
+          ['--state.scheme=hash'],
+          folder.path,
+        );
+        expect(result.steps.filter(({ outcome }) => outcome !== 'passed')).toEqual([]);
+        expect(result.steps.at(-1)?.text).toContain(`block ${head.number}, ${head.hash}, state root ${head.stateRoot}`);
+      } finally {
+        await network.stop();
+      }
+    },
+  );
 });
