@@ -168,7 +168,7 @@ function ignoreMissingExecution(error: unknown): undefined {
   if (!(error instanceof Error && error.name === 'ExecutionDoesNotExist')) throw error;
 }
 
-/** Errors that a retry cannot fix. Matched by name, because Lambda bundles omit the SDK's error classes. */
+/** Errors that a retry cannot fix. */
 const PERMANENT_ERRORS = [
   'AccessDeniedException',
   'ExecutionNotRedrivable',

@@ -14,7 +14,7 @@ const PERMANENT_ERRORS: readonly string[] = [
   'UnsupportedFeatureException',
 ];
 
-/** Calls ECS and translates its errors. Matches by name, because Lambda bundles omit the SDK's error classes. */
+/** Calls ECS and translates its errors. */
 export async function callEcs<Output>(errorContext: string, call: () => Promise<Output>): Promise<Output> {
   try {
     return await call();
