@@ -37,6 +37,18 @@ describe('recorded results of commands', () => {
     );
   });
 
+  test('the restore test of an expired backup is refused, and raises no alarm', async () => {
+    await using site = await openFakeSite();
+    await site.backUpNodes((await site.backUpUsers()).node);
+    await site.configure({ retention: '{ keepLast: 1 }' });
+    expect((await site.cli('prune', '--json')).json()).toMatchObject({ nodes: [{ expired: ['users/1'] }] });
+
+    const refused = await site.cli('restore', 'test', '--set', '1');
+
+    expect(refused).toMatchObject({ exit: 2, stderr: expect.stringContaining('users/1 has expired in this vault') });
+    expect(await readStatus(site)).toMatchObject({ exit: 0, restoreTested: { state: 'never' }, alarms: [] });
+  });
+
   test('`status` and `doctor` print what is wrong, and what is fine only with --verbose', async () => {
     await using site = await openFakeSite();
     await site.backUpUsers();

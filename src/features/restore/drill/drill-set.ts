@@ -11,6 +11,7 @@ import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { NO_HISTORY } from '../../../vault/sets/catalogue.ts';
 import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
+import { UsageError } from '../../shared/usage-error.ts';
 import { TESTED } from '../contracts/recovery.ts';
 import type { DrillOptions, SetTest, TestPart } from '../contracts/set-test.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
@@ -29,12 +30,13 @@ import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 /**
  * Runs a set's recovery into temporary servers, and checks that it is what was captured. The times of the steps add up to the
  * recovery time. A failed step ends the drill. Rejects only if the drill says nothing about the set: with `NoSuchSet`,
- * `IdentityNeeded`, `ColdObject`, the reason of `signal`, or a bug.
+ * `IdentityNeeded`, `ColdObject`, `UsageError` if it has expired, the reason of `signal`, or a bug.
  */
 export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
   const set = await readTestedSet(node, seq, options);
+  assertNotExpired(set);
   await assertSetThawed(options.vault, set, set.proof.artifacts);
 
   const steps: DrillStep[] = [];
@@ -60,6 +62,16 @@ async function readTestedSet(node: string, seq: number, options: DrillOptions): 
   const replaced = getIfChecked(backup?.replaced);
   if (replaced !== undefined) options.warn?.(`a recovery would not choose ${id}: ${replaced}`);
   return toVerifiedSet(id, backup?.status);
+}
+
+/** An expiry is no fault of the backup, so it must not be recorded as a failed test. */
+function assertNotExpired({ report }: VerifiedSet): void {
+  if (!report.expired) return;
+
+  throw new UsageError(
+    `${report.set} has expired in this vault, so there is nothing to test`,
+    'Choose a backup from `ledgerhold list --kept`. If a second vault still has this one, add --vault with its address.',
+  );
 }
 
 async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: DrillOptions): Promise<void> {
