@@ -7,6 +7,7 @@ import { runSchedulerOnce } from '../../../src/features/serve/scheduler/once.ts'
 import type { ServePorts } from '../../../src/features/serve/scheduler/ports.ts';
 import { runScheduler } from '../../../src/features/serve/scheduler/scheduler.ts';
 import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
+import { CopyDamaged, CopyRefused } from '../../../src/vault/copies/copy-vault.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
 import { readManifestsNewestFirst } from '../../../src/vault/sets/newest.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
@@ -502,6 +503,33 @@ describe('serve --once', () => {
     expect(ends).toMatchObject(nodes.map(({ name }) => ({ node: name, end })));
     // Only a page withholds the ping.
     expect(done.filter((line) => line.endsWith('ping'))).toHaveLength(1);
+  });
+
+  test.each([
+    ['the second vault', new CopyDamaged(new MemoryVault(), ['a/1.dump'])],
+    ['the first vault', new CopyRefused(['a/1.dump'])],
+  ])('serve --once reports no damage in %s that its read-back has repaired', async (_, damage) => {
+    const damaged = new Set(['a', 'b']);
+    const copied: string[] = [];
+    const copy: SlotSteps['copy'] = async (_signal, nodes, onNodeFailure) => {
+      copied.push(nodes.join());
+      for (const name of nodes.filter((each) => damaged.has(each))) onNodeFailure?.(name, damage);
+      return [];
+    };
+    const gatherEvidence = async (name: string) => name === 'a' && damaged.delete(name);
+    const { ports, notices } = server('2026-11-21T06:30Z', { copy }, { gatherEvidence });
+
+    const { slots } = await runSchedulerOnce([node('a'), node('b'), node('c')], ports, AbortSignal.any([]));
+
+    expect(slots.map(({ end }) => end)).toMatchObject([
+      { state: 'done' },
+      { state: 'failed', errors: [damage] },
+      { state: 'done' },
+    ]);
+    expect(copied).toEqual(['a,b,c', 'a']);
+    expect(notices.filter(({ state }) => state === 'cleared')).toMatchObject([
+      { alarm: 'SECOND_VAULT_BEHIND', node: 'a' },
+    ]);
   });
 
   test('serve --once copies the other nodes’ backups while one node is stuck', async () => {

@@ -1,5 +1,6 @@
 import type { Assessment } from '../../../core/findings.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
+import { CopyDamaged, CopyRefused } from '../../../vault/copies/copy-vault.ts';
 import { pingIfAllIsWell, refreshAlarms } from '../monitor.ts';
 import type { ServedNode } from '../node-schedule.ts';
 import {
@@ -59,9 +60,9 @@ async function runDueWork(nodes: readonly ServedNode[], ports: ServePorts, signa
   const runs = nodes.map((node) =>
     queue.runAfterReaders(node, signal, async () => void slots.push(...(await runUntilCaughtUp(node, ports, signal)))),
   );
+  const listSealed = () => slots.filter(({ end }) => getSlotRun(end) !== undefined);
   const distribute = async () => {
-    const sealed = slots.filter(({ end }) => getSlotRun(end) !== undefined);
-    const [errors] = await Promise.all([updateSecondVault(sealed, ports, signal), ports.deliver?.(signal)]);
+    const [errors] = await Promise.all([updateSecondVault(listSealed(), ports, signal), ports.deliver?.(signal)]);
     return errors;
   };
   const ended = Promise.allSettled(runs);
@@ -72,8 +73,17 @@ async function runDueWork(nodes: readonly ServedNode[], ports: ServePorts, signa
     await ended;
   }
   await Promise.all(runs);
-  const copyErrors = await distribute();
-  for (const { name } of nodes) await ports.gatherEvidence?.(name, signal);
+  const copyErrors = new Map(await distribute());
+
+  for (const { name } of nodes) {
+    const hasNews = (await ports.gatherEvidence?.(name, signal)) === true;
+    if (!hasNews || !isDamage(copyErrors.get(name))) continue;
+
+    // The read-back may have repaired the damage that the copy has found.
+    const own = listSealed().filter(({ node }) => node === name);
+    copyErrors.set(name, (await updateSecondVault(own, ports, signal)).get(name));
+  }
+
   await ports.retired?.copy(signal);
   await ports.audit?.(signal);
   // This repairs what the audit has found.
@@ -83,6 +93,8 @@ async function runDueWork(nodes: readonly ServedNode[], ports: ServePorts, signa
     .flatMap(({ name }) => slots.filter(({ node }) => node === name))
     .map((served) => ({ ...served, end: addErrorAfterRun(served.end, copyErrors.get(served.node)) }));
 }
+
+const isDamage = (error: unknown): boolean => error instanceof CopyDamaged || error instanceof CopyRefused;
 
 function addErrorAfterRun(end: SlotResult, error: unknown): SlotResult {
   const run = getSlotRun(end);
