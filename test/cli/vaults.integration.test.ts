@@ -33,6 +33,28 @@ describe('the address of a vault', () => {
       expect(() => parseVaultLocation(text, '/work-dir')).toThrow(UsageError);
     },
   );
+
+  test.each(['s3://bucket?region=eu west', 's3://bucket?region=eu-west-1?endpoint=http://127.0.0.1:7070'])(
+    'the malformed Region of %s is refused',
+    (text) => {
+      expect(() => parseVaultLocation(text, '/work-dir')).toThrow(UsageError);
+    },
+  );
+
+  test.each([
+    's3://bucket/?endpoint=http://127.0.0.1:7070?asOf=TIME',
+    's3://bucket/?region=eu-west-1?asOf=TIME',
+    's3://bucket/?region=eu-west-1&amp;asOf=TIME',
+    's3://bucket/?region=eu-west-1& asOf=TIME',
+    's3://bucket/?region=eu-west-1&asOf =TIME',
+    's3://bucket/prefix&asOf=TIME',
+    'gs://bucket/?endpoint=http://127.0.0.1:7070?as_of=TIME',
+    'azure://acme/backups&asOf=TIME',
+  ])('the misplaced asOf of %s is refused instead of ignored', (text) => {
+    const address = text.replace('TIME', '2026-11-21T08:00:00Z');
+
+    expect(() => parseVaultLocation(address, '/work-dir')).toThrow('asOf is not a parameter of');
+  });
 });
 
 test.each(['nas', 'nas/vault'])(

@@ -163,6 +163,8 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   // Anything that starts with a kind's scheme is a URL, so that a typo like `s3:/bucket` is not taken for a folder.
   const [name, kind] = findKindOfAddress(text) ?? [];
   if (kind === undefined && !/^[a-z0-9]+:\/\//i.test(text)) return { folder: resolveUserPath(cwd, text) };
+  assertAsOfIsParameter(text);
+
   // Undefined if it is no URL, or has a `%` that stands for no character of a path.
   const settings: unknown = tryOrUndefined(() => kind?.parseAddress(new URL(text)));
   if (name === undefined || settings === undefined) {
@@ -177,6 +179,18 @@ export function parseVaultLocation(text: string, cwd: string): VaultLocation {
   throw new UsageError(
     `"${asOf}" is not a time with its zone: ${time.wrong}`,
     'Write it like asOf=2026-11-21T08:00:00Z.',
+  );
+}
+
+/** If a misplaced `asOf` were ignored, the command would trust what an attacker has stored since. */
+function assertAsOfIsParameter(address: string): void {
+  const mentions = address.match(/[?&;\s]as.?of\s*=/gi) ?? [];
+  const parameters = URL.parse(address)?.search.match(/(?:^\?|&)as.?of=/gi) ?? [];
+  if (mentions.length <= parameters.length) return;
+
+  throw new UsageError(
+    `asOf is not a parameter of "${address}", so it would have no effect`,
+    'Write `?` before the first parameter, and only `&` before each further one, as in s3://bucket/prefix?region=eu-west-1&asOf=2026-11-21T08:00:00Z.',
   );
 }
 

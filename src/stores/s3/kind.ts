@@ -76,6 +76,9 @@ export const s3: VaultKind<S3Settings> = {
     const isContradictory = kmsKey !== undefined && (serverSideEncryption ?? 'aws:kms') !== 'aws:kms';
     if (!encryption.success || isContradictory) return undefined;
 
+    const isRegionMalformed = region !== '' && !S3Settings.shape.region.safeParse(region).success;
+    if (isRegionMalformed) return undefined;
+
     return {
       bucket: url.hostname,
       ...parseBucketSettings(url, url.pathname),
