@@ -67,7 +67,7 @@ export const bucketCheck = createBucketCheck(
 export const toEndlessVersionsFinding = (bucket: string): CheckFinding =>
   toWarnFinding(
     `old versions in ${bucket} never expire, so retention frees no space`,
-    'Add a lifecycle rule that deletes noncurrent versions, such as after 30 days.',
+    'Add a lifecycle rule that deletes noncurrent versions, such as after 30 days. If backups were deleted or overwritten, recover them first, because the rule deletes their earlier versions too.',
   );
 
 const toUnreadSettingsFinding = (bucket: string): CheckFinding =>
