@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,6 +14,7 @@ import { CountingVault, KEYS_PER_PAGE } from '../test/fakes/counting-vault.ts';
 import { listTimesUpTo, recordReads, runRetention, writeToyBackups } from '../test/support/growth/long-histories.ts';
 import type { BenchResult } from './result.ts';
 import { DELETED_PREFIX, startBucketServer, VERSIONED } from './support/bucket-server.ts';
+import { measureCommand } from './support/measure-command.ts';
 import { startServedChain } from './support/served-chain.ts';
 import { startServedDays, type Traffic } from './support/served-days.ts';
 import {
@@ -34,7 +35,7 @@ const CHAIN_RUNS = chooseSize(3000, 20);
 const NODES = chooseSize(30, 10);
 const BACKUPS_PER_NODE = chooseSize(12, 1);
 const VERSIONS = chooseSize(1_000_000, 3000);
-const MAX_AUDIT_MB = 300;
+const MAX_AUDIT_MIB = 300;
 /** The requests of an audit that depend neither on the keys nor on the kept backups of its one node. */
 const AUDIT_CONSTANT = 25;
 const MAX_RATIO = 1.5;
@@ -151,29 +152,38 @@ async function measureSevenYears(bench: Bench): Promise<void> {
   if (old.perKept > 1.1 * released.perKept)
     throw new Error('a policy for years costs more requests for each kept backup');
   if (old.idle > MAX_RATIO * young.idle) throw new Error('an idle check costs more after seven years');
-  await measureAudit(bench, old.vault, old.kept, { nodes, retention: { ...long, within: `${long.within} s` } });
+  await measureAudit(bench, old, nodes, long);
 }
 
 /** Adds deleted objects to a vault of seven years. Rejects if its audit needs too many requests, or too much memory. */
-async function measureAudit(bench: Bench, vault: CountingVault, kept: number, config: object): Promise<void> {
+async function measureAudit(
+  bench: Bench,
+  { vault, kept }: { readonly vault: CountingVault; readonly kept: number },
+  nodes: readonly object[],
+  keep: RetentionPolicy,
+): Promise<void> {
   const deleted = Math.max(0, Math.floor((VERSIONS - vault.objects.size) / 2));
   for (let n = 0; n < deleted; n += 1) vault.overwrite(DELETED_PREFIX + String(n).padStart(80, '0'), new Uint8Array());
   const versions = vault.objects.size + deleted;
-  const site = createSite(bench, `${VERSIONED}years`, vault, config);
-  const meter = join(site.cwd, 'meter.cjs');
-  writeFileSync(meter, `process.on('exit', () => console.log('peak', process.resourceUsage().maxRSS))`);
+  const retention = { ...keep, within: `${keep.within} s` };
+  const site = createSite(bench, `${VERSIONED}years`, vault, { nodes, retention });
+
+  // The first retention at a new address reads every manifest, which takes more memory than the audit.
+  const audited = openS3Vault(site.address);
+  await runRetention({ vault: audited, keys, node: 'node-1' }, vault, keep, new Date());
+
   // A copy has the record of its original's audit, so this one must be made due.
   for (const key of [...vault.objects.keys()]) if (key.startsWith('losses/')) await vault.remove(key);
-  const megabytes =
-    Number(/peak (\d+)/.exec(await runCli(site.cwd, ['serve', '--once'], ['--require', meter]))?.[1]) / 1024;
-  const audited = openS3Vault(site.address);
+  const { peakMegabytes } = await measureCommand(site.cwd, ['serve', '--once']);
+  const mebibytes = (peakMegabytes * 1e6) / 2 ** 20;
+
   const trust = await resolveTrustedKeys(audited, [keys.publicKey]);
   const ports = { vault: audited, role: 'first', trust, clock: { now: () => new Date() } } as const;
   const requests = await site.count(() => recordAudit(ports, { signer: keys.signer, isForced: true }));
   const limit = Math.floor((2 * versions) / KEYS_PER_PAGE) + kept + AUDIT_CONSTANT;
-  console.log(`audit of ${versions} versions: ${requests} requests, of ${limit} allowed; ${megabytes.toFixed(0)} MB`);
+  console.log(`audit of ${versions} versions: ${requests} requests, of ${limit} allowed; ${mebibytes.toFixed(0)} MiB`);
   if (requests > limit) throw new Error('an audit makes too many requests');
-  if (!(megabytes < MAX_AUDIT_MB)) throw new Error(`an audit needs more than ${MAX_AUDIT_MB} MB`);
+  if (!(mebibytes < MAX_AUDIT_MIB)) throw new Error(`an audit needs more than ${MAX_AUDIT_MIB} MiB`);
 }
 
 async function buildNodes(
@@ -293,19 +303,12 @@ async function printTimeWithLatency<T>({ s3 }: Bench, what: string, work: () => 
 
 async function printFolderStatusTime({ root }: Bench, what: string, vault: CountingVault, config: object) {
   const cwd = writeFolderSite(join(root, what), vault, config);
-  const timer = join(cwd, 'timer.cjs');
-  writeFileSync(
-    timer,
-    `process.on('exit', () => require('fs').writeFileSync('cpu', JSON.stringify(process.cpuUsage())))`,
-  );
   const seconds: number[] = [];
   const cpuSeconds: number[] = [];
   for (let round = 0; round < chooseSize(3, 1); round += 1) {
-    const began = performance.now();
-    await runCli(cwd, ['status'], ['--require', timer]);
-    seconds.push((performance.now() - began) / 1000);
-    const { user, system } = JSON.parse(readFileSync(join(cwd, 'cpu'), 'utf8')) as NodeJS.CpuUsage;
-    cpuSeconds.push((user + system) / 1e6);
+    const usage = await measureCommand(cwd, ['status']);
+    seconds.push(usage.seconds);
+    cpuSeconds.push(usage.cpuSeconds);
   }
   const [best, cpu] = [seconds, cpuSeconds].map((each) => Math.min(...each).toFixed(2));
   console.log(`status of a folder with ${what}: ${best} s, ${cpu} s of processor time`);

@@ -4,10 +4,11 @@ import { globSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { describeRestartableNode, fillCantonDatabase, writeParticipantConfig } from '../canton-database.ts';
+import { measureCommand } from '../measure-command.ts';
 import { runCli } from '../sites.ts';
 import { chooseSize } from '../size.ts';
 import type { Exchange } from './proxy.ts';
-import { type Comparison, type FarSite, measureCommand } from './site.ts';
+import type { Comparison, FarSite } from './site.ts';
 
 /** The stored size: twice the buffers of a transfer. */
 const DUMP_MEGABYTES = Number(process.env['MEGABYTES'] ?? chooseSize(200, 1));

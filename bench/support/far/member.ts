@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { startFakeEthereumNode } from '../../../test/fakes/chain/ethereum-node.ts';
 import { NETWORK } from '../../../test/support/growth/long-histories.ts';
+import { measureCommand } from '../measure-command.ts';
 import { generateSealedBlocks } from '../sealed-blocks.ts';
 import { describeChainNode, keys, runCli, writeConfig } from '../sites.ts';
 import { chooseSize } from '../size.ts';
-import { type Comparison, type FarSite, measureCommand } from './site.ts';
+import type { Comparison, FarSite } from './site.ts';
 
 const OLD_BLOCKS = chooseSize(10_000, 20);
 /** One day of a chain that is 100 days old. */

@@ -1,12 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type LockingServer, startLockingServer } from '../../../test/support/emulators/locked-bucket.ts';
 import type { BenchResult } from '../../result.ts';
-import { measureSeconds } from '../rounds.ts';
-import { runCli } from '../sites.ts';
 import { type FarProxy, startFarProxy } from './proxy.ts';
 
 /** So slow that two cores keep up with 16 connections. */
@@ -71,23 +69,3 @@ access_key_id = ${env.AWS_ACCESS_KEY_ID}
 secret_access_key = ${env.AWS_SECRET_ACCESS_KEY}
 no_check_bucket = true
 `;
-
-export interface CommandUsage {
-  readonly seconds: number;
-  readonly cpuSeconds: number;
-  readonly peakMegabytes: number;
-}
-
-const METER = `process.on('exit', () =>
-  require('node:fs').writeFileSync(__dirname + '/usage.json', JSON.stringify(process.resourceUsage())));`;
-
-/** Runs the built CLI. The figures include its threads, but not the programs that it starts. */
-export async function measureCommand(cwd: string, argv: readonly string[]): Promise<CommandUsage> {
-  const meter = join(cwd, 'meter.cjs');
-  writeFileSync(meter, METER);
-
-  const seconds = await measureSeconds(() => runCli(cwd, argv, ['--require', meter]));
-  const usage: NodeJS.ResourceUsage = JSON.parse(readFileSync(join(cwd, 'usage.json'), 'utf8'));
-  const cpuSeconds = (usage.userCPUTime + usage.systemCPUTime) / 1e6;
-  return { seconds, cpuSeconds, peakMegabytes: (usage.maxRSS * 1024) / 1e6 };
-}
