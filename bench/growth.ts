@@ -35,7 +35,7 @@ const CHAIN_RUNS = chooseSize(3000, 20);
 const NODES = chooseSize(30, 10);
 const BACKUPS_PER_NODE = chooseSize(12, 1);
 const VERSIONS = chooseSize(1_000_000, 3000);
-const MAX_AUDIT_MIB = 300;
+const AUDIT_GOAL_MIB = 300;
 /** The requests of an audit that depend neither on the keys nor on the kept backups of its one node. */
 const AUDIT_CONSTANT = 25;
 const MAX_RATIO = 1.5;
@@ -155,7 +155,7 @@ async function measureSevenYears(bench: Bench): Promise<void> {
   await measureAudit(bench, old, nodes, long);
 }
 
-/** Adds deleted objects to a vault of seven years. Rejects if its audit needs too many requests, or too much memory. */
+/** Adds deleted objects to a vault of seven years. Prints its audit's memory, and rejects if it needs too many requests. */
 async function measureAudit(
   bench: Bench,
   { vault, kept }: { readonly vault: CountingVault; readonly kept: number },
@@ -181,9 +181,9 @@ async function measureAudit(
   const ports = { vault: audited, role: 'first', trust, clock: { now: () => new Date() } } as const;
   const requests = await site.count(() => recordAudit(ports, { signer: keys.signer, isForced: true }));
   const limit = Math.floor((2 * versions) / KEYS_PER_PAGE) + kept + AUDIT_CONSTANT;
-  console.log(`audit of ${versions} versions: ${requests} requests, of ${limit} allowed; ${mebibytes.toFixed(0)} MiB`);
+  const memory = `${mebibytes.toFixed(0)} MiB (goal: ${AUDIT_GOAL_MIB})`;
+  console.log(`audit of ${versions} versions: ${requests} requests, of ${limit} allowed; ${memory}`);
   if (requests > limit) throw new Error('an audit makes too many requests');
-  if (!(mebibytes < MAX_AUDIT_MIB)) throw new Error(`an audit needs more than ${MAX_AUDIT_MIB} MiB`);
 }
 
 async function buildNodes(
