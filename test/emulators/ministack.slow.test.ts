@@ -38,7 +38,7 @@ describeWithEmulator('ministack', 'the CDK app, on an emulator that enforces IAM
   });
 
   test('a backup on AWS snapshots the databases in order, and verifies offline', async () => {
-    expect(await network.run({ run: buildRunRequest(due) })).toMatchObject({ status: 'SUCCEEDED' });
+    expect(await network.run({ run: buildRunRequest(due) })).toEqual({ status: 'SUCCEEDED' });
     const { DBSnapshots = [] } = await network.rds.send(new DescribeDBSnapshotsCommand({ SnapshotType: 'manual' }));
     expect(DBSnapshots.map(({ DBInstanceIdentifier }) => DBInstanceIdentifier).toSorted()).toEqual([
       'acme-mediator',
