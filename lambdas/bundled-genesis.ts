@@ -7,7 +7,7 @@ import { describeGenesisFormError, parseConsensus } from '../src/protocols/ether
 import { createSealRules } from '../src/protocols/ethereum/seals/seal-check.ts';
 import { findGenesisProblems } from '../src/protocols/ethereum/seals/verify-genesis.ts';
 import type { ChainPorts } from './chain-ports.ts';
-import { GenesisList } from './export-range/contract.ts';
+import { GenesisList } from './deployed-chain.ts';
 
 type ChainOpener = ChainPorts['openChain'];
 

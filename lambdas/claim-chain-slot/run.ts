@@ -3,12 +3,12 @@ import { Fence } from '../../src/core/names.ts';
 import { normalizeSlot } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
-import { HISTORY } from '../../src/vault/chain/history.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../src/vault/chain/newest-history.ts';
 import { findHeldLease } from '../../src/vault/chain/progress.ts';
 import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
 import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
 import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { HISTORY } from '../../src/vault/manifest-log.ts';
 import type { claimChainSlot } from './contract.ts';
 
 export interface ClaimChainPorts extends LeasePorts {

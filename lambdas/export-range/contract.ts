@@ -5,10 +5,6 @@ import { StaleFence } from '../../src/core/sets/slot.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
-/** The text of the network's genesis file, bundled with the Lambda's code if the config names one. */
-export const GenesisList = z.strictObject({ genesis: z.string() });
-export type GenesisList = z.infer<typeof GenesisList>;
-
 /**
  * Reads the blocks of one file from the node, verifies each, and stores the file and its record. Uses the file of an
  * earlier attempt if there is one.

@@ -2,9 +2,9 @@ import { ApiRefused, type HistoryPage, type RouteId, type Signed } from '../../s
 import { isSubscribedToChain } from '../../src/core/members/delivery.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { readStoredGenesis } from '../../src/vault/chain/genesis.ts';
-import { HISTORY, readCitedRecord } from '../../src/vault/chain/history.ts';
+import { readCitedRecord } from '../../src/vault/chain/history.ts';
 import { getChainFileKey } from '../../src/vault/layout.ts';
-import { readSealedManifest } from '../../src/vault/manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../../src/vault/manifest-log.ts';
 import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
 import {
   type DocumentKind,

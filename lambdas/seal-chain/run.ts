@@ -7,14 +7,13 @@ import {
 import { buildExecutionName } from '../../src/core/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
-import { HISTORY } from '../../src/vault/chain/history.ts';
 import { recordNodeIds } from '../../src/vault/chain/identity.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { recordSealEvidence, type SealEvidencePorts } from '../../src/vault/chain/seal-evidence.ts';
 import { sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
 import type { Document } from '../../src/vault/documents.ts';
 import { confirmLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/leases.ts';
-import { findSlotManifest } from '../../src/vault/manifest-log.ts';
+import { findSlotManifest, HISTORY } from '../../src/vault/manifest-log.ts';
 import type { ChainPorts } from '../chain-ports.ts';
 import { type TriggerDeliveryPorts, tryStartDeliveryExecution } from '../trigger-delivery.ts';
 import type { sealChain } from './contract.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { GenesisList } from '../../lambdas/export-range/contract.ts';
+import type { GenesisList } from '../../lambdas/deployed-chain.ts';
 import { toPublicGenesis } from '../../src/core/chain/public-genesis.ts';
 import { decodeText } from '../../src/core/decode-text.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';

@@ -1,10 +1,8 @@
 import type { Command } from 'commander';
 import type * as z from 'zod';
-import type { Clock, ConvertFileTime } from '../core/ports.ts';
+import type { Clock, ConvertFileTime, Progress } from '../core/ports.ts';
 import type { Ask } from '../features/setup/discover/discovery.ts';
 import type { ExitCode } from './exit-codes.ts';
-import type { RenderAdvice } from './render/advice.ts';
-import type { ProgressView } from './render/progress.ts';
 
 /** Everything outside the process that a command may use. */
 export interface CliContext {
@@ -76,4 +74,25 @@ export type HandlerFactory = <Options = object>(
 /** A file in `src/cli/commands`. Adds a command's arguments, options, actions and subcommands. */
 export interface CommandModule {
   define(command: Command, act: HandlerFactory): void;
+}
+
+/**
+ * Writes advice for the reader of this command line. Advice is a remedy, or another of our own sentences that can name a
+ * command or a page of the manual. It is written for any setup, also when a Lambda stores it. Never pass it data.
+ */
+export type RenderAdvice = (advice: string) => string;
+
+export interface ShownProgress extends Progress {
+  /** Replaces the estimate from the bytes, if these are not all of the work. */
+  readonly secondsLeft?: number | undefined;
+}
+
+/** Live progress of several named tasks. */
+export interface ProgressView {
+  begin(name: string): void;
+  update(name: string, progress: ShownProgress, rate?: number): void;
+  end(name: string, result: string): void;
+  fail(name: string, why: string): void;
+  /** Ends the view. */
+  close(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { VaultRole } from './evidence/record.ts';
 import { Maintenance } from './maintenance.ts';
-import { ReadFigures } from './read-back/figures.ts';
 import { CounterpartyCounts } from './sets/commitments.ts';
 
 /** `unknown`: the check could not run, or could not decide. */
@@ -57,6 +57,26 @@ export const Confirmation = z.object({
   isImpossible: z.literal(true).optional(),
 });
 export type Confirmation = z.infer<typeof Confirmation>;
+
+/** How well the read-back covers a node's backups in one vault. For a chain, the counts are of blocks. */
+export const ReadFigures = z.object({
+  vault: VaultRole,
+  /** For people, such as `oldest read 4 days ago; 0 % of backups expire unread`. */
+  text: z.string(),
+  /** The read-back is turned off, so there are no figures. */
+  isOff: z.literal(true).optional(),
+  /** The age of the oldest among the kept backups' last reads. Absent if none was read. */
+  oldestReadSeconds: z.number().optional(),
+  /** Of the backups that expired in the last 35 days, from 0 to 1. Absent if none did. */
+  expiredUnreadShare: z.number().optional(),
+  /** Kept backups that can be read, but never were. */
+  unread: z.int().optional(),
+  overdue: z.int().optional(),
+  /** These two are not read, and are never overdue. */
+  snapshots: z.int().optional(),
+  cold: z.int().optional(),
+});
+export type ReadFigures = z.infer<typeof ReadFigures>;
 
 /** Whether a node can be restored now, and how much would be lost. */
 export const Recovery = z.object({

@@ -1,6 +1,6 @@
 import type { Json } from './json.ts';
 import type { Sha256 } from './names.ts';
-import type { EndReceipt, StartReceipt } from './sets/receipts.ts';
+import type { EndReceipt, RunIdentity, StartReceipt } from './sets/receipts.ts';
 import type { FindingJson, Status } from './verify-report.ts';
 
 export type Finding = Json<typeof FindingJson>;
@@ -13,14 +13,6 @@ interface HashedReceipt<T> {
 export interface ReceiptPair {
   readonly start: HashedReceipt<StartReceipt> | undefined;
   readonly end: HashedReceipt<EndReceipt> | undefined;
-}
-
-/** Identifies one attempt at a backup. Each receipt must name it. */
-export interface RunIdentity {
-  readonly network: string;
-  readonly node: string;
-  readonly slot: string;
-  readonly fence: number;
 }
 
 const defineFinding =

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { BlockRef } from './chain/chain.ts';
+import { DeliveryTotals } from './delivery-totals.ts';
 import type { Json } from './json.ts';
-import { DeliveryTotals } from './members/delivery.ts';
 import { Sha256 } from './names.ts';
 import { Comparison } from './sets/positions.ts';
 

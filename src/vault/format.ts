@@ -5,11 +5,10 @@ import { assertStoreOfNetwork } from '../core/foreign-vault.ts';
 import { NetworkName } from '../core/names.ts';
 import { createUnknownFinding, type Finding } from '../core/proof.ts';
 import { ColdObject, type Vault } from '../core/vault.ts';
-import { getManifestLog } from './chain/history.ts';
 import { putDocumentIfAbsent, readDocument } from './documents.ts';
 import { FORMAT_KEY } from './layout.ts';
 import { listFolderNames } from './listing.ts';
-import { readHeadManifest } from './manifest-log.ts';
+import { getManifestLog, readHeadManifest } from './manifest-log.ts';
 
 /** The first object in a vault: the version of its layout, and its network. */
 const VaultFormat = z.strictObject({ format: z.literal('ledgerhold/vault/1'), network: NetworkName });

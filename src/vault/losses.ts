@@ -3,9 +3,8 @@ import { ignoreViolation } from '../core/errors.ts';
 import { Instant, NetworkName, Sha256, toInstant } from '../core/names.ts';
 import type { Vault } from '../core/vault.ts';
 import type { NodeLog } from './audit/backups.ts';
-import { getManifestLog } from './chain/history.ts';
 import { filterConcurrent } from './concurrency.ts';
-import { readSealedManifest } from './manifest-log.ts';
+import { getManifestLog, readSealedManifest } from './manifest-log.ts';
 import { appendRecord, readLog, toLog } from './numbered.ts';
 import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from './trust.ts';
 

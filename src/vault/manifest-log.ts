@@ -1,8 +1,18 @@
 import type * as z from 'zod';
+import { ChainManifest } from '../core/chain/chain.ts';
 import { ChainDamaged, Manifest } from '../core/sets/manifest.ts';
 import type { Vault } from '../core/vault.ts';
 import { type Document, NotADocument, readDocument } from './documents.ts';
-import { type Attempt, getManifestKey, getManifestsPrefix, getSignatureKey, getSlotRunsPrefix } from './layout.ts';
+import {
+  type Attempt,
+  getChainManifestKey,
+  getChainManifestsPrefix,
+  getChainRunsPrefix,
+  getManifestKey,
+  getManifestsPrefix,
+  getSignatureKey,
+  getSlotRunsPrefix,
+} from './layout.ts';
 import { findNewestNumber, toLog } from './numbered.ts';
 
 /** The fields that manifests of all kinds have. */
@@ -25,6 +35,16 @@ export const SETS: ManifestLog<Manifest> = {
   getKey: getManifestKey,
   getRunsPrefix: getSlotRunsPrefix,
 };
+
+export const HISTORY: ManifestLog<ChainManifest> = {
+  schema: ChainManifest,
+  getPrefix: getChainManifestsPrefix,
+  getKey: getChainManifestKey,
+  getRunsPrefix: getChainRunsPrefix,
+};
+
+export const getManifestLog = ({ kind }: { readonly kind: 'sets' | 'chain' }): ManifestLog<Manifest | ChainManifest> =>
+  kind === 'chain' ? HISTORY : SETS;
 
 /**
  * Reads a manifest and checks that its bytes are the signed ones. Needs no public key: the signature's name has the

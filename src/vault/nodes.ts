@@ -3,7 +3,7 @@ import { createFirstOccurrenceFilter } from '../core/checks/results.ts';
 import type { Vault } from '../core/vault.ts';
 import { listStoredNodes, parseNodeLog } from './audit/audit.ts';
 import type { NodeLog } from './audit/backups.ts';
-import { getManifestLog } from './chain/history.ts';
+import { getManifestLog } from './manifest-log.ts';
 
 /** What names a node. A caller that must stay cheap gives no vaults: listing takes a request for each node. */
 export interface NodeSources {

@@ -7,7 +7,6 @@ import {
   UpdateSecretVersionStageCommand,
 } from '@aws-sdk/client-secrets-manager';
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import type { RunIdentity } from '../../core/proof.ts';
 import {
   IDENTITIES_SECRET_FORMAT,
   PLACEHOLDER,
@@ -16,7 +15,7 @@ import {
   SecretUnusable,
   type StoredSecret,
 } from '../../core/sets/identities-secret.ts';
-import type { Artifact } from '../../core/sets/receipts.ts';
+import type { Artifact, RunIdentity } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/digest.ts';
 import { callSecretsManager } from '../secrets-errors.ts';
 

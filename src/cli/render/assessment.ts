@@ -2,7 +2,7 @@ import { createFirstOccurrenceFilter, NEEDS } from '../../core/checks/results.ts
 import type { Assessment, HealthFinding, Recovery } from '../../core/findings.ts';
 import { describeCounterpartyCounts } from '../../core/sets/commitments.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
-import type { RenderAdvice } from './advice.ts';
+import type { RenderAdvice } from '../command.ts';
 
 export const formatVerdict = ({ needsAttention, recovery }: Assessment): string =>
   `${needsAttention ? 'NEEDS ATTENTION. ' : ''}${formatRestorable(recovery)}.`;

@@ -1,7 +1,8 @@
 import type { WriteStream } from 'node:tty';
 import { DefaultRenderer, Listr, ListrLogger, type ListrTask, ListrTaskState, ProcessOutput } from 'listr2';
 import { toPrintableLine } from '../../core/printable.ts';
-import { formatProgress, type ProgressView } from './progress.ts';
+import { type ProgressView } from '../command.ts';
+import { formatProgress } from './progress.ts';
 import type { Sink } from './sink.ts';
 
 /** Makes listr2 draw even if stdout is not a terminal: the bars go to stderr, because stdout has the results. */

@@ -2,7 +2,7 @@ import { WORST_SEVERITY_FIRST } from '../../core/checks/results.ts';
 import type { Severity } from '../../core/findings.ts';
 import { formatCount } from '../../core/format-count.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
-import type { RenderAdvice } from './advice.ts';
+import type { RenderAdvice } from '../command.ts';
 import { formatLevel } from './assessment.ts';
 
 type Finding = DoctorReport['checks'][number]['findings'][number];

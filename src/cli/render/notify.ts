@@ -1,6 +1,6 @@
 import type { ReceiverTest } from '../../features/serve/notifications/send-test.ts';
 import { formatTable } from '../../features/shared/format.ts';
-import type { RenderAdvice } from './advice.ts';
+import type { RenderAdvice } from '../command.ts';
 
 export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderAdvice): string[] {
   const listReceivers = (wanted: ReceiverTest['status']) =>

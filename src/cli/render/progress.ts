@@ -1,21 +1,6 @@
 import { formatBytes } from '../../core/format-bytes.ts';
-import type { Progress } from '../../core/ports.ts';
 import { formatSeconds } from '../../features/shared/format.ts';
-
-export interface ShownProgress extends Progress {
-  /** Replaces the estimate from the bytes, if these are not all of the work. */
-  readonly secondsLeft?: number | undefined;
-}
-
-/** Live progress of several named tasks. */
-export interface ProgressView {
-  begin(name: string): void;
-  update(name: string, progress: ShownProgress, rate?: number): void;
-  end(name: string, result: string): void;
-  fail(name: string, why: string): void;
-  /** Ends the view. */
-  close(): Promise<void>;
-}
+import type { ProgressView, ShownProgress } from '../command.ts';
 
 /** The shortest time between two lines of a task, to keep logs small. */
 export const LINE_EVERY_MS = 10_000;

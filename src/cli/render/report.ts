@@ -4,7 +4,7 @@ import { type Control, RESULT_LABELS, type Report } from '../../core/report/repo
 import type { WrittenReport } from '../../features/report/report.ts';
 import type { VerifiedReport } from '../../features/report/verify-report.ts';
 import { formatTable } from '../../features/shared/format.ts';
-import type { RenderAdvice } from './advice.ts';
+import type { RenderAdvice } from '../command.ts';
 
 const MAX_ROWS_PER_CONTROL = 3;
 

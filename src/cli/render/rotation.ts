@@ -1,7 +1,7 @@
 import { formatSetId } from '../../core/names.ts';
 import type { RotationCheck } from '../../features/keys/check-rotation.ts';
 import { formatTable } from '../../features/shared/format.ts';
-import type { RenderAdvice } from './advice.ts';
+import type { RenderAdvice } from '../command.ts';
 
 export const formatNoRotationBackupWarning = (node: string, render: RenderAdvice): string[] => [
   `No backup of ${node} was made for a rotation. DO NOT REVOKE a key.`,

@@ -6,7 +6,7 @@ import type { Comparison } from '../../core/sets/positions.ts';
 import type { MemberReport, SetReport } from '../../core/verify-report.ts';
 import type { VerifyResult } from '../../features/verify/verify-backups.ts';
 import type { HistoryReport } from '../../vault/chain/verify-history.ts';
-import type { RenderAdvice } from './advice.ts';
+import type { RenderAdvice } from '../command.ts';
 
 /** The verdict, each problem, and what was not checked. */
 export function formatVerifyResult(result: VerifyResult, render: RenderAdvice): string[] {

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { BlockNumber, HistoryDamaged } from '../chain/chain.ts';
+import { DeliveryTotals } from '../delivery-totals.ts';
 import { defineError, LedgerholdError } from '../errors.ts';
 import { Instant, NetworkName, Seq, Sha256 } from '../names.ts';
 import type { WrittenObject } from '../vault.ts';
@@ -93,17 +94,6 @@ export function mergeChainCursors(a: Cursor | undefined, b: Cursor): Cursor {
   const files = pickLaterPosition(getDeliveredFilesPosition(a), getDeliveredFilesPosition(b));
   return files?.seq === all.seq ? all : { ...all, files: files === undefined ? null : toDeliveryPosition(files) };
 }
-
-/** Sums over all receipts since the destination was registered. */
-export const DeliveryTotals = z.strictObject({
-  objects: z.int().min(0),
-  /** How many of the delivered objects are chain files. */
-  files: z.int().min(0),
-  bytes: z.int().min(0),
-  /** Count of objects that already existed at the destination, and that we may not read to confirm their contents. */
-  unproven: z.int().min(0),
-});
-export type DeliveryTotals = z.infer<typeof DeliveryTotals>;
 
 /** What the receipts and the proofs of a member have in common. */
 export const destinationFields = {

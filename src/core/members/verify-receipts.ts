@@ -1,4 +1,5 @@
 import type { BlockRef } from '../chain/chain.ts';
+import { type DeliveryTotals } from '../delivery-totals.ts';
 import type { Instant, Sha256 } from '../names.ts';
 import { createUnknownFinding, createViolation, type Finding } from '../proof.ts';
 import {
@@ -7,7 +8,6 @@ import {
   type Delivered,
   type DeliveryPosition,
   type DeliveryReceipt,
-  type DeliveryTotals,
   getDeliveredFilesPosition,
   NOTHING_DELIVERED,
 } from './delivery.ts';

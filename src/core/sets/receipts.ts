@@ -94,3 +94,11 @@ export const defineCaptureFailure = <Name extends string, Kind extends ErrorKind
   kind: Kind,
   texts?: (...args: Args) => ErrorTexts,
 ) => defineError(name, kind, texts, CaptureFailed);
+
+/** Identifies one attempt at a backup. Each receipt must name it. */
+export interface RunIdentity {
+  readonly network: string;
+  readonly node: string;
+  readonly slot: string;
+  readonly fence: number;
+}

@@ -1,5 +1,5 @@
-import type { RunIdentity } from '../proof.ts';
 import type { Manifest } from './manifest.ts';
+import type { RunIdentity } from './receipts.ts';
 
 /** A snapshot of a volume, or a pgBackRest backup of a server, that we made for an attempt at a slot. */
 export interface ManagedVolumeSnapshot {

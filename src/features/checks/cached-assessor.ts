@@ -1,12 +1,11 @@
 import { isOutage } from '../../core/checks/results.ts';
 import type { Assessment } from '../../core/findings.ts';
 import type { Vault } from '../../core/vault.ts';
-import { HISTORY } from '../../vault/chain/history.ts';
 import type { ListedChainState } from '../../vault/chain/state.ts';
 import { readChainState } from '../../vault/chain/state.ts';
 import { getChainFileKey } from '../../vault/layout.ts';
 import { createListingCache } from '../../vault/listing-cache.ts';
-import { findHeadSeq, SETS } from '../../vault/manifest-log.ts';
+import { findHeadSeq, HISTORY, SETS } from '../../vault/manifest-log.ts';
 import { withRequestLimit } from '../../vault/request-limit.ts';
 import type { ChainBackupStatus } from '../backup/chain/status.ts';
 import type { NodeBackupStatus } from '../backup/node-status.ts';

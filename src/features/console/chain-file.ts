@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { HistoryDamaged } from '../../core/chain/chain.ts';
-import { HISTORY, readCitedRecord } from '../../vault/chain/history.ts';
+import { readCitedRecord } from '../../vault/chain/history.ts';
 import { getChainFileKey, getRecordKey } from '../../vault/layout.ts';
-import { readSealedManifest } from '../../vault/manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../../vault/manifest-log.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import type { ChainFileQuery } from './contract.ts';
 import type { OpenFile } from './service.ts';

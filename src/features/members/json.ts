@@ -1,6 +1,7 @@
 import * as z from 'zod';
+import { DeliveryTotals } from '../../core/delivery-totals.ts';
 import { ChainLag } from '../../core/members/api.ts';
-import { DeliveryReceipt, DeliveryTotals, toMemberFault, wantsChainFiles } from '../../core/members/delivery.ts';
+import { DeliveryReceipt, toMemberFault, wantsChainFiles } from '../../core/members/delivery.ts';
 import { Member, MemberFault } from '../../core/members/members.ts';
 import { ReadBack } from '../../core/members/read-back.ts';
 import { Sha256 } from '../../core/names.ts';

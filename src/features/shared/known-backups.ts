@@ -5,9 +5,8 @@ import { ignoreError, ignoreViolation, LedgerholdError } from '../../core/errors
 import { getVaultId, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { NodeLog } from '../../vault/audit/backups.ts';
-import { getManifestLog } from '../../vault/chain/history.ts';
 import { findLostKnownBackups, type KnownBackup } from '../../vault/losses.ts';
-import { readHeadManifest } from '../../vault/manifest-log.ts';
+import { getManifestLog, readHeadManifest } from '../../vault/manifest-log.ts';
 import { resolveTrustedKeys } from '../../vault/trust.ts';
 import type { LoadedConfig } from './config.ts';
 import type { Context } from './context.ts';

@@ -11,7 +11,6 @@ import type { NodeLog } from '../../vault/audit/backups.ts';
 import { readAuditRecord } from '../../vault/audit/records.ts';
 import type { AuditPorts } from '../../vault/audit/request.ts';
 import { auditNow, hasNewestChanged } from '../../vault/audit/schedule.ts';
-import { getManifestLog } from '../../vault/chain/history.ts';
 import {
   type AddressedLosses,
   describeLosses,
@@ -22,7 +21,7 @@ import {
 } from '../../vault/checks/loss.ts';
 import { FORMAT_KEY } from '../../vault/layout.ts';
 import { findLostKnownBackups } from '../../vault/losses.ts';
-import { readHeadManifest } from '../../vault/manifest-log.ts';
+import { getManifestLog, readHeadManifest } from '../../vault/manifest-log.ts';
 import { getLogPrefix, listExistingNodes } from '../../vault/nodes.ts';
 import { listKeyFingerprints, resolveTrustedKeys, type Trust } from '../../vault/trust.ts';
 import { findVersions } from '../../vault/versions.ts';

@@ -1,7 +1,7 @@
 import { maskVia } from '../../core/mask-command.ts';
 import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../../core/normalize-url.ts';
+import { BadPostgresSource } from '../../core/postgres-source.ts';
 import { MAX_NAME_BYTES, truncateUtf8 } from '../../core/restore/state.ts';
-import { BadPostgresSource } from './errors.ts';
 import { splitShellWords } from './shell-words.ts';
 
 export interface Server {

@@ -2,9 +2,6 @@ import { defineError } from '../../core/errors.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
 import { FEATURE_NOT_SUPPORTED, type SqlRejection, SYNTAX_ERROR } from './sql-state.ts';
 
-/** The config of a database cannot be used. No call was made. */
-export const BadPostgresSource = defineError('BadPostgresSource', 'usage');
-
 export const WrongPassword = defineCaptureFailure('WrongPassword', 'usage');
 
 /** A password command has failed, or no token can be signed. */

@@ -1,5 +1,5 @@
 import { maskCommand } from '../../core/mask-command.ts';
-import { BadPostgresSource } from './errors.ts';
+import { BadPostgresSource } from '../../core/postgres-source.ts';
 
 /** A part of a word: in single quotes, in double quotes, after a backslash, or unquoted. */
 const WORD_PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gs;

@@ -7,11 +7,11 @@ import { coversSeq } from '../../core/sets/gap.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { ColdObject, type StoredObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getManifestLog } from '../chain/history.ts';
 import { listCitedObjects } from '../copies/cited-objects.ts';
 import { type Document, readDocument, UnknownFormat } from '../documents.ts';
 import { readAcceptedGaps } from '../gaps.ts';
 import { getSignatureKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
+import { getManifestLog } from '../manifest-log.ts';
 import type { AuditRequest } from './request.ts';
 
 /** A node whose manifests are searched. */

@@ -3,7 +3,7 @@
 import { hasNumber, type Loss } from '../../core/audit.ts';
 import { wasEmptied } from '../../core/decision/losses.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
-import { getManifestLog } from '../chain/history.ts';
+import { getManifestLog } from '../manifest-log.ts';
 import { listArtifacts } from '../sets/files.ts';
 import { findVersions, getVersionTime } from '../versions.ts';
 import type { ExpectedNode } from './backups.ts';

@@ -4,7 +4,7 @@ import type { Loss } from '../../core/audit.ts';
 import { isColdFinding } from '../../core/cold.ts';
 import { decidePresence, type Presence, type PresenceFacts } from '../../core/decision/presence.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { getManifestLog } from '../chain/history.ts';
+import { getManifestLog } from '../manifest-log.ts';
 import { isKeyOfKind } from '../parse-key.ts';
 import { type BackupRow, takeInventory } from '../sets/inventory.ts';
 import { hasDataOutside } from '../sets/presence.ts';

@@ -2,11 +2,10 @@ import { tryOrUndefined } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { ObjectVersion } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { HISTORY } from '../chain/history.ts';
 import { createSeqRange } from '../concurrency.ts';
 import { NotADocument, parseCanonicalDocument } from '../documents.ts';
 import { parseKeyNumber } from '../layout.ts';
-import { type ManifestLog, SETS } from '../manifest-log.ts';
+import { HISTORY, type ManifestLog, SETS } from '../manifest-log.ts';
 import type { AnyManifest, LeftOutBackup } from './branches.ts';
 import type { RecordContext } from './recover-records.ts';
 

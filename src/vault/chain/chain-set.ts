@@ -3,10 +3,9 @@ import { formatSetId } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { readSealedManifestWithSignature } from '../manifest-log.ts';
+import { HISTORY, readSealedManifestWithSignature } from '../manifest-log.ts';
 import { listVaultSubfolderNames, NoSuchSet } from '../manifests.ts';
 import { listDocumentNumbers } from '../numbered.ts';
-import { HISTORY } from './history.ts';
 
 /** A chain's history as of one manifest. */
 export interface ChainSet {

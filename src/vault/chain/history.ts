@@ -1,26 +1,9 @@
-import { ChainAgreement, ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
-import type { Manifest } from '../../core/sets/manifest.ts';
+import { ChainAgreement, type ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
-import {
-  type Attempt,
-  getAgreementKey,
-  getChainManifestKey,
-  getChainManifestsPrefix,
-  getChainRunsPrefix,
-} from '../layout.ts';
-import { type ManifestLog, readSealedManifest, SETS } from '../manifest-log.ts';
-
-export const HISTORY: ManifestLog<ChainManifest> = {
-  schema: ChainManifest,
-  getPrefix: getChainManifestsPrefix,
-  getKey: getChainManifestKey,
-  getRunsPrefix: getChainRunsPrefix,
-};
-
-export const getManifestLog = ({ kind }: { readonly kind: 'sets' | 'chain' }): ManifestLog<Manifest | ChainManifest> =>
-  kind === 'chain' ? HISTORY : SETS;
+import { type Attempt, getAgreementKey, getChainManifestKey } from '../layout.ts';
+import { HISTORY, readSealedManifest } from '../manifest-log.ts';
 
 export interface HistoryEntry {
   readonly record: Document<ChainRecord>;

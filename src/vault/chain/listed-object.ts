@@ -2,9 +2,9 @@ import { HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault, WrittenObject } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout.ts';
-import { readSealedManifest } from '../manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../manifest-log.ts';
 import { isChainKey } from '../uncited.ts';
-import { HISTORY, readCitedRecord } from './history.ts';
+import { readCitedRecord } from './history.ts';
 
 /**
  * Finds an object that manifest `seq` of a chain lists: a chain file, its record, the agreement, the manifest itself or

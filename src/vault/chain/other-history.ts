@@ -6,11 +6,10 @@ import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { createSeqRange } from '../concurrency.ts';
 import type { Document } from '../documents.ts';
-import { findHeadSeq } from '../manifest-log.ts';
+import { findHeadSeq, HISTORY } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import type { Trust } from '../trust.ts';
 import { verifyManifestLink, verifyManifestOrigin } from '../verify-log.ts';
-import { HISTORY } from './history.ts';
 
 /**
  * Reads the histories in another copy, such as an export, to compare them with ours. Reads only manifests and

@@ -3,8 +3,8 @@ import { StaleFence } from '../../core/sets/slot.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { type Attempt, getRecordsPrefix, parseBlockRange } from '../layout.ts';
-import { readSealedManifest } from '../manifest-log.ts';
-import { HISTORY, readAgreement } from './history.ts';
+import { HISTORY, readSealedManifest } from '../manifest-log.ts';
+import { readAgreement } from './history.ts';
 import { hasChainManifestForSlot } from './newest-history.ts';
 
 /** Reads the end block that this attempt agreed on. Rejects with `StaleFence` if there is none. */

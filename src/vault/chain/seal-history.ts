@@ -13,10 +13,9 @@ import type { Vault } from '../../core/vault.ts';
 import { type ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { type Document, putSigned } from '../documents.ts';
 import { getChainFileKey, getChainManifestKey } from '../layout.ts';
-import { readSealedManifest } from '../manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../manifest-log.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
 import { storeGenesisIfChanged } from './genesis.ts';
-import { HISTORY } from './history.ts';
 import { FIRST_SUMMARIZED_RUN, putChainSummary } from './state.ts';
 
 type Records = readonly Document<ChainRecord>[];

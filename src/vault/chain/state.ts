@@ -15,9 +15,9 @@ import {
   parseBlockRange,
   parseKeyNumber,
 } from '../layout.ts';
-import { readSealedManifest } from '../manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../manifest-log.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../trust.ts';
-import { HISTORY, readCitedRecord, readHistory } from './history.ts';
+import { readCitedRecord, readHistory } from './history.ts';
 
 /** A chain's history, added up. */
 export interface ChainState {

@@ -10,6 +10,7 @@ import type { ChainReport } from '../../core/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type Document, readDocument } from '../documents.ts';
 import { getChainPrefix, getRecordKey } from '../layout.ts';
+import { HISTORY } from '../manifest-log.ts';
 import { listDocumentNumbers } from '../numbered.ts';
 import type { EvidenceReader } from '../trust.ts';
 import { noteStrayChainObjects } from '../uncited.ts';
@@ -23,7 +24,6 @@ import {
   verifyManifestOrigin,
 } from '../verify-log.ts';
 import { verifyGenesisVersions } from './genesis.ts';
-import { HISTORY } from './history.ts';
 import { buildManifestObjectList, fillObjectSizes } from './shared-objects.ts';
 import {
   noteOmittedValidators,

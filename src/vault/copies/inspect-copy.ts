@@ -7,11 +7,10 @@ import { FILE_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
 import { ColdObject, type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { getManifestLog } from '../chain/history.ts';
 import { withBorrowedDocuments } from '../cold.ts';
 import { readFormatBytes } from '../format.ts';
 import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
-import { readSealedManifest } from '../manifest-log.ts';
+import { getManifestLog, readSealedManifest } from '../manifest-log.ts';
 import {
   compareLog,
   getNodeLogs,

@@ -1,9 +1,5 @@
-import {
-  type DeliveryTotals,
-  type Destination,
-  isSubscribedToChain,
-  toMemberFault,
-} from '../../core/members/delivery.ts';
+import { type DeliveryTotals } from '../../core/delivery-totals.ts';
+import { type Destination, isSubscribedToChain, toMemberFault } from '../../core/members/delivery.ts';
 import {
   isDeliveryDue,
   isDeliveryEnabled,

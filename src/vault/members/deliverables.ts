@@ -7,12 +7,11 @@ import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
 import { readStoredGenesis } from '../chain/genesis.ts';
-import { HISTORY } from '../chain/history.ts';
 import { readDocument } from '../documents.ts';
 import { readFormatBytes } from '../format.ts';
 import { InvalidKey } from '../keys.ts';
 import { FORMAT_KEY, getChainFileKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from '../layout.ts';
-import { readSealedManifest, readSealedManifestWithSignature } from '../manifest-log.ts';
+import { HISTORY, readSealedManifest, readSealedManifestWithSignature } from '../manifest-log.ts';
 import { findFirstNumber } from '../numbered.ts';
 import { isChainKey } from '../uncited.ts';
 

@@ -1,9 +1,9 @@
+import { type DeliveryTotals } from '../../core/delivery-totals.ts';
 import {
   addDeliveryTotals,
   type Cursor,
   type Delivered,
   type DeliveryReceipt,
-  type DeliveryTotals,
   getDeliveredFilesPosition,
   isCoveredByCursors,
   mergeChainCursors,

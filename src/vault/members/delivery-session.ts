@@ -1,3 +1,4 @@
+import { type DeliveryTotals } from '../../core/delivery-totals.ts';
 import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/input-limits.ts';
 import {
   type Cursor,
@@ -5,7 +6,6 @@ import {
   type Deliverable,
   type Delivered,
   type DeliveryPosition,
-  type DeliveryTotals,
   type Destination,
   getFullyDeliveredPosition,
   isSubscribedToChain,

@@ -2,7 +2,6 @@ import pLimit, { type LimitFunction } from 'p-limit';
 import { createForeignHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
-import { HISTORY } from '../chain/history.ts';
 import { assertThawed } from '../cold.ts';
 import {
   type DestinationMarker,
@@ -12,7 +11,7 @@ import {
   parseBlockRange,
 } from '../layout.ts';
 import { listKeys } from '../listing.ts';
-import { readSealedManifest } from '../manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { isKeyOfKind } from '../parse-key.ts';
 import { VaultOutdated } from './compare-logs.ts';

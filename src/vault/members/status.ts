@@ -1,18 +1,13 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
+import { type DeliveryTotals } from '../../core/delivery-totals.ts';
 import type { ChainLag } from '../../core/members/api.ts';
-import {
-  type DeliveryPosition,
-  type DeliveryTotals,
-  getFullyDeliveredPosition,
-  isSubscribedToChain,
-} from '../../core/members/delivery.ts';
+import { type DeliveryPosition, getFullyDeliveredPosition, isSubscribedToChain } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { allowsReadBack, type ReadBack } from '../../core/members/read-back.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { HISTORY } from '../chain/history.ts';
 import type { Document } from '../documents.ts';
-import { readHeadManifest, readSealedManifest } from '../manifest-log.ts';
+import { HISTORY, readHeadManifest, readSealedManifest } from '../manifest-log.ts';
 import { listVaultSubfolderNames } from '../manifests.ts';
 import { isDamageError } from './deliverables.ts';
 import { readDeliveredState, readDeliveryReceiptsNewestFirst } from './deliveries.ts';

@@ -1,7 +1,8 @@
 import { listDamage } from '../../core/evidence/queries.ts';
 import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
+import { type ReadFigures } from '../../core/findings.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
-import { computeReadFigures, type ReadFigures, toOffFigures, type VaultReads } from '../../core/read-back/figures.ts';
+import { computeReadFigures, toOffFigures, type VaultReads } from '../../core/read-back/figures.ts';
 import {
   addRecordedRead,
   countWaitingDays,

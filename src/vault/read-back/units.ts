@@ -8,12 +8,11 @@ import type { TrackedBackup } from '../../core/read-back/register.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/digest.ts';
-import { HISTORY } from '../chain/history.ts';
 import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
 import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
 import { readDocument, readIfIntact } from '../documents.ts';
 import { getSignatureKey, parseBlockRange } from '../layout.ts';
-import { findHeadSeq, type ManifestLog, SETS } from '../manifest-log.ts';
+import { findHeadSeq, HISTORY, type ManifestLog, SETS } from '../manifest-log.ts';
 import { checkTrustedSignature, type Trust } from '../trust.ts';
 import { readOrAddFinding } from '../verify-log.ts';
 

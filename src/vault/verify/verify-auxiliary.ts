@@ -9,7 +9,6 @@ import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { getManifestLog } from '../chain/history.ts';
 import { toColdFindings } from '../cold.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
 import { type Document, readDocument } from '../documents.ts';
@@ -25,7 +24,7 @@ import {
 } from '../layout.ts';
 import { readLease } from '../leases.ts';
 import { listKeys } from '../listing.ts';
-import { findSlotManifest } from '../manifest-log.ts';
+import { findSlotManifest, getManifestLog } from '../manifest-log.ts';
 import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
 import { readLog, toLog } from '../numbered.ts';
 import {

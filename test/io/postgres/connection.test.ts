@@ -1,11 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
+import { BadPostgresSource } from '../../../src/core/postgres-source.ts';
 import {
   buildPasswordlessConnectionString,
   formatSourceWithoutCredentials,
   parseConnection,
   redactPassword,
 } from '../../../src/io/postgres/connection.ts';
-import { BadPostgresSource } from '../../../src/io/postgres/errors.ts';
 import { splitShellWords } from '../../../src/io/postgres/shell-words.ts';
 import { PostgresUrl } from '../../../src/protocols/values.ts';
 

@@ -5,7 +5,7 @@ import type { ChainBackupOutcome } from '../../../features/backup/chain/backup.t
 import type { ImportedHistory } from '../../../features/backup/import/import-history.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 /** The first line of a backup's result, for sets and chains alike. */
 export function formatBackupHeading({ outcome, manifest }: ChainBackupOutcome | SetBackup, summary: string): string {

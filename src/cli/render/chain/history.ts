@@ -3,7 +3,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainBackups } from '../../../features/status/history/backups.ts';
 import type { ChainHistory } from '../../../features/status/history/history.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { COLD_NOTE } from '../sets/sets.ts';
 import { formatTotalSize } from './backup.ts';
 

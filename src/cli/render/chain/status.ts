@@ -5,7 +5,7 @@ import { formatBytes } from '../../../core/format-bytes.ts';
 import { formatCount } from '../../../core/format-count.ts';
 import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainStatus } from '../../../features/status/network/chain-status.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import {
   buildDrillRows,
   buildReadBackRow,

@@ -1,7 +1,7 @@
 import { formatCount } from '../../../core/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
 import type { DeliveryResult } from '../../../vault/members/deliver.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { ADD_MEMBER, buildFaultRows, formatIndentedLabelTable, formatUnreadableMember } from './members.ts';
 
 const OUTCOME_LABELS: Readonly<Record<DeliveryResult['outcome'], string>> = {

@@ -4,7 +4,7 @@ import type { StatusView } from '../../../core/members/api.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import type { OwnFiles, OwnStatus } from '../../../features/members/client/member.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import {
   buildCheckRow,
   buildDeliveredRow,

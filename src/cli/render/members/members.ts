@@ -11,7 +11,7 @@ import type { MemberReceipts } from '../../../features/members/receipts.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 export const formatDestination = ({ destination }: Pick<Member, 'destination'>): string => {
   if (destination === null) return 'no destination yet';

@@ -2,7 +2,7 @@ import { formatCount } from '../../../core/format-count.ts';
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
 import type { ChainPreviewed, ChainRestored } from '../../../features/restore/contracts/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 export const formatChainRestoreDryRun = ({ plan, datadir, survivors }: ChainPreviewed): string[] => [

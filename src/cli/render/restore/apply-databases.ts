@@ -5,7 +5,7 @@ import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
 import type { RestoredDatabase, UndoneDatabase } from '../../../features/restore/shared/outcomes.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 export const formatSetValidNothingChangedLine = ({ set }: RestorePlan): string =>

@@ -3,7 +3,8 @@ import { estimateSecondsLeft, type LoadProgress } from '../../../core/restore/pr
 import type { RestoreProgress } from '../../../features/restore/contracts/target.ts';
 import type { RestoreStep } from '../../../features/restore/kinds/dump/load/restore.ts';
 import type { CliContext } from '../../command.ts';
-import { computeRate, type ShownProgress } from '../progress.ts';
+import { type ShownProgress } from '../../command.ts';
+import { computeRate } from '../progress.ts';
 
 const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
   checked: 'restored under a temporary name, and matches the backup',

@@ -1,6 +1,6 @@
 import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
 import { describeVolumePositionMatch } from '../../../features/restore/kinds/volume/target.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatChainRestoreDryRun, renderRestoredChain } from './apply-chain.ts';
 import {
   formatDatabaseRestoreDryRun,

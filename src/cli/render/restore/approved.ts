@@ -1,7 +1,7 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny } from './steps.ts';
 
 export const formatApproval = (

@@ -5,7 +5,7 @@ import { describePlannedTime } from '../../../features/restore/ledgers/chain/rec
 import { LATE_NODE } from '../../../features/restore/ledgers/chain/steps.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatSurvivors } from './apply-chain.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny, formatRecoverySteps } from './steps.ts';
 

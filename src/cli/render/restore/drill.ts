@@ -3,7 +3,7 @@ import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
   passed: 'passed its restore test: the restored data matches the backup',

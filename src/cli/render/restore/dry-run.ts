@@ -1,5 +1,5 @@
 import type { CheckedStep } from '../../../core/restore/steps.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 const MARKS = { done: '✓', 'not-done': '✗', unknown: '?' };
 

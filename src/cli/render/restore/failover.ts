@@ -8,7 +8,7 @@ import {
   OUTSIDE_MEMBERS_TITLE,
 } from '../../../features/restore/shared/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
 export function formatFailoverPlan(

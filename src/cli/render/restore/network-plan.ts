@@ -11,7 +11,7 @@ import {
   SERVER_TROUBLESHOOTING,
 } from '../../../features/restore/shared/wording.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 
 export function formatNetworkPlan(

@@ -3,7 +3,7 @@ import { describeTarget, goesIntoRunningNode, listPlacedComponents } from '../..
 import type { NodePlanResult } from '../../../features/restore/plan/node/plan.ts';
 import { formatForkWarning, OTHER_NODES_TITLE } from '../../../features/restore/shared/wording.ts';
 import { formatMilliseconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 
 export function formatNodePlan(result: NodePlanResult, render: RenderAdvice): string[] {

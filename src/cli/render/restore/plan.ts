@@ -1,5 +1,5 @@
 import type { RestorePlanResult } from '../../../features/restore/plan/plan.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatChainRestorePlan } from './chain.ts';
 import { formatNetworkPlan } from './network-plan.ts';
 import { formatNodePlan } from './node-plan.ts';

@@ -1,5 +1,5 @@
 import type { ResumedBackups } from '../../../features/restore/run/resume.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 export const formatResumedBackups = (
   { status, node, ended, abandoned, reused, replaced }: ResumedBackups,

@@ -9,7 +9,7 @@ import type { toRecoveryRunJson } from '../../../features/restore/run/json.ts';
 import { formatStepTitle } from '../../../features/restore/shared/wording.ts';
 import type { BaseContext } from '../../../features/shared/context.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatDirections } from './steps.ts';
 
 /** What a person reads before the first change: the route, and every command from the config that will run. */

@@ -1,5 +1,5 @@
 import type { WorkflowResult } from '../../../features/restore/run/workflow/client.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatChecks } from './dry-run.ts';
 import { formatBulletSectionIfAny } from './steps.ts';
 

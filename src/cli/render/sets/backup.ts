@@ -3,7 +3,7 @@ import { getProbeFailures } from '../../../core/sets/probed.ts';
 import type { NodeBackup } from '../../../features/backup/back-up-node.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';
 import { formatComparison, formatMilliseconds, formatSeconds, formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatBackupHeading, formatChainBackup, formatChainBackupDetails } from '../chain/backup.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 import { formatSetSize } from './sets.ts';

@@ -7,7 +7,8 @@ import type { Captured } from '../../../core/sets/receipts.ts';
 import { VOLUME_FACT } from '../../../core/sets/volumes.ts';
 import type { CaptureObserver } from '../../../features/backup/sets/backup.ts';
 import { formatSeconds } from '../../../features/shared/format.ts';
-import { computeRate, type ProgressView } from '../progress.ts';
+import { type ProgressView } from '../../command.ts';
+import { computeRate } from '../progress.ts';
 
 /** Creates an observer that shows the progress of each capture in `view`. */
 export function createCaptureProgress(

@@ -8,7 +8,7 @@ import type { ComponentHistory, LedgerHistory, StretchHistory } from '../../../c
 import { formatPeriod } from '../../../core/sets/retention-policy.ts';
 import { quoteShellArg } from '../../../core/shell-quote.ts';
 import { formatTable } from '../../../features/shared/format.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 export function formatLedgerHistory(history: LedgerHistory, render: RenderAdvice, offset?: string): string[] {
   const { notAssessed, isVerified, components, notChecked = [] } = history;

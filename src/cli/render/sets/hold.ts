@@ -1,7 +1,7 @@
 import { formatCount } from '../../../core/format-count.ts';
 import type { HoldJson, HoldRelease } from '../../../features/prune/hold.ts';
 import type { Json } from '../../../features/shared/json.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 export function formatHold(hold: Json<typeof HoldJson>, render: RenderAdvice): string[] {
   const { set, dryRun, until, isExpired, warnings = [] } = hold;

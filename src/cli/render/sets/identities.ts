@@ -4,7 +4,7 @@ import {
   findIdentitiesAbsence,
 } from '../../../core/sets/absent-identities.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 type ManifestFacts = Pick<Manifest, 'components' | 'facts'>;
 

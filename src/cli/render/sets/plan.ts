@@ -10,7 +10,7 @@ import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts'
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';
 import { type BackupPlan, hasFailingNode } from '../../../features/status/plan/plan.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatChainPlan } from '../chain/plan.ts';
 import { formatCost } from '../cost.ts';
 

@@ -13,7 +13,7 @@ import {
   type ReadableSet,
   type SetList,
 } from '../../../features/status/sets/list.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 
 const HEADER = ['BACKUP', 'SCHEDULED', 'FINISHED', 'DATABASE ORDER', 'SIZE', 'REASON', 'SIGNATURE', 'KEPT'];
 

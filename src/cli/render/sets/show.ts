@@ -12,7 +12,7 @@ import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatHistoryFiles } from '../chain/history.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 

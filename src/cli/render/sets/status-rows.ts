@@ -4,7 +4,7 @@ import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatConfirmations, formatNextRun, formatReadBack, formatRecovery, formatTimeUntil } from '../assessment.ts';
 
 /** A label and its text. A row without text is left out. */

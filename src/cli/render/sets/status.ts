@@ -7,7 +7,7 @@ import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { Holder } from '../../../protocols/fence.ts';
-import type { RenderAdvice } from '../advice.ts';
+import type { RenderAdvice } from '../../command.ts';
 import { formatFindings, formatNotChecked, formatVerdict } from '../assessment.ts';
 import { formatChainStatus } from '../chain/status.ts';
 import { formatMemberDeliverySummary, formatUnreadableMember, isUpToDate } from '../members/members.ts';

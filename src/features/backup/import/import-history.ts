@@ -13,7 +13,7 @@ import { toSlot } from '../../../core/time/schedule.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
-import { HISTORY, readHistory } from '../../../vault/chain/history.ts';
+import { readHistory } from '../../../vault/chain/history.ts';
 import { requireAgreement } from '../../../vault/chain/run-records.ts';
 import { readSealFinding, recordSealEvidence } from '../../../vault/chain/seal-evidence.ts';
 import { sealNextChainManifest } from '../../../vault/chain/seal-history.ts';
@@ -21,6 +21,7 @@ import { type Document, putDocumentIfAbsent } from '../../../vault/documents.ts'
 import { initOrAssertVaultNetwork } from '../../../vault/format.ts';
 import { getAgreementKey } from '../../../vault/layout.ts';
 import { claimSlotLease, confirmLease, endLeaseIfHeld } from '../../../vault/leases.ts';
+import { HISTORY } from '../../../vault/manifest-log.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -4,11 +4,11 @@ import { type ChainManifest, HistoryDamaged } from '../../../core/chain/chain.ts
 import { listChainFaults } from '../../../core/restore/faults.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { HISTORY, readAgreement, readCitedRecord } from '../../../vault/chain/history.ts';
+import { readAgreement, readCitedRecord } from '../../../vault/chain/history.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { readNewestStoredSettings } from '../../../vault/chain/settings.ts';
 import { readEvidence } from '../../../vault/evidence.ts';
-import { readSealedManifest } from '../../../vault/manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../../../vault/manifest-log.ts';
 import { readChainHistory } from '../../status/history/history.ts';
 import { toHistoryJson } from '../../status/history/json.ts';
 import { toKaleidoHistoryJson } from '../../status/history/kaleido-json.ts';

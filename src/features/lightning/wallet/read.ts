@@ -1,8 +1,9 @@
 import { statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { BadPostgresSource } from '../../../core/postgres-source.ts';
 import { type Connection, parseConnection } from '../../../io/postgres/connection.ts';
-import { BadPostgresSource, NoSuchDatabase } from '../../../io/postgres/errors.ts';
+import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
 import { openSession, queryRequiredValue, quoteLiteral } from '../../../io/postgres/sessions/session.ts';
 import type { Session } from '../../../io/postgres/sessions/session-port.ts';
 import { assertNotReplica } from '../../../io/postgres/sessions/snapshot.ts';

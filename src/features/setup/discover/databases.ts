@@ -1,12 +1,7 @@
 import { LedgerholdError } from '../../../core/errors.ts';
+import { BadPostgresSource } from '../../../core/postgres-source.ts';
 import { encodeUrlPassword, parseConnection } from '../../../io/postgres/connection.ts';
-import {
-  BadPostgresSource,
-  DatabaseNotReadable,
-  DatabaseUnavailable,
-  LoginRefused,
-  WrongPassword,
-} from '../../../io/postgres/errors.ts';
+import { DatabaseNotReadable, DatabaseUnavailable, LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
 import { isDatabaseRefused } from '../../../io/postgres/failures.ts';
 import { quoteIdentifier } from '../../../io/postgres/quote.ts';
 import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '../../../io/postgres/sessions/query-facts.ts';

@@ -1,10 +1,9 @@
 import { isChainNode } from '../../../config/order.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import type { Assessment, Recovery } from '../../../core/findings.ts';
-import { HISTORY } from '../../../vault/chain/history.ts';
 import { mapNodes } from '../../../vault/concurrency.ts';
 import { readBackupLock } from '../../../vault/locks.ts';
-import { readSealedManifest, SETS } from '../../../vault/manifest-log.ts';
+import { HISTORY, readSealedManifest, SETS } from '../../../vault/manifest-log.ts';
 import type { Context } from '../../shared/context.ts';
 
 /** Adds what the store says about the lock of each backup that a restore would take, if the config locks the vault. */
