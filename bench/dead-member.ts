@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type Destination, MemberUnavailable } from '../src/core/members/delivery.ts';
-import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
+import { enlargeDiskThreadPool } from '../src/io/threads/disk-threads.ts';
 import type { BenchResult } from './result.ts';
 import { createChainVault, MemberFolders } from './support/member-folders.ts';
 import { computeMedian, measureInterleaved, measureSeconds } from './support/rounds.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { generateAgeIdentity } from '../src/io/age.ts';
+import { generateAgeIdentity } from '../src/io/crypto/age.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
 import { listToolFolders, parseMajorVersion } from '../src/io/postgres/tool-folder.ts';
 import type { BenchResult } from './result.ts';

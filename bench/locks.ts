@@ -1,7 +1,7 @@
-import { createObjectLockResolver } from '../src/aws/object-lock.ts';
 import { createLockClock, createLockRenewer } from '../src/aws/s3/locks.ts';
+import { createObjectLockResolver } from '../src/aws/s3/object-lock.ts';
 import { createS3Vault } from '../src/aws/s3/vault.ts';
-import { DEFAULT_LOCK } from '../src/core/object-lock.ts';
+import { DEFAULT_LOCK } from '../src/core/storage/object-lock.ts';
 import { mapConcurrent } from '../src/io/async/map-concurrent.ts';
 import { startLockingServer } from '../test/support/emulators/locked-bucket.ts';
 import type { BenchResult } from './result.ts';

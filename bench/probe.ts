@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { bundleSteps } from '../lib/bundler.ts';
-import type { DatabaseReader, ProbedNode } from '../src/core/probe.ts';
-import { createDirectReader } from '../src/protocols/database-reader.ts';
+import type { DatabaseReader, ProbedNode } from '../src/core/aws/probe.ts';
+import { createDirectReader } from '../src/protocols/readers/database-reader.ts';
 import { getProtocol } from '../src/protocols/step-protocols.ts';
 import { openProbeInProcess, startProbedServer } from '../test/support/snapshots/probe.ts';
 import type { BenchResult } from './result.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { RestoreEntry } from '../src/core/restore/restore-log.ts';
 import { chooseJobs } from '../src/io/postgres/servers/capacity.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../src/io/postgres/servers/server.ts';
-import { createFolderVault } from '../src/local/folder-vault.ts';
+import { createFolderVault } from '../src/local/folder/folder-vault.ts';
 import { CountingVault } from '../test/fakes/counting-vault.ts';
 import { startOutageProxy } from '../test/support/outage-proxy.ts';
 import type { BenchResult } from './result.ts';

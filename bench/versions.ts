@@ -4,7 +4,7 @@ import type { Vault } from '../src/core/vault.ts';
 import { mapConcurrent } from '../src/io/async/map-concurrent.ts';
 import type { S3Settings } from '../src/stores/s3/kind.ts';
 import { openStore } from '../src/stores/s3/open.ts';
-import { viewVaultAsOf } from '../src/vault/as-of.ts';
+import { viewVaultAsOf } from '../src/vault/access/as-of.ts';
 import { verifyVault } from '../src/vault/verify/verify.ts';
 import { MemoryVault } from '../test/fakes/memory-vault.ts';
 import { startLockingServer } from '../test/support/emulators/locked-bucket.ts';

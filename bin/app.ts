@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { App, Validations } from 'aws-cdk-lib';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { withConfigFile } from '../lib/read-config.ts';
+import { withConfigFile } from '../lib/app/read-config.ts';
 import { createAllStacks } from '../lib/stacks/all-stacks.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 

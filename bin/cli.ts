@@ -5,11 +5,11 @@ import { type ExitCode, SIGNAL_CODES } from '../src/cli/exit-codes.ts';
 import { runCommandLine } from '../src/cli/run.ts';
 import { muteSqliteWarning } from '../src/cli/sqlite-warning.ts';
 import { getErrorMessage } from '../src/core/errors.ts';
-import type { TerminationSignal } from '../src/features/shared/interrupted.ts';
-import { enlargeDiskThreadPool } from '../src/io/disk-threads.ts';
-import { createFlushableOutput } from '../src/io/output.ts';
-import { hasProxyVariable } from '../src/io/proxy.ts';
-import { endProcess, exitWithoutWaitingForThreads } from '../src/io/stuck-calls.ts';
+import type { TerminationSignal } from '../src/features/shared/errors/interrupted.ts';
+import { hasProxyVariable } from '../src/io/http/proxy.ts';
+import { createFlushableOutput } from '../src/io/streams/output.ts';
+import { enlargeDiskThreadPool } from '../src/io/threads/disk-threads.ts';
+import { endProcess, exitWithoutWaitingForThreads } from '../src/io/threads/stuck-calls.ts';
 
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string;
@@ -50,7 +50,7 @@ async function flushAndExit(exitCode: ExitCode): Promise<void> {
 /** An unreadable bundle is only a warning, because most commands do not call AWS. */
 async function applyCaBundle(file: string): Promise<void> {
   try {
-    (await import('../src/aws/request-handler.ts')).trustCaBundle(file);
+    (await import('../src/aws/clients/request-handler.ts')).trustCaBundle(file);
   } catch (error) {
     stderr.write(`warning: AWS_CA_BUNDLE is ignored: ${getErrorMessage(error)}\n`);
   }
@@ -60,7 +60,8 @@ async function main(): Promise<ExitCode> {
   enlargeDiskThreadPool(process.env);
   muteSqliteWarning();
   // Imported only if a proxy is set, because it loads part of the AWS SDK.
-  if (hasProxyVariable(process.env)) (await import('../src/aws/proxy-handler.ts')).configureProxyFromEnv(process.env);
+  if (hasProxyVariable(process.env))
+    (await import('../src/aws/clients/proxy-handler.ts')).configureProxyFromEnv(process.env);
   if (process.env['AWS_CA_BUNDLE']) await applyCaBundle(process.env['AWS_CA_BUNDLE']);
   return runCommandLine(process.argv.slice(2), {
     version,

@@ -2,10 +2,10 @@ import { resolve } from 'node:path';
 import { DrillOrder } from '../src/core/drills/task.ts';
 import { runDrillTask } from '../src/features/restore/drill/fargate-task.ts';
 import type { BaseContext } from '../src/features/shared/context.ts';
-import { describeError } from '../src/features/shared/describe-error.ts';
-import { Interrupted } from '../src/features/shared/interrupted.ts';
-import { createFlushableOutput } from '../src/io/output.ts';
-import { endProcess } from '../src/io/stuck-calls.ts';
+import { describeError } from '../src/features/shared/errors/describe-error.ts';
+import { Interrupted } from '../src/features/shared/errors/interrupted.ts';
+import { createFlushableOutput } from '../src/io/streams/output.ts';
+import { endProcess } from '../src/io/threads/stuck-calls.ts';
 
 const abort = new AbortController();
 process.on('SIGTERM', () => abort.abort(new Interrupted('SIGTERM')));

@@ -51,8 +51,8 @@ export function bundleTask(task: TaskName, outdir: string = join(ROOT, `cdk.out/
   return bundleOnce(outdir, (folder) => ['--task', task, folder]);
 }
 
-/** Each folder in `lambdas` is a step. */
+/** Each folder in `lambdas` is a step, except `shared`. */
 export const listStepNames = (): string[] =>
   readdirSync(join(ROOT, 'lambdas'), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
+    .filter((entry) => entry.isDirectory() && entry.name !== 'shared')
     .map(({ name }) => name);

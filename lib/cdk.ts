@@ -4,42 +4,42 @@
  */
 import type { App, Stack } from 'aws-cdk-lib';
 import { listRequiredParts } from './app/own-app.ts';
-import { buildBackupProps, buildChainProps, type GroupProps } from './backup-props.ts';
+import { withConciseConstructorErrors, withConfigFile } from './app/read-config.ts';
 import { ChainBackup as BackupOfChain, type ChainBackupProps } from './chain/backup.ts';
 import { Ledgerhold as NetworkBackup } from './construct/ledgerhold.ts';
 import { createSecondVaultStack, type SecondVaultStack } from './copies/second-vault-stack.ts';
 import { buildDrillsProps, type DrillsProps } from './drills/drills.ts';
 import { buildDrillTasksProps, type DrillTasksProps } from './drills/tasks.ts';
 import { listUntestedRemarks } from './drills/untested.ts';
-import { GroupBackup } from './group-backup.ts';
 import type { MemberApiProps } from './members/api.ts';
 import { MemberBucket as BucketOfMember } from './members/bucket.ts';
 import type { DeliveryProps } from './members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from './members/list.ts';
-import { withConciseConstructorErrors, withConfigFile } from './read-config.ts';
 import { buildReportsProps, type ReportsProps } from './reports/reports.ts';
 import { createAllStacks } from './stacks/all-stacks.ts';
+import { buildBackupProps, buildChainProps, type GroupProps } from './stacks/backup-props.ts';
+import { GroupBackup } from './stacks/group-backup.ts';
 import { listUnusedKeyRemarks } from './stacks/unused-keys.ts';
 
-export type { BackupNode } from '../src/config/backup-nodes.ts';
 export type { VpcPlacement as VpcPlace } from '../src/config/nodes.ts';
-export type { CaptureSources } from '../src/core/snapshots/capture-sources.ts';
+export type { BackupNode } from '../src/config/sets/backup-nodes.ts';
+export type { CaptureSources } from '../src/core/aws/capture-sources.ts';
 export type { Listeners } from './alarms/topics.ts';
 export { Watch } from './alarms/watch.ts';
-export type { GroupProps } from './backup-props.ts';
 export type { ChainBackupProps } from './chain/backup.ts';
 export { SecondVaultStack } from './copies/second-vault-stack.ts';
 export { Drills, type DrillsProps } from './drills/drills.ts';
 export { DrillTasks, type DrillTasksProps } from './drills/tasks.ts';
-export type { GroupBackupProps as LedgerBackupProps } from './group-backup.ts';
 export type { MemberApiProps } from './members/api.ts';
 export type * from './members/bucket-props.ts';
 export { Delivery, type DeliveryProps } from './members/delivery.ts';
 export { UpgradedMemberApi as MemberApi } from './members/upgraded-api.ts';
 export type * from './props.ts';
 export { Reports, type ReportsProps } from './reports/reports.ts';
-export { type SecondPlace } from './second-vault-location.ts';
-export { Storage } from './storage.ts';
+export type { GroupProps } from './stacks/backup-props.ts';
+export type { GroupBackupProps as LedgerBackupProps } from './stacks/group-backup.ts';
+export { type SecondPlace } from './storage/second-vault-location.ts';
+export { Storage } from './storage/storage.ts';
 
 // Only these constructs can throw config errors from their constructors.
 export const Ledgerhold: typeof NetworkBackup = withConciseConstructorErrors(NetworkBackup);

@@ -9,8 +9,8 @@ import { Drills } from '../lib/drills/drills.ts';
 import { Delivery } from '../lib/members/delivery.ts';
 import { LedgerBackup } from '../lib/sets/ledger-backup.ts';
 import { Retention } from '../lib/sets/retention.ts';
-import { UNBUNDLED } from '../lib/step-lambda.ts';
-import { extractDefinitionWithStepNames } from '../lib/workflow-definition.ts';
+import { UNBUNDLED } from '../lib/steps/step-lambda.ts';
+import { extractDefinitionWithStepNames } from '../lib/steps/workflow-definition.ts';
 import { NetworkName } from '../src/core/names.ts';
 
 /** Builds all workflow definitions, by name. They do not depend on the config, so placeholder values suffice. */

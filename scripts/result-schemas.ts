@@ -43,8 +43,8 @@ export {
 } from '../src/features/members/policy/json.ts';
 export { HoldJson as HoldResult, HoldReleaseJson as HoldReleaseResult } from '../src/features/prune/hold.ts';
 export { PruneJson as PruneResult } from '../src/features/prune/prune.ts';
-export { WrittenReport as WrittenReportResult } from '../src/features/report/report.ts';
-export { VerifiedReport as VerifiedReportResult } from '../src/features/report/verify-report.ts';
+export { WrittenReport as WrittenReportResult } from '../src/features/reports/report.ts';
+export { VerifiedReport as VerifiedReportResult } from '../src/features/reports/verify-report.ts';
 export { AcceptedLossJson as AcceptedLossResult } from '../src/features/restore/apply/accept-loss.ts';
 export { CatchUpJson as CatchUpResult } from '../src/features/restore/apply/catch-up.ts';
 export { ApplyJson as ApplyResult } from '../src/features/restore/apply/json.ts';
@@ -78,7 +78,7 @@ export {
   StackOutputsJson as StackOutputsResult,
   TakeOverJson as TakeOverResult,
 } from '../src/features/setup/json.ts';
-export { RunbookJson as RunbookResult } from '../src/features/shared/runbook.ts';
+export { RunbookJson as RunbookResult } from '../src/features/shared/advice/runbook.ts';
 export { HistoryJson as HistoryResult } from '../src/features/status/history/json.ts';
 export { KaleidoHistoryJson as KaleidoHistoryResult } from '../src/features/status/history/kaleido-json.ts';
 export {

@@ -7,7 +7,7 @@ import {
 import { toTagRecord } from '../src/aws/snapshots/describe.ts';
 import { RESTORED_NODE_TAG } from '../src/core/restore/rds.ts';
 import { buildOldName } from '../src/core/restore/rds-names.ts';
-import { sha256 } from '../src/io/digest.ts';
+import { sha256 } from '../src/io/crypto/digest.ts';
 import { type DeploymentDeps, NOT_TRIED } from './try-deployment.ts';
 
 type Swap = Readonly<Record<'old' | 'restored', DBInstance>>;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CreateBucketCommand } from '@aws-sdk/client-s3';
 import { createS3Client } from '../../src/aws/s3/client.ts';
-import { generateAgeIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import {
   LARGE_CHANGES,
   MeasuredNode,

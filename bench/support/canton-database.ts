@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateAgeIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { SCHEMA } from '../../test/support/restore/toy-synchronizer.ts';
 
 /**

@@ -1,11 +1,11 @@
 import { ComponentName, Fence, NetworkName, NodeName, Slot } from '../../src/core/names.ts';
 import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
-import { enlargeDiskThreadPool } from '../../src/io/disk-threads.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { summarizeDump } from '../../src/io/postgres/dumps/reader.ts';
-import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { enlargeDiskThreadPool } from '../../src/io/threads/disk-threads.ts';
+import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
-import { openDecodedArtifactStream } from '../../src/vault/artifact.ts';
+import { openDecodedArtifactStream } from '../../src/vault/transfer/artifact.ts';
 
 /**
  * Captures the participant's database at `DATABASE_URL` as `backup` does, and reads the dump back. Runs in its own

@@ -6,7 +6,7 @@ import type { Destination } from '../../src/core/members/delivery.ts';
 import { type Member, MemberId } from '../../src/core/members/members.ts';
 import { getMemberPrefix, NetworkName } from '../../src/core/names.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
 import { createFolderDestination } from '../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../src/local/members/sealed-files.ts';
 import { runDestinationCheck } from '../../src/vault/members/check.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { NodeName } from '../../src/core/names.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
 import { prepareServe } from '../../src/features/serve/ports.ts';
-import { recordResults } from '../../src/vault/evidence.ts';
+import { recordResults } from '../../src/vault/records/evidence.ts';
 import { CountingVault } from '../../test/fakes/counting-vault.ts';
 import { loadTestContext } from '../../test/support/context.ts';
 import { NETWORK, runRetention, writeToyBackups } from '../../test/support/growth/long-histories.ts';

@@ -5,7 +5,7 @@ import { type Delivered, type DeliveryReceipt, NOTHING_DELIVERED } from '../../s
 import { type Member, MemberId } from '../../src/core/members/members.ts';
 import type { ManifestUnit } from '../../src/core/members/verify-receipts.ts';
 import { Seq, toInstant } from '../../src/core/names.ts';
-import { sha256 } from '../../src/io/digest.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { appendReceipt, type DeliveredState } from '../../src/vault/members/deliveries.ts';
 import { updateMember } from '../../src/vault/members/members.ts';

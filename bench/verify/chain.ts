@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { createBlockHeaderFromRLP } from '@ethereumjs/block';
 import { Common, Hardfork, Mainnet } from '@ethereumjs/common';
-import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
+import { runInWorkerThreads } from '../../src/io/threads/worker-pool.ts';
 import { findItemEnd, getPayloadStart } from '../../src/protocols/ethereum/blocks/rlp.ts';
 import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
 import type { VerifyFileTask } from '../../src/protocols/ethereum/verify-file-worker.ts';

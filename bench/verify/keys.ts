@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
 import secp256k1 from 'secp256k1';
-import { runInWorkerThreads } from '../../src/io/worker-pool.ts';
+import { runInWorkerThreads } from '../../src/io/threads/worker-pool.ts';
 import type { ChainFileReport } from '../../src/protocols/ethereum/report.ts';
 import { parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
 import type { RecoverKey } from '../../src/protocols/ethereum/seals/signer.ts';

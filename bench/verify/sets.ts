@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../test/fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../test/support/sets/toy-sets.ts';

@@ -1,5 +1,5 @@
-import { createChainOpener } from '../chain-opener.ts';
 import { serve } from '../serve.ts';
+import { createChainOpener } from '../shared/chain-opener.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { agreeEnd } from './contract.ts';
 import { run } from './run.ts';

@@ -6,15 +6,15 @@ import {
   ValidatorsUnreachable,
 } from '../../src/core/chain/chain.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { systemRetryTiming } from '../../src/protocols/retry.ts';
+import { systemRetryTiming } from '../../src/protocols/shared/retry.ts';
 import { type FoundEnd, findCanonicalEnd } from '../../src/vault/chain/find-end.ts';
 import { readAgreement } from '../../src/vault/chain/history.ts';
 import { putObservationsIfAny } from '../../src/vault/chain/observations.ts';
 import { requireAgreement } from '../../src/vault/chain/run-records.ts';
-import { putDocumentIfAbsent } from '../../src/vault/documents.ts';
-import { getAgreementKey } from '../../src/vault/layout.ts';
-import { confirmLease, endLeaseIfHeld } from '../../src/vault/leases.ts';
-import type { ChainPorts } from '../chain-ports.ts';
+import { getAgreementKey } from '../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent } from '../../src/vault/logs/documents.ts';
+import { confirmLease, endLeaseIfHeld } from '../../src/vault/records/leases.ts';
+import type { ChainPorts } from '../shared/chain-ports.ts';
 import type { agreeEnd } from './contract.ts';
 
 export async function run(

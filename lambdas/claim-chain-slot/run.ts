@@ -6,9 +6,9 @@ import { toSlot } from '../../src/core/time/schedule.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../src/vault/chain/newest-history.ts';
 import { findHeldLease } from '../../src/vault/chain/progress.ts';
 import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
-import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
-import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
-import { HISTORY } from '../../src/vault/manifest-log.ts';
+import { initOrAssertVaultNetwork } from '../../src/vault/logs/format.ts';
+import { HISTORY } from '../../src/vault/logs/manifest-log.ts';
+import { claimSlotLease, type LeasePorts } from '../../src/vault/records/leases.ts';
 import type { claimChainSlot } from './contract.ts';
 
 export interface ClaimChainPorts extends LeasePorts {

@@ -1,13 +1,13 @@
+import { findOpenMaintenance } from '../../src/core/alarms/maintenance.ts';
 import { ignoreError, LedgerholdError } from '../../src/core/errors.ts';
-import { findOpenMaintenance } from '../../src/core/maintenance.ts';
 import { Fence, formatSetId } from '../../src/core/names.ts';
 import { normalizeRunRequest, type Run } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { createSchedule } from '../../src/core/time/schedule.ts';
-import { initOrAssertVaultNetwork } from '../../src/vault/format.ts';
-import { claimSlotLease, type LeasePorts } from '../../src/vault/leases.ts';
-import { readMaintenanceIfAny } from '../../src/vault/maintenance.ts';
-import { SETS } from '../../src/vault/manifest-log.ts';
+import { initOrAssertVaultNetwork } from '../../src/vault/logs/format.ts';
+import { SETS } from '../../src/vault/logs/manifest-log.ts';
+import { claimSlotLease, type LeasePorts } from '../../src/vault/records/leases.ts';
+import { readMaintenanceIfAny } from '../../src/vault/records/maintenance.ts';
 import type { claimSlot } from './contract.ts';
 import { omitNotStarted, type SuccessorPorts } from './successors.ts';
 

@@ -1,4 +1,4 @@
-import type { Probe } from '../../src/core/probe.ts';
+import type { Probe } from '../../src/core/aws/probe.ts';
 import type { Run } from '../../src/core/sets/run.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { findNotStarted, type SurveyedDatabase } from '../../src/vault/sets/not-started.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { SecondAccountRefused, SnapshotNotCopied, UncopiedSnapshot } from '../../src/core/copies/copies.ts';
 import { Instant } from '../../src/core/names.ts';
-import { SecondAccountRefused, SnapshotNotCopied, UncopiedSnapshot } from '../../src/core/snapshots/copies.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';

@@ -1,4 +1,4 @@
-import { createAssumedRoleProvider, createStsClient } from '../../src/aws/assumed-role.ts';
+import { createAssumedRoleProvider, createStsClient } from '../../src/aws/clients/assumed-role.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createRdsCopier } from '../../src/aws/snapshots/copier.ts';

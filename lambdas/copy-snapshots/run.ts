@@ -1,4 +1,4 @@
-import { createCopyOverdueError, SnapshotNotCopied } from '../../src/core/snapshots/copies.ts';
+import { createCopyOverdueError, SnapshotNotCopied } from '../../src/core/copies/copies.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { findCopyDeadline, findCopyLag } from '../../src/vault/copies/copy-lag.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { MAX_SNAPSHOTS_PER_RUN, UncopiedSnapshot } from '../../src/core/copies/copies.ts';
 import { Instant } from '../../src/core/names.ts';
-import { MAX_SNAPSHOTS_PER_RUN, UncopiedSnapshot } from '../../src/core/snapshots/copies.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 

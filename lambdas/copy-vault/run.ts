@@ -1,7 +1,7 @@
+import { MAX_SNAPSHOTS_PER_RUN } from '../../src/core/copies/copies.ts';
 import type { LedgerholdError } from '../../src/core/errors.ts';
 import { type Instant, toInstant } from '../../src/core/names.ts';
 import type { Clock, Journal } from '../../src/core/ports.ts';
-import { MAX_SNAPSHOTS_PER_RUN } from '../../src/core/snapshots/copies.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { copyMissingVaultObjects as copyAll, type LargeCopy } from '../../src/vault/copies/copy-vault.ts';

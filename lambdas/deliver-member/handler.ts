@@ -1,12 +1,12 @@
-import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { openS3Destination } from '../../src/aws/open.ts';
 import { TURN_SECONDS } from '../../src/core/cost/member-calls.ts';
 import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
 import { createRefusingDestination, validateAwsDestination } from '../../src/core/members/destinations-on-aws.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { readBundledListFile } from '../bundled-list.ts';
-import { createEmfGauges } from '../emf-gauges.ts';
 import { serve } from '../serve.ts';
+import { readBundledListFile } from '../shared/bundled-list.ts';
+import { createEmfGauges } from '../shared/emf-gauges.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { DeliveryList, deliverMember } from './contract.ts';
 import { run } from './run.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
+import { StepFunctionsUnavailable } from '../../src/core/aws/executions.ts';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
-import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
-import { KmsUnavailable } from '../../src/core/kms.ts';
 import { ComponentName, Instant, NodeName } from '../../src/core/names.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';

@@ -1,7 +1,7 @@
+import type { Executions } from '../../src/core/aws/executions.ts';
 import { MAX_DRILL_HOURS } from '../../src/core/drills/copies.ts';
 import { isDrillDue } from '../../src/core/drills/due.ts';
 import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
-import type { Executions } from '../../src/core/executions.ts';
 import { hasKind } from '../../src/core/kinds/kinds.ts';
 import { RDS } from '../../src/core/kinds/rds.ts';
 import { toInstant } from '../../src/core/names.ts';
@@ -10,10 +10,10 @@ import { ABSENT_SUFFIX } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
+import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { readNewestDrillIfTrusted } from '../../src/vault/sets/drills.ts';
 import { placeRetentionHold } from '../../src/vault/sets/holds.ts';
 import { readManifestsNewestFirst } from '../../src/vault/sets/newest.ts';
-import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import { DrillRequest, type drillBegin } from './contract.ts';
 
 export interface DrillBeginPorts {

@@ -1,7 +1,7 @@
 import * as z from 'zod';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { OpenedComponent } from '../../src/core/drills/opened.ts';
 import { CopyBusy } from '../../src/core/drills/ports.ts';
-import { KmsUnavailable } from '../../src/core/kms.ts';
 import { Instant, NodeName } from '../../src/core/names.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';

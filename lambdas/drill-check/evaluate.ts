@@ -1,5 +1,4 @@
 import type { CopyReader } from '../../src/core/drills/ports.ts';
-import { getWorstFindingStatus } from '../../src/core/proof.ts';
 import type { RdsTarget } from '../../src/core/restore/rds.ts';
 import type { Facts } from '../../src/core/sets/facts.ts';
 import {
@@ -9,10 +8,11 @@ import {
   type Reading,
 } from '../../src/core/sets/positions.ts';
 import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../src/core/snapshots/janitor.ts';
+import { getWorstFindingStatus } from '../../src/core/verify/proof.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { type StoredManifest, toRecordedPosition } from '../../src/vault/manifests.ts';
+import { type StoredManifest, toRecordedPosition } from '../../src/vault/logs/manifests.ts';
 import type { SetStatus } from '../../src/vault/sets/status.ts';
-import type { DrillStepResult } from '../drill-results.ts';
+import type { DrillStepResult } from '../shared/drill-results.ts';
 
 /** The set under test, with the results of verifying its manifest and receipts. */
 export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 'receipts'> {

@@ -1,6 +1,6 @@
 import { LambdaClient } from '@aws-sdk/client-lambda';
 import { createRestoredDatabaseReader } from '../../src/aws/drills/reader.ts';
-import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';

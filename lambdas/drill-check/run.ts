@@ -1,7 +1,7 @@
+import { parseCauseMessage } from '../../src/core/aws/executions.ts';
 import { type DrillNetwork, findEarliestRestoreRequestTime, hasTimeToRestore } from '../../src/core/drills/copies.ts';
 import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import { CopyBusy, type CopyReader } from '../../src/core/drills/ports.ts';
-import { parseCauseMessage } from '../../src/core/executions.ts';
 import { hasKind } from '../../src/core/kinds/kinds.ts';
 import { RDS } from '../../src/core/kinds/rds.ts';
 import { formatSetId, toInstant } from '../../src/core/names.ts';
@@ -11,13 +11,13 @@ import { buildDrillRecord, getOpenFilesStepName } from '../../src/core/sets/dril
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
+import { NoSuchSet, readManifest } from '../../src/vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
 import { verifySetWithoutReadingArtifacts } from '../../src/vault/sets/status.ts';
 import { classifyTestErrorName } from '../../src/vault/sets/test-outcome.ts';
-import { resolveTrustedKeys } from '../../src/vault/trust.ts';
-import { type DrillStepResult } from '../drill-results.ts';
-import { loadDrillTargets } from '../drill-targets.ts';
+import { type DrillStepResult } from '../shared/drill-results.ts';
+import { loadDrillTargets } from '../shared/drill-targets.ts';
 import type { drillCheck } from './contract.ts';
 import { readDatabaseNames } from './databases.ts';
 import {

@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { Opened } from '../../src/core/drills/opened.ts';
-import { KmsUnavailable } from '../../src/core/kms.ts';
 import { ComponentName, NodeName } from '../../src/core/names.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';

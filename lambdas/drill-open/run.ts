@@ -1,20 +1,20 @@
-import { isColdFinding } from '../../src/core/cold.ts';
 import { MAX_OPEN_MINUTES } from '../../src/core/drills/limits.ts';
 import type { Opened } from '../../src/core/drills/opened.ts';
-import { formatBytes } from '../../src/core/format-bytes.ts';
 import { formatSetId } from '../../src/core/names.ts';
 import type { ByteFilter, Clock } from '../../src/core/ports.ts';
-import type { Finding } from '../../src/core/proof.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
+import { formatBytes } from '../../src/core/text/format-bytes.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { WrongIdentity } from '../../src/io/age.ts';
+import { isColdFinding } from '../../src/core/verify/cold.ts';
+import type { Finding } from '../../src/core/verify/proof.ts';
+import { WrongIdentity } from '../../src/io/crypto/age.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { NoSuchSet, readManifest } from '../../src/vault/manifests.ts';
+import { listArtifactsWithTheirChunks } from '../../src/vault/files/verify-files.ts';
+import { NoSuchSet, readManifest } from '../../src/vault/logs/manifests.ts';
 import { type SetVerification, verifyBackupContents } from '../../src/vault/sets/verify-set.ts';
 import { verifyArtifactPositions } from '../../src/vault/verify/deep.ts';
 import { verifyArtifactWithoutDecrypting } from '../../src/vault/verify/verify-artifacts.ts';
-import { listArtifactsWithTheirChunks } from '../../src/vault/verify-files.ts';
-import { toStepResultOrRethrow } from '../drill-results.ts';
+import { toStepResultOrRethrow } from '../shared/drill-results.ts';
 import type { drillOpen } from './contract.ts';
 
 export interface DrillOpenPorts {

@@ -10,7 +10,7 @@ import {
 import { COPYING, isOriginalComplete } from '../../src/core/snapshots/rds.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { loadDrillTargets } from '../drill-targets.ts';
+import { loadDrillTargets } from '../shared/drill-targets.ts';
 import type { drillRestore } from './contract.ts';
 
 export interface DrillRestorePorts {

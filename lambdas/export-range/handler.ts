@@ -1,6 +1,6 @@
-import { withBundledGenesis } from '../bundled-genesis.ts';
-import { createChainOpener } from '../chain-opener.ts';
 import { serve } from '../serve.ts';
+import { withBundledGenesis } from '../shared/bundled-genesis.ts';
+import { createChainOpener } from '../shared/chain-opener.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { exportRange } from './contract.ts';
 import { run } from './run.ts';

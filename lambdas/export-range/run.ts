@@ -18,10 +18,10 @@ import {
   verifyStoredChainFile,
 } from '../../src/vault/chain/store-file.ts';
 import { openFileSeals } from '../../src/vault/chain/validator-states.ts';
-import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
-import { getChainFileKey, getRecordKey } from '../../src/vault/layout.ts';
-import { confirmLease } from '../../src/vault/leases.ts';
-import type { ChainPorts } from '../chain-ports.ts';
+import { getChainFileKey, getRecordKey } from '../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent, readDocument } from '../../src/vault/logs/documents.ts';
+import { confirmLease } from '../../src/vault/records/leases.ts';
+import type { ChainPorts } from '../shared/chain-ports.ts';
 import type { exportRange } from './contract.ts';
 
 export interface ExportPorts extends ChainPorts {

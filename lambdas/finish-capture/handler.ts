@@ -1,5 +1,5 @@
-import { createTrackingPorts } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
+import { createTrackingPorts } from '../shared/capture-trackers.ts';
 import { finishCapture } from './contract.ts';
 import { run } from './run.ts';
 

@@ -3,9 +3,9 @@ import { moveMembersToNote } from '../../src/core/sets/noted-members.ts';
 import { CaptureFailed, EndReceipt, StartReceipt } from '../../src/core/sets/receipts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { isCanton37OrLater, SCHEMA_NOTE } from '../../src/protocols/canton/schema.ts';
-import { putDocumentIfAbsent, readDocument } from '../../src/vault/documents.ts';
-import { getReceiptKey } from '../../src/vault/layout.ts';
-import { confirmLease, type LeasePorts } from '../../src/vault/leases.ts';
+import { getReceiptKey } from '../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent, readDocument } from '../../src/vault/logs/documents.ts';
+import { confirmLease, type LeasePorts } from '../../src/vault/records/leases.ts';
 import type { finishCapture } from './contract.ts';
 
 export interface FinishCapturePorts extends LeasePorts {

@@ -1,11 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import { GetAccountSettingsCommand, LambdaClient } from '@aws-sdk/client-lambda';
-import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
-import { parseMemberIdFromExecutionArn } from '../../src/core/deployed-names.ts';
+import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
+import { parseMemberIdFromExecutionArn } from '../../src/core/aws/deployed-names.ts';
 import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
-import { readBundledListFile } from '../bundled-list.ts';
-import { createEmfGauges } from '../emf-gauges.ts';
 import { serve } from '../serve.ts';
+import { readBundledListFile } from '../shared/bundled-list.ts';
+import { createEmfGauges } from '../shared/emf-gauges.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { DisabledMemberList, listMembers } from './contract.ts';
 import { run } from './run.ts';

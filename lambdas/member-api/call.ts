@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import type { Executions } from '../../src/core/executions.ts';
+import type { Executions } from '../../src/core/aws/executions.ts';
 import type { ROUTES, Route, RouteId } from '../../src/core/members/api.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import type { NetworkName } from '../../src/core/names.ts';

@@ -1,8 +1,8 @@
-import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
+import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
 import { createPresignedUrlProvider } from '../../src/aws/s3/downloads.ts';
 import { NetworkName } from '../../src/core/names.ts';
-import { readBundledListFile } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
+import { readBundledListFile } from '../shared/bundled-list.ts';
 import { buildVaultOptions, createVaultPorts } from '../vault-ports.ts';
 import { ApiList, memberApi } from './contract.ts';
 import { run } from './run.ts';

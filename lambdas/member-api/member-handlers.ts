@@ -1,3 +1,4 @@
+import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/aws/partitions.ts';
 import {
   ApiRefused,
   type DestinationRequest,
@@ -15,8 +16,7 @@ import {
   needsDestinationCheck,
 } from '../../src/core/members/members.ts';
 import type { ReadBack } from '../../src/core/members/read-back.ts';
-import { getRegionPartition, parseArnPartition, REGION } from '../../src/core/partitions.ts';
-import { listKnownChains } from '../../src/vault/manifests.ts';
+import { listKnownChains } from '../../src/vault/logs/manifests.ts';
 import {
   assertChangeRateLimit,
   type RegistryPorts,

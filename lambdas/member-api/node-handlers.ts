@@ -3,7 +3,7 @@ import { ApiRefused, DOWNLOAD_SECONDS, type RouteId } from '../../src/core/membe
 import { findObjectListedInManifest } from '../../src/vault/chain/listed-object.ts';
 import { readActiveRunProgress } from '../../src/vault/chain/progress.ts';
 import { readNewestStoredSettings, updateChainSettings } from '../../src/vault/chain/settings.ts';
-import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
 import type { ApiPorts, Call, RouteHandler } from './call.ts';
 import { readHistoryPage } from './pages.ts';
 

@@ -3,9 +3,9 @@ import { isSubscribedToChain } from '../../src/core/members/delivery.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { readStoredGenesis } from '../../src/vault/chain/genesis.ts';
 import { readCitedRecord } from '../../src/vault/chain/history.ts';
-import { getChainFileKey } from '../../src/vault/layout.ts';
-import { HISTORY, readSealedManifest } from '../../src/vault/manifest-log.ts';
-import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
+import { getChainFileKey } from '../../src/vault/layout/layout.ts';
+import { HISTORY, readSealedManifest } from '../../src/vault/logs/manifest-log.ts';
+import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
 import {
   type DocumentKind,
   findNewestDocumentSeq,

@@ -1,3 +1,4 @@
+import { parseArnPartition } from '../../src/core/aws/partitions.ts';
 import { ApiRefused } from '../../src/core/members/api.ts';
 import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
 import { formatMemberTemplate } from '../../src/core/members/format-template.ts';
@@ -8,7 +9,6 @@ import {
   parseKeyLocation,
   toMemberAccess,
 } from '../../src/core/members/template.ts';
-import { parseArnPartition } from '../../src/core/partitions.ts';
 import { readMember } from '../../src/vault/members/members.ts';
 import type { RouteHandler } from './call.ts';
 

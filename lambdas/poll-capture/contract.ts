@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
+import { EcsUnavailable } from '../../src/core/aws/dump-task.ts';
 import { CaptureFailed } from '../../src/core/sets/receipts.ts';
 import { Ticket } from '../../src/core/sets/run.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';

@@ -1,6 +1,6 @@
 import { Logger } from '@aws-lambda-powertools/logger';
-import { createTrackingPorts } from '../capture-trackers.ts';
 import { serve } from '../serve.ts';
+import { createTrackingPorts } from '../shared/capture-trackers.ts';
 import { pollCapture } from './contract.ts';
 import { run } from './run.ts';
 

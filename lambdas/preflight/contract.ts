@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/kms.ts';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { Run } from '../../src/core/sets/run.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { QuotaReached } from '../../src/core/snapshots/quota.ts';

@@ -1,5 +1,5 @@
 import { KMSClient } from '@aws-sdk/client-kms';
-import { createAwsManagedKeyCheck } from '../../src/aws/key-states.ts';
+import { createAwsManagedKeyCheck } from '../../src/aws/kms/key-states.ts';
 import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchSnapshotQuotas } from '../../src/aws/snapshots/quotas.ts';
 import { requireUsableSource } from '../../src/aws/snapshots/source.ts';

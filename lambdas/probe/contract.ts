@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { AppQuestion, DatabaseQuestion, ProbeResponse } from '../../src/core/probe.ts';
+import { AppQuestion, DatabaseQuestion, ProbeResponse } from '../../src/core/aws/probe.ts';
 import { defineStep } from '../../src/core/step.ts';
 
 /**

@@ -1,10 +1,10 @@
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { signRdsToken } from '../../src/aws/rds-token.ts';
-import { readSecretValue } from '../../src/aws/read-secret.ts';
-import { buildClientOptions } from '../../src/aws/request-handler.ts';
+import { buildClientOptions } from '../../src/aws/clients/request-handler.ts';
+import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { signRdsToken } from '../../src/aws/snapshots/rds-token.ts';
 import { createSnapshotRestorer } from '../../src/aws/snapshots/restores.ts';
-import { ProbedNode } from '../../src/core/probe.ts';
+import { ProbedNode } from '../../src/core/aws/probe.ts';
 import { serve } from '../serve.ts';
 import { createCaptureHttp } from '../start-capture/outbound.ts';
 import { probe } from './contract.ts';

@@ -1,4 +1,3 @@
-import { LedgerholdError } from '../../src/core/errors.ts';
 import {
   type DatabaseQuestion,
   type DatabaseReader,
@@ -6,7 +5,8 @@ import {
   type ProbedNode,
   ProbeRefused,
   ProbeUnavailable,
-} from '../../src/core/probe.ts';
+} from '../../src/core/aws/probe.ts';
+import { LedgerholdError } from '../../src/core/errors.ts';
 import {
   type FoundCopy,
   RESTORED_COMPONENT_TAG,
@@ -15,11 +15,11 @@ import {
 } from '../../src/core/restore/rds.ts';
 import { buildOldName } from '../../src/core/restore/rds-names.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { sha256 } from '../../src/io/digest.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
 import type { LoginTarget } from '../../src/io/postgres/connection.ts';
 import { buildDatabaseUrl } from '../../src/io/postgres/rds-url.ts';
-import { createDirectReader } from '../../src/protocols/database-reader.ts';
-import type { Calls } from '../../src/protocols/fetched.ts';
+import type { Calls } from '../../src/protocols/contracts/fetched.ts';
+import { createDirectReader } from '../../src/protocols/readers/database-reader.ts';
 import { fetchAppStatus } from '../../src/protocols/splice/app-status.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import type { probe } from './contract.ts';

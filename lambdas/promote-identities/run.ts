@@ -8,9 +8,9 @@ import { ChainDamaged, type Manifest } from '../../src/core/sets/manifest.ts';
 import { EndReceipt } from '../../src/core/sets/receipts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { type Document, readDocument } from '../../src/vault/documents.ts';
-import { getManifestKey } from '../../src/vault/layout.ts';
-import { readManifest } from '../../src/vault/manifests.ts';
+import { getManifestKey } from '../../src/vault/layout/layout.ts';
+import { type Document, readDocument } from '../../src/vault/logs/documents.ts';
+import { readManifest } from '../../src/vault/logs/manifests.ts';
 import type { promoteIdentities } from './contract.ts';
 
 export interface PromoteIdentitiesPorts {

@@ -1,4 +1,5 @@
-import { hasNumber } from '../../src/core/audit.ts';
+import { hasNumber } from '../../src/core/audit/audit.ts';
+import { formatBackup, type StoredCopy } from '../../src/core/copies/copy-retention.ts';
 import { sortNewestFirst } from '../../src/core/decision/clock.ts';
 import { assessBackup, type BackupAnswers } from '../../src/core/decision/condition.ts';
 import type { Backup, NodeFacts } from '../../src/core/decision/facts.ts';
@@ -14,23 +15,22 @@ import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { listIdentities } from '../../src/core/sets/node-identities.ts';
 import { findPruningWindowHours, type PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import type { PeriodNames, RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
-import { formatBackup, type StoredCopy } from '../../src/core/snapshots/copy-retention.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
 import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts';
 import { listRecoveries, type ReadRecord } from '../../src/vault/history/backups.ts';
-import { readManifest } from '../../src/vault/manifests.ts';
+import { readManifest } from '../../src/vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { describeBackup } from '../../src/vault/retention/describe.ts';
 import { findChosenByRestore, HELD_ANYWAY } from '../../src/vault/retention/gather.ts';
 import { readDataTime, readStandstills } from '../../src/vault/retention/receipts.ts';
-import { readGivenUpIdentities } from '../../src/vault/rollbacks.ts';
 import { type Catalogue, openCatalogue } from '../../src/vault/sets/catalogue.ts';
 import { readHoldStatements } from '../../src/vault/sets/hold-statements.ts';
 import { isRestoreHold, readHolders, readPlainHolds } from '../../src/vault/sets/holds.ts';
 import { openOwnRemovalLog } from '../../src/vault/sets/removals.ts';
+import { readGivenUpIdentities } from '../../src/vault/sets/rollbacks.ts';
 import { listReleasedSlots, listUserHolds } from '../../src/vault/sets/user-holds.ts';
-import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 
 export type Copy = StoredCopy | CopiedFiles;
 

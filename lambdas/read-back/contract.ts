@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { Sha256 } from '../../src/core/names.ts';
-import { ServerSideEncryption } from '../../src/core/server-side-encryption.ts';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
+import { ServerSideEncryption } from '../../src/core/storage/server-side-encryption.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 export const ReadBackSettings = z.strictObject({

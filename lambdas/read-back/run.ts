@@ -3,11 +3,11 @@ import { LedgerholdError } from '../../src/core/errors.ts';
 import type { Clock, Journal, Signer } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
+import { listExistingNodes } from '../../src/vault/audit/nodes.ts';
 import { recordAudit } from '../../src/vault/audit/schedule.ts';
-import { listExistingNodes } from '../../src/vault/nodes.ts';
+import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import type { NodeOutlook } from '../../src/vault/read-back/load.ts';
 import { readBackNode, toFailedReport } from '../../src/vault/read-back/read-back.ts';
-import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { ReadBackSettings, readBack } from './contract.ts';
 
 export interface ReadBackStepPorts extends Omit<ReadBackSettings, 'second'> {

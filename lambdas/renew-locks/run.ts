@@ -1,3 +1,5 @@
+import type { Clock } from '../../src/core/ports.ts';
+import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import {
   describeUnlocked,
   formatLockPolicy,
@@ -5,9 +7,7 @@ import {
   type LockPolicy,
   type RenewLocks,
   UNLOCKED_REMEDY,
-} from '../../src/core/object-lock.ts';
-import type { Clock } from '../../src/core/ports.ts';
-import type { InputOf, OutputOf } from '../../src/core/step.ts';
+} from '../../src/core/storage/object-lock.ts';
 import { type Vault, VaultUnavailable } from '../../src/core/vault.ts';
 import type { renewLocks } from './contract.ts';
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/kms.ts';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { NodeName, Sha256 } from '../../src/core/names.ts';
 import { PruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { RetentionPolicy } from '../../src/core/sets/retention-policy.ts';

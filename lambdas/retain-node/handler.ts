@@ -1,10 +1,10 @@
-import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createS3Janitor } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createSnapshotJanitor } from '../../src/aws/snapshots/janitor.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
-import { createEmfGauges } from '../emf-gauges.ts';
 import { serve } from '../serve.ts';
+import { createEmfGauges } from '../shared/emf-gauges.ts';
 import { buildVaultOptions } from '../vault-ports.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { RetainPolicy, retainNode } from './contract.ts';

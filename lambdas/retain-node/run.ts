@@ -3,13 +3,13 @@ import { getDeployedAgeLimitHours } from '../../src/core/retention/standstill.ts
 import type { SnapshotJanitor } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { recordResults } from '../../src/vault/evidence.ts';
+import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { openRetentionLog, recordScheduledPolicy } from '../../src/vault/policy/state.ts';
+import { recordResults } from '../../src/vault/records/evidence.ts';
 import { toRetentionResults } from '../../src/vault/retention/results.ts';
 import { applyRetention, planRetention } from '../../src/vault/retention/retain.ts';
 import { listUnwantedBackups, recordReadBackWait } from '../../src/vault/retention/waits.ts';
 import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
-import { resolveTrustedKeys } from '../../src/vault/trust.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 import { addFailedRunsIfQuotaTight } from './failed-runs.ts';
 import { findForgotten } from './forgotten.ts';

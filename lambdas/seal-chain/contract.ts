@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import {
   BlockNumber,
   ChainRun,
@@ -7,7 +8,6 @@ import {
   NodeUnavailable,
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
-import { KmsUnavailable } from '../../src/core/kms.ts';
 import { Fence, Seq, Sha256 } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { StaleFence } from '../../src/core/sets/slot.ts';

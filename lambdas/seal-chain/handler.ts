@@ -1,8 +1,8 @@
-import { createLambdaExecutionsClient } from '../../src/aws/executions.ts';
-import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
-import { withBundledGenesis } from '../bundled-genesis.ts';
-import { createChainOpener } from '../chain-opener.ts';
+import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
+import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { serve } from '../serve.ts';
+import { withBundledGenesis } from '../shared/bundled-genesis.ts';
+import { createChainOpener } from '../shared/chain-opener.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { sealChain } from './contract.ts';
 import { run } from './run.ts';

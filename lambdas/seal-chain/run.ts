@@ -1,21 +1,21 @@
+import { buildExecutionName } from '../../src/core/aws/executions.ts';
 import {
   type ChainAgreement,
   type ChainManifest,
   type ChainRecord,
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
-import { buildExecutionName } from '../../src/core/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
 import { recordNodeIds } from '../../src/vault/chain/identity.ts';
 import { listUnsealedRecordsContinuingBase, requireAgreement } from '../../src/vault/chain/run-records.ts';
 import { recordSealEvidence, type SealEvidencePorts } from '../../src/vault/chain/seal-evidence.ts';
 import { sealNextChainManifest } from '../../src/vault/chain/seal-history.ts';
-import type { Document } from '../../src/vault/documents.ts';
-import { confirmLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/leases.ts';
-import { findSlotManifest, HISTORY } from '../../src/vault/manifest-log.ts';
-import type { ChainPorts } from '../chain-ports.ts';
-import { type TriggerDeliveryPorts, tryStartDeliveryExecution } from '../trigger-delivery.ts';
+import type { Document } from '../../src/vault/logs/documents.ts';
+import { findSlotManifest, HISTORY } from '../../src/vault/logs/manifest-log.ts';
+import { confirmLease, endLeaseIfHeld, readLatestLease } from '../../src/vault/records/leases.ts';
+import type { ChainPorts } from '../shared/chain-ports.ts';
+import { type TriggerDeliveryPorts, tryStartDeliveryExecution } from '../shared/trigger-delivery.ts';
 import type { sealChain } from './contract.ts';
 
 export interface SealChainPorts extends ChainPorts, SealEvidencePorts, TriggerDeliveryPorts {}

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/kms.ts';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { Fence, Seq, Sha256 } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
 import { OrderViolated } from '../../src/core/sets/positions.ts';

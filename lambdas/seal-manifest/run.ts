@@ -2,9 +2,9 @@ import { formatSetId } from '../../src/core/names.ts';
 import type { Signer } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { confirmLease, endLeaseIfHeld, type LeasePorts, readLatestLease } from '../../src/vault/leases.ts';
-import { findSlotManifest, SETS } from '../../src/vault/manifest-log.ts';
-import type { StoredManifest } from '../../src/vault/manifests.ts';
+import { findSlotManifest, SETS } from '../../src/vault/logs/manifest-log.ts';
+import type { StoredManifest } from '../../src/vault/logs/manifests.ts';
+import { confirmLease, endLeaseIfHeld, type LeasePorts, readLatestLease } from '../../src/vault/records/leases.ts';
 import { sealManifest as seal } from '../../src/vault/sets/seal.ts';
 import type { sealManifest } from './contract.ts';
 

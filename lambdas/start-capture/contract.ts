@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { KmsUnavailable } from '../../src/core/kms.ts';
+import { EcsUnavailable } from '../../src/core/aws/dump-task.ts';
+import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { RestoreUnfinished, SourceReplaced } from '../../src/core/restore/backup-guard.ts';
-import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
 import {
   SecretBeingDeleted,
   SecretKeyUnusable,

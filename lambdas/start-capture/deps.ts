@@ -3,10 +3,10 @@ import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { type DumpTaskPlacement } from '../../src/aws/sets/dump-captures.ts';
 import { type LambdaStorage } from '../../src/aws/sets/lambda-captures.ts';
 import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
+import type { Probe } from '../../src/core/aws/probe.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
-import type { Probe } from '../../src/core/probe.ts';
-import { type Http, type HttpSettings } from '../../src/io/http.ts';
-import type { OutboundAllowlist } from '../../src/io/http-guard.ts';
+import { type Http, type HttpSettings } from '../../src/io/http/http.ts';
+import type { OutboundAllowlist } from '../../src/io/http/http-guard.ts';
 
 /** The AWS clients and deployment settings that captures need. */
 export interface CaptureDeps extends LambdaStorage, RdsDeps {

@@ -1,9 +1,9 @@
-import { readSecretValue } from '../../src/aws/read-secret.ts';
+import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
 import { NotInLambda } from '../../src/aws/sets/deployed-captures.ts';
 import type { StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
+import type { FetchedSource } from '../../src/core/aws/capture-sources.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import { type Captured, CaptureFailed } from '../../src/core/sets/receipts.ts';
-import type { FetchedSource } from '../../src/core/snapshots/capture-sources.ts';
 import { getAwsCaptures } from '../../src/protocols/captures-on-aws.ts';
 import { storeAbsentIdentitiesMarker } from '../../src/vault/sets/absent-identities.ts';
 import type { CaptureDeps } from './deps.ts';

@@ -1,12 +1,20 @@
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { readSecretValue } from '../../src/aws/read-secret.ts';
+import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
 import { ENDED } from '../../src/aws/sets/deployed-captures.ts';
 import type { DeployedSource } from '../../src/aws/sets/deployed-source.ts';
 import { createDumpTaskSource } from '../../src/aws/sets/dump-captures.ts';
 import { createLambdaSource, type LambdaSource, type StoreBytes } from '../../src/aws/sets/lambda-captures.ts';
 import { storeCandidateSecretVersion } from '../../src/aws/sets/secrets-store.ts';
 import { createRdsSource } from '../../src/aws/snapshots/captures.ts';
-import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
+import {
+  type CaptureSource,
+  type DumpCaptureSource,
+  type FetchedSource,
+  formatDumpAddress,
+  type IdentitiesSource,
+  type KeptIdentities,
+} from '../../src/core/aws/capture-sources.ts';
+import { getIdentitiesSecretName } from '../../src/core/aws/deployed-names.ts';
 import { ignoreError, type LedgerholdError } from '../../src/core/errors.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import {
@@ -18,14 +26,6 @@ import {
   type StoredSecret,
 } from '../../src/core/sets/identities-secret.ts';
 import type { Captured } from '../../src/core/sets/receipts.ts';
-import {
-  type CaptureSource,
-  type DumpCaptureSource,
-  type FetchedSource,
-  formatDumpAddress,
-  type IdentitiesSource,
-  type KeptIdentities,
-} from '../../src/core/snapshots/capture-sources.ts';
 import { toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { addAppStatus } from '../../src/protocols/splice/app-status.ts';
 import { captureIdentities, getIdentitiesEndpoint } from '../../src/protocols/splice/identities.ts';

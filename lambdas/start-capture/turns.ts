@@ -15,9 +15,9 @@ import { getAgeSeconds } from '../../src/core/time/age.ts';
 import type { VaultPorts } from '../../src/core/vault.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { hasSeenProgress } from '../../src/vault/copies/seen-progress.ts';
-import { getReceiptKey } from '../../src/vault/layout.ts';
-import { readLatestLease, readLease } from '../../src/vault/leases.ts';
-import { readManifestIfIntact } from '../../src/vault/manifests.ts';
+import { getReceiptKey } from '../../src/vault/layout/layout.ts';
+import { readManifestIfIntact } from '../../src/vault/logs/manifests.ts';
+import { readLatestLease, readLease } from '../../src/vault/records/leases.ts';
 import { listNewestLeaseKeys } from '../../src/vault/sets/slots.ts';
 
 export interface TurnPorts extends VaultPorts {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { ExecutionNameTaken, StepFunctionsRefused, StepFunctionsUnavailable } from '../../src/core/executions.ts';
+import { ExecutionNameTaken, StepFunctionsRefused, StepFunctionsUnavailable } from '../../src/core/aws/executions.ts';
 import { MemberId } from '../../src/core/members/members.ts';
 import { MEMBERS_PER_PAGE } from '../../src/core/members/pages.ts';
 import { defineStep } from '../../src/core/step.ts';

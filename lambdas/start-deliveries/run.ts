@@ -1,5 +1,5 @@
-import { buildMemberExecutionName } from '../../src/core/deployed-names.ts';
-import { ExecutionNameTaken, type Executions } from '../../src/core/executions.ts';
+import { buildMemberExecutionName } from '../../src/core/aws/deployed-names.ts';
+import { ExecutionNameTaken, type Executions } from '../../src/core/aws/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';

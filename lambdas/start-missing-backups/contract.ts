@@ -1,9 +1,9 @@
 import * as z from 'zod';
+import { CaptureSource } from '../../src/core/aws/capture-sources.ts';
 import { ChainRun } from '../../src/core/chain/chain.ts';
 import { ChainTick } from '../../src/core/chain/settings.ts';
 import { NodeName } from '../../src/core/names.ts';
 import { Run } from '../../src/core/sets/run.ts';
-import { CaptureSource } from '../../src/core/snapshots/capture-sources.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
 /** A node with a schedule: the input of its runs without slot and reason, and its sources by component. */

@@ -1,9 +1,9 @@
-import { createLambdaExecutionsClient, fetchMachineCreationDate } from '../../src/aws/executions.ts';
-import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaExecutionsClient, fetchMachineCreationDate } from '../../src/aws/deployment/executions.ts';
+import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
 import { requireSourceUsableInTurn } from '../../src/aws/snapshots/source.ts';
-import { createGuardedHttp } from '../../src/io/http.ts';
+import { createGuardedHttp } from '../../src/io/http/http.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { startMissingBackups } from './contract.ts';

@@ -1,8 +1,8 @@
 import { toInstant } from '../../src/core/names.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { storeConfig } from '../../src/vault/configs.ts';
-import { readVaultFormat } from '../../src/vault/format.ts';
-import type { SigningPorts } from '../../src/vault/trust.ts';
+import { readVaultFormat } from '../../src/vault/logs/format.ts';
+import type { SigningPorts } from '../../src/vault/logs/trust.ts';
+import { storeConfig } from '../../src/vault/records/configs.ts';
 import type { storeDeployedConfig } from './contract.ts';
 
 export async function run(

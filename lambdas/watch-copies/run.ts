@@ -1,9 +1,9 @@
 import { getMaxLossSeconds } from '../../src/core/alarms/alarms.ts';
-import { listOpenLosses } from '../../src/core/audit.ts';
+import { listOpenLosses } from '../../src/core/audit/audit.ts';
 import { type ChainSettings, getChainIntervalSeconds } from '../../src/core/chain/settings.ts';
+import { FILE_COPY_LAG_SECONDS, MAX_COPY_LAG_SECONDS } from '../../src/core/copies/copies.ts';
+import type { CopyStore } from '../../src/core/copies/copy-retention.ts';
 import type { Clock } from '../../src/core/ports.ts';
-import { FILE_COPY_LAG_SECONDS, MAX_COPY_LAG_SECONDS } from '../../src/core/snapshots/copies.ts';
-import type { CopyStore } from '../../src/core/snapshots/copy-retention.ts';
 import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
@@ -12,10 +12,10 @@ import { recordAudit } from '../../src/vault/audit/schedule.ts';
 import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
 import { describeLosses, formatNames } from '../../src/vault/checks/loss.ts';
 import { readSnapshotCopyRecord } from '../../src/vault/copies/usable-copy.ts';
-import { getTombstoneKey } from '../../src/vault/layout.ts';
-import { findHeadSeq, HISTORY } from '../../src/vault/manifest-log.ts';
-import { listManifestSeqsNewestFirst, readManifest } from '../../src/vault/manifests.ts';
-import { listKeyFingerprints, resolveTrustedKeys } from '../../src/vault/trust.ts';
+import { getTombstoneKey } from '../../src/vault/layout/layout.ts';
+import { findHeadSeq, HISTORY } from '../../src/vault/logs/manifest-log.ts';
+import { listManifestSeqsNewestFirst, readManifest } from '../../src/vault/logs/manifests.ts';
+import { listKeyFingerprints, resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { CopiesLost, CopiesStopped, type watchCopies } from './contract.ts';
 import { recordSnapshotCopies } from './snapshot-copies.ts';
 

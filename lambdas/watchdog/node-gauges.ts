@@ -1,8 +1,8 @@
 import { type AwsAlarm, RPO_FACTOR } from '../../src/core/alarms/alarms.ts';
 import type { GaugeName } from '../../src/core/alarms/gauges.ts';
+import type { HealthFinding } from '../../src/core/checks/findings.ts';
 import { isAlarmWaiting, isOutage } from '../../src/core/checks/results.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import type { HealthFinding } from '../../src/core/findings.ts';
 import type { Gauges } from '../../src/core/ports.ts';
 import { isLeaseValid } from '../../src/core/sets/slot.ts';
 import { getAgeSeconds } from '../../src/core/time/age.ts';

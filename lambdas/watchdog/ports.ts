@@ -1,5 +1,5 @@
+import type { SnapshotInventory } from '../../src/core/copies/copies.ts';
 import type { Clock } from '../../src/core/ports.ts';
-import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import type { SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
 import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../src/core/vault.ts';

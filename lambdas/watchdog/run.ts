@@ -1,16 +1,17 @@
 import { awsAlarms } from '../../src/core/alarms/alarms.ts';
+import { getStackName } from '../../src/core/aws/deployed-names.ts';
+import type { Assessment } from '../../src/core/checks/findings.ts';
 import { createStackSetup, type Setup } from '../../src/core/checks/remedy.ts';
 import { toAssessment } from '../../src/core/checks/results.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { getStackName } from '../../src/core/deployed-names.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
-import type { Assessment } from '../../src/core/findings.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import type { Journal, LogFields } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
 import type { NodeLog } from '../../src/vault/audit/backups.ts';
+import { listExistingNodes } from '../../src/vault/audit/nodes.ts';
 import { createInspector, type Inspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
 import { findCurrentLosses, LOSS_CHECK, toLossFindings } from '../../src/vault/checks/loss.ts';
@@ -19,8 +20,7 @@ import type { CheckedNode } from '../../src/vault/checks/ports.ts';
 import { createRetiredNodeJobs } from '../../src/vault/checks/retired.ts';
 import { runCheckJob } from '../../src/vault/checks/run.ts';
 import { addWaits, createWaitPorts, type WaitPorts } from '../../src/vault/checks/waits.ts';
-import { listExistingNodes } from '../../src/vault/nodes.ts';
-import { resolveTrustedKeys, type Trust } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys, type Trust } from '../../src/vault/logs/trust.ts';
 import type { watchdog } from './contract.ts';
 import {
   emitBackupAge,

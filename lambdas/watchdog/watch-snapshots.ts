@@ -1,10 +1,9 @@
 import { ALARMS } from '../../src/core/alarms/alarms.ts';
+import type { SnapshotInventory } from '../../src/core/copies/copies.ts';
 import { ignoreError, LedgerholdError } from '../../src/core/errors.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import type { Gauges } from '../../src/core/ports.ts';
-import type { Finding } from '../../src/core/proof.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
-import type { SnapshotInventory } from '../../src/core/snapshots/copies.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import {
   type DeclaredQuotas,
@@ -13,10 +12,11 @@ import {
 } from '../../src/core/snapshots/quota.ts';
 import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { InputOf } from '../../src/core/step.ts';
+import type { Finding } from '../../src/core/verify/proof.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
 import { hasAllCopies } from '../../src/vault/copies/usable-copy.ts';
-import { listVaultSubfolderNames } from '../../src/vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../src/vault/logs/manifests.ts';
 import { findNewestManifest } from '../../src/vault/sets/newest.ts';
 import { toUnseenInRds } from '../../src/vault/sets/outside.ts';
 import { hasAllSnapshots, readBackupServers } from '../../src/vault/sets/snapshot-scope.ts';

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { PERIOD_UNITS } from '../../src/core/report/period.ts';
-import { Report, ReportPolicy } from '../../src/core/report/report.ts';
-import { ServerSideEncryption } from '../../src/core/server-side-encryption.ts';
+import { PERIOD_UNITS } from '../../src/core/reports/period.ts';
+import { Report, ReportPolicy } from '../../src/core/reports/report.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
+import { ServerSideEncryption } from '../../src/core/storage/server-side-encryption.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
 /** The `list.json` bundled with this Lambda. `second` is absent unless the second vault is deployed on AWS. */

@@ -1,12 +1,12 @@
-import { createLambdaSigner } from '../../src/aws/kms-signer.ts';
+import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
 import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
-import { readBundledListFile } from '../bundled-list.ts';
 import { serve } from '../serve.ts';
+import { readBundledListFile } from '../shared/bundled-list.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { ReportSettings, writeReport } from './contract.ts';
 import { run } from './run.ts';

@@ -1,6 +1,6 @@
 import type { Clock, Signer } from '../../src/core/ports.ts';
-import { getLastCompletePeriod } from '../../src/core/report/period.ts';
-import type { ReportPolicy } from '../../src/core/report/report.ts';
+import { getLastCompletePeriod } from '../../src/core/reports/period.ts';
+import type { ReportPolicy } from '../../src/core/reports/report.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';

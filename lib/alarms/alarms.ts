@@ -22,11 +22,11 @@ import {
   getRunbookPath,
   RPO_FACTOR,
 } from '../../src/core/alarms/alarms.ts';
+import { getAlarmName } from '../../src/core/aws/deployed-names.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { getAlarmName } from '../../src/core/deployed-names.ts';
 import type { NetworkName, NodeName } from '../../src/core/names.ts';
 import { DAY_SECONDS } from '../../src/core/time/schedule.ts';
-import { addWarmUp, createSchedulesLast } from '../first-deployment.ts';
+import { addWarmUp, createSchedulesLast } from '../steps/first-deployment.ts';
 import type { AlarmTopics } from './topics.ts';
 
 export interface AlarmsProps {

@@ -17,12 +17,12 @@ import type { ILogGroup } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import { ALARMS, awsAlarms, getCloudWatchAlarmRule, getRunbookPath, RPO_FACTOR } from '../../src/core/alarms/alarms.ts';
 import { GAUGES, type GaugeName, NAMESPACE } from '../../src/core/alarms/gauges.ts';
+import { getDashboardName, getRecoveryMachineName } from '../../src/core/aws/deployed-names.ts';
+import { buildStateMachineUrl } from '../../src/core/aws/executions.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { getDashboardName, getRecoveryMachineName } from '../../src/core/deployed-names.ts';
-import { buildStateMachineUrl } from '../../src/core/executions.ts';
 import { LAG_SECONDS } from '../../src/core/members/alarms.ts';
 import type { NetworkName } from '../../src/core/names.ts';
-import { isInCrowdedStack } from '../crowded.ts';
+import { isInCrowdedStack } from '../app/crowded.ts';
 import { findShownParts, type ShownParts } from './shown-parts.ts';
 
 export interface LedgerDashboardProps {

@@ -6,9 +6,9 @@ import { SubscriptionProtocol, Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
+import { addToPolicyOrWarn } from '../permissions/resource-policy.ts';
 import type { ResourceProps } from '../props.ts';
-import { addToPolicyOrWarn } from '../resource-policy.ts';
-import { createOrImportRetainedKey } from '../retained-key.ts';
+import { createOrImportRetainedKey } from '../storage/retained-key.ts';
 import { addPublisher } from './own-topic.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */

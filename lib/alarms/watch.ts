@@ -1,7 +1,7 @@
 import { Construct } from 'constructs';
-import { getDashboardName } from '../../src/core/deployed-names.ts';
+import { getDashboardName } from '../../src/core/aws/deployed-names.ts';
 import type { ResourceProps } from '../props.ts';
-import type { Storage } from '../storage.ts';
+import type { Storage } from '../storage/storage.ts';
 import { AlarmTopics, type Listeners } from './topics.ts';
 import { Watchdog } from './watchdog.ts';
 

@@ -5,13 +5,13 @@ import type { Construct } from 'constructs';
 import { watchdog } from '../../lambdas/watchdog/contract.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
-import { ensureScheduleStack, isInCrowdedStack } from '../crowded.ts';
-import { addRolePermission, formatArn } from '../grants.ts';
-import { createScheduleRole } from '../schedule-starts.ts';
-import { StepLambda } from '../step-lambda.ts';
-import { allowReadingPublicKey, type Storage } from '../storage.ts';
-import { DOCUMENTS } from '../vault-documents.ts';
-import { allowReadingVersions } from '../version-grants.ts';
+import { ensureScheduleStack, isInCrowdedStack } from '../app/crowded.ts';
+import { addRolePermission, formatArn } from '../permissions/grants.ts';
+import { createScheduleRole } from '../steps/schedule-starts.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import { allowReadingPublicKey, type Storage } from '../storage/storage.ts';
+import { DOCUMENTS } from '../storage/vault-documents.ts';
+import { allowReadingVersions } from '../storage/version-grants.ts';
 
 /** The nodes that one schedule watches. */
 export interface WatchedGroup {

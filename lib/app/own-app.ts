@@ -2,10 +2,10 @@ import { Annotations, Aspects } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
-import { groupNodesIntoStacks } from '../../src/config/node-groups.ts';
+import { groupNodesIntoStacks } from '../../src/config/aws/node-groups.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
-import type { Storage } from '../storage.ts';
+import type { Storage } from '../storage/storage.ts';
 
 /** A construct that a config needs beside its first `LedgerBackup`. */
 export interface RequiredPart {

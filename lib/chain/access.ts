@@ -1,8 +1,8 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import type { DeployedChain } from '../../lambdas/deployed-chain.ts';
+import type { DeployedChain } from '../../lambdas/shared/deployed-chain.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { defineError } from '../../src/core/errors.ts';
-import { allowReadingSecrets } from '../grants.ts';
+import { allowReadingSecrets } from '../permissions/grants.ts';
 
 /** What a chain's steps need to call its RPC nodes: environment, VPC and permissions. */
 export interface ChainAccess {

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { Annotations } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { GenesisList } from '../../lambdas/deployed-chain.ts';
+import type { GenesisList } from '../../lambdas/shared/deployed-chain.ts';
 import { toPublicGenesis } from '../../src/core/chain/public-genesis.ts';
-import { decodeText } from '../../src/core/decode-text.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';
-import { describeJsonError, isObject, tryParseJson } from '../../src/core/json.ts';
+import { describeJsonError, isObject, tryParseJson } from '../../src/core/parsing/json.ts';
+import { decodeText } from '../../src/core/text/decode-text.ts';
 
 /** Reads a genesis file without its private keys, which must not get into a Lambda's code. */
 export function readGenesisFile(file: string): GenesisList | { readonly problem: string } {

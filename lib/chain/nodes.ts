@@ -1,8 +1,8 @@
-import type { DeployedChain, DeployedValue } from '../../lambdas/deployed-chain.ts';
-import { getIntervalSeconds } from '../../src/config/every.ts';
+import type { DeployedChain, DeployedValue } from '../../lambdas/shared/deployed-chain.ts';
 import type { EthereumNode, RpcNode, Secret, VpcPlacement } from '../../src/config/nodes.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
+import { getIntervalSeconds } from '../../src/config/sets/every.ts';
 import { defineError } from '../../src/core/errors.ts';
 import type { NodeName } from '../../src/core/names.ts';
 

@@ -2,15 +2,15 @@ import { Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { agreeEnd } from '../../lambdas/agree-end/contract.ts';
 import { claimChainSlot } from '../../lambdas/claim-chain-slot/contract.ts';
-import { type GenesisList } from '../../lambdas/deployed-chain.ts';
 import { exportRange } from '../../lambdas/export-range/contract.ts';
 import { planRanges } from '../../lambdas/plan-ranges/contract.ts';
 import { sealChain } from '../../lambdas/seal-chain/contract.ts';
+import { type GenesisList } from '../../lambdas/shared/deployed-chain.ts';
 import type { ChainTick } from '../../src/core/chain/settings.ts';
-import { allowStartingExecutions } from '../grants.ts';
+import { allowStartingExecutions } from '../permissions/grants.ts';
 import { FailRun } from '../sets/fail-run.ts';
-import { StepLambda, type StepOf } from '../step-lambda.ts';
-import { getSigningEnvironment, type Storage } from '../storage.ts';
+import { StepLambda, type StepOf } from '../steps/step-lambda.ts';
+import { getSigningEnvironment, type Storage } from '../storage/storage.ts';
 import type { ChainAccess } from './access.ts';
 
 export interface ChainStepOptions {

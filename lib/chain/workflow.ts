@@ -4,8 +4,15 @@ import type { Construct } from 'constructs';
 import { type BlockRange, type ChainRun, type ChainRunRequest, NodeUnavailable } from '../../src/core/chain/chain.ts';
 import type { Fence } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { buildEqualsCondition, createStateRefs, executionId } from '../state-ref.ts';
-import { buildRunFlow, createMapState, KMS_RETRY, type RunFailures, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
+import { buildEqualsCondition, createStateRefs, executionId } from '../steps/state-ref.ts';
+import {
+  buildRunFlow,
+  createMapState,
+  KMS_RETRY,
+  type RunFailures,
+  VAULT_RETRY,
+  Workflow,
+} from '../steps/workflow-parts.ts';
 import type { ChainSteps } from './steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof ChainSteps, keyof Construct | 'all'>]: ChainSteps[Name]['step'] };

@@ -2,13 +2,13 @@ import { Annotations, RemovalPolicy, Resource, Stack, Token } from 'aws-cdk-lib'
 import { CfnAlias, type IKey } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
-import { getBesideSecondVaultAlias, getNewVaultAlias } from '../../src/core/deployed-names.ts';
-import { KEY_ARN } from '../../src/core/partitions.ts';
+import { getBesideSecondVaultAlias, getNewVaultAlias } from '../../src/core/aws/deployed-names.ts';
+import { KEY_ARN } from '../../src/core/aws/partitions.ts';
 import { isInAccountAndRegion } from '../../src/core/restore/other-region.ts';
 import type { ArchiveProps, LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import { getSecondVaultLocation } from '../second-vault-location.ts';
-import type { Storage } from '../storage.ts';
+import { getSecondVaultLocation } from '../storage/second-vault-location.ts';
+import type { Storage } from '../storage/storage.ts';
 import { type AnyNodeProps, isChain, merge } from './document.ts';
 
 /** Turns `adoptedVault` into the props that it stands for, and drops those of the lost account. Throws `PropsInvalid`. */

@@ -3,7 +3,7 @@ import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, SecretTargetAttachment } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
 import type { SetNode } from '../../src/config/nodes.ts';
-import { parseEncryption } from '../../src/core/server-side-encryption.ts';
+import { parseEncryption } from '../../src/core/storage/server-side-encryption.ts';
 import { toDeploymentConfig } from '../operator/ecs-deployment.ts';
 import type {
   ChainProps,

@@ -1,7 +1,7 @@
 import { Key } from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
-import { KEY_ARN } from '../../src/core/partitions.ts';
-import { loadEarlierKeyFingerprints } from '../earlier-keys.ts';
+import { KEY_ARN } from '../../src/core/aws/partitions.ts';
+import { loadEarlierKeyFingerprints } from '../app/earlier-keys.ts';
 import type { LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 

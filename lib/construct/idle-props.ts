@@ -1,8 +1,8 @@
-import { getCaptureSources } from '../../src/config/capture-sources.ts';
+import { getCaptureSources } from '../../src/config/aws/capture-sources.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
+import type { Remark } from '../app/remarks.ts';
 import type { LedgerholdProps } from '../props.ts';
-import type { Remark } from '../remarks.ts';
 
 /** Warns of props that do nothing for these kinds of nodes. Released apps deploy with them, so they are not refused. */
 export function listIdlePropRemarks(props: LedgerholdProps, config: Config): Remark[] {

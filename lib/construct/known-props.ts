@@ -1,4 +1,4 @@
-import { formatSuggestion } from '../../src/core/nearest.ts';
+import { formatSuggestion } from '../../src/core/text/nearest.ts';
 import type { LedgerholdProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { isChain, isPlainObject } from './document.ts';

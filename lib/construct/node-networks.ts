@@ -13,15 +13,15 @@ import {
   type SubnetSelection,
 } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
-import { toArchiveName } from '../../src/config/archives.ts';
 import { isDrilledInFargate } from '../../src/config/aws/drill-tasks.ts';
 import type { SetNode, VpcPlacement } from '../../src/config/nodes.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
+import { toArchiveName } from '../../src/config/sets/archives.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';
-import { listMissingEndpoints } from '../api-routes.ts';
 import { hasMembersWithAwsAccount } from '../members/list.ts';
-import { listCaptureVpcEndpoints, listChainVpcEndpoints } from '../private-network.ts';
+import { listMissingEndpoints } from '../network/api-routes.ts';
+import { listCaptureVpcEndpoints, listChainVpcEndpoints } from '../network/private-network.ts';
 import type { CommonNodeProps, Database, NodeProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { isDatabase, toComponentProps } from './document.ts';

@@ -5,14 +5,14 @@ import { CfnDBCluster, CfnDBInstance, DatabaseInstanceReadReplica } from 'aws-cd
 import { CfnBucket, type IBucket } from 'aws-cdk-lib/aws-s3';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
-import { getSecondAccountCopyRoleName } from '../../src/core/deployed-names.ts';
-import { explainHarmfulRules } from '../../src/core/lifecycle-rules.ts';
+import { getSecondAccountCopyRoleName } from '../../src/core/aws/deployed-names.ts';
+import { explainHarmfulRules } from '../../src/core/storage/lifecycle-rules.ts';
+import { formatRoleArn, readProperties, warnAtSynthesis } from '../permissions/roles.ts';
+import { allowDecryptingSecrets } from '../permissions/secret-keys.ts';
 import type { Database, ResourceProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import { formatRoleArn, readProperties, warnAtSynthesis } from '../roles.ts';
-import type { SecondPlace } from '../second-vault-location.ts';
-import { allowDecryptingSecrets } from '../secret-keys.ts';
-import type { Storage } from '../storage.ts';
+import type { SecondPlace } from '../storage/second-vault-location.ts';
+import type { Storage } from '../storage/storage.ts';
 
 /** Refuses a resource that CDK knows to be in another account or Region. Throws `PropsInvalid`. */
 export function assertSameEnvironment(scope: Construct, resource: IResource | Stack): void {

@@ -4,11 +4,10 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import type { DrillTaskPlan, TaskNode } from '../../src/config/aws/drill-tasks.ts';
 import { ALARMS, getRunbookPath } from '../../src/core/alarms/alarms.ts';
-import { buildSnapshotCopyId, getAlarmName } from '../../src/core/deployed-names.ts';
+import { buildSnapshotCopyId, getAlarmName } from '../../src/core/aws/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import { NetworkName } from '../../src/core/names.ts';
 import type { RdsLocation } from '../../src/core/restore/other-region.ts';
-import { getUploadEncryption } from '../bucket-encryption.ts';
 import { TaskNetwork } from '../drills/isolated-network.ts';
 import {
   allowDeletingCopies,
@@ -17,9 +16,10 @@ import {
   allowRestoringSnapshots,
 } from '../drills/permissions.ts';
 import { createTaskWorkflow, listFilePatterns } from '../drills/task-workflow.ts';
-import { addRolePermission, allowReadingSecrets, allowWritingWithBucketKey } from '../grants.ts';
-import { DOCUMENTS } from '../vault-documents.ts';
-import type { OwnVault } from './own-vault.ts';
+import { getUploadEncryption } from '../permissions/bucket-encryption.ts';
+import { addRolePermission, allowReadingSecrets, allowWritingWithBucketKey } from '../permissions/grants.ts';
+import type { OwnVault } from '../storage/own-vault.ts';
+import { DOCUMENTS } from '../storage/vault-documents.ts';
 import type { WatchCopies, WatchCopiesProps } from './watch-copies.ts';
 
 export interface CopyDrillsProps extends DrillTaskPlan, Pick<WatchCopiesProps, 'topics' | 'part'> {

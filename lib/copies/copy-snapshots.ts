@@ -7,14 +7,14 @@ import {
   getSecondVaultKeyAlias,
   getSnapshotPrefix,
   getSnapshotSharingRoleName,
-} from '../../src/core/deployed-names.ts';
+} from '../../src/core/aws/deployed-names.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission, formatArn } from '../grants.ts';
-import { RDS_KINDS } from '../rds-permissions.ts';
-import { formatRoleArn } from '../roles.ts';
-import type { SecondPlace } from '../second-vault-location.ts';
-import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { addRolePermission, formatArn } from '../permissions/grants.ts';
+import { RDS_KINDS } from '../permissions/rds-permissions.ts';
+import { formatRoleArn } from '../permissions/roles.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import type { SecondPlace } from '../storage/second-vault-location.ts';
+import type { Storage } from '../storage/storage.ts';
 import { allowSecondVaultAccess, getCopyEnvironment } from './copy-vault.ts';
 
 /**

@@ -2,13 +2,13 @@ import { Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { copyVault } from '../../lambdas/copy-vault/contract.ts';
-import { getSecondVaultRoleName } from '../../src/core/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { getSecondEncryptionEnvironment } from '../bucket-encryption.ts';
-import { addRolePermission, type Grant } from '../grants.ts';
-import type { SecondPlace } from '../second-vault-location.ts';
-import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { getSecondVaultRoleName } from '../../src/core/aws/deployed-names.ts';
+import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
+import { getSecondEncryptionEnvironment } from '../permissions/bucket-encryption.ts';
+import { addRolePermission, type Grant } from '../permissions/grants.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import type { SecondPlace } from '../storage/second-vault-location.ts';
+import type { Storage } from '../storage/storage.ts';
 
 /** Copies the vault to the second vault. Only this role may read artifacts, and it can write only to that bucket. */
 export class CopyVault extends StepLambda<typeof copyVault> {

@@ -5,22 +5,22 @@ import type { Construct } from 'constructs';
 import { type CopyRetention, pruneCopies } from '../../lambdas/prune-copies/contract.ts';
 import { ALARMS, getRunbookPath } from '../../src/core/alarms/alarms.ts';
 import { NAMESPACE } from '../../src/core/alarms/gauges.ts';
-import { getAlarmName, getSnapshotCopyPattern } from '../../src/core/deployed-names.ts';
+import { getAlarmName, getSnapshotCopyPattern } from '../../src/core/aws/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import { RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
 import { ALL_NODES, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
-import { addRolePermission } from '../grants.ts';
-import { allowDeletingSnapshots } from '../rds-permissions.ts';
-import { scheduleHourlyCall } from '../schedule-starts.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { addRolePermission } from '../permissions/grants.ts';
+import { allowDeletingSnapshots } from '../permissions/rds-permissions.ts';
+import { scheduleHourlyCall } from '../steps/schedule-starts.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
 import {
   allowListingCopies,
   allowReadingDocuments,
   allowRecording,
   getOwnVaultEnvironment,
   type OwnVault,
-} from './own-vault.ts';
+} from '../storage/own-vault.ts';
 
 /**
  * Deletes expired copies every hour. It belongs to the second vault's stack, so the first account can neither call it

@@ -1,10 +1,10 @@
 import { AccountPrincipal, PolicyStatement, type Role } from 'aws-cdk-lib/aws-iam';
-import { getReadBackRoleName, getReportRoleName } from '../../src/core/deployed-names.ts';
-import { formatRoleArn } from '../roles.ts';
-import type { SecondPlace } from '../second-vault-location.ts';
-import { DOCUMENTS } from '../vault-documents.ts';
+import { getReadBackRoleName, getReportRoleName } from '../../src/core/aws/deployed-names.ts';
+import { formatRoleArn } from '../permissions/roles.ts';
+import type { OwnVault } from '../storage/own-vault.ts';
+import type { SecondPlace } from '../storage/second-vault-location.ts';
+import { DOCUMENTS } from '../storage/vault-documents.ts';
 import { allowSecondVaultAccess } from './copy-vault.ts';
-import type { OwnVault } from './own-vault.ts';
 import type { SnapshotOrigin } from './snapshot-keeper.ts';
 
 /** A role of the first account that only reads the second vault. */

@@ -3,34 +3,34 @@ import { AnyPrincipal, Effect, PolicyStatement, type Role } from 'aws-cdk-lib/aw
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { planCopyDrillTasks } from '../../src/config/aws/drill-tasks.ts';
-import { getInitialChainSettings, getIntervalSeconds } from '../../src/config/every.ts';
-import { getRegionIfUsedInNames } from '../../src/config/named-region.ts';
+import { getRegionIfUsedInNames } from '../../src/config/aws/named-region.ts';
 import { isChainNode } from '../../src/config/order.ts';
-import { findLongestSetAgeHours, getPruningWindows } from '../../src/config/restore-policy.ts';
+import { findLongestSetAgeHours, getPruningWindows } from '../../src/config/restore/restore-policy.ts';
 import type { Config } from '../../src/config/schema.ts';
-import { AUDITS_PREFIX } from '../../src/core/audit.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '../../src/config/sets/every.ts';
+import { AUDITS_PREFIX } from '../../src/core/audit/audit.ts';
 import {
   getSecondVaultKeyAlias,
   getSecondVaultRoleName,
   getSecondVaultStackName,
   getSnapshotSharingRoleName,
-} from '../../src/core/deployed-names.ts';
+} from '../../src/core/aws/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
-import { toLockPolicy } from '../../src/core/object-lock.ts';
 import type { RdsLocation } from '../../src/core/restore/other-region.ts';
 import { compactPruningWindows } from '../../src/core/sets/pruning-windows.ts';
+import { toLockPolicy } from '../../src/core/storage/object-lock.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
-import { setUploadEncryption } from '../bucket-encryption.ts';
-import { NetworkStack } from '../network-stack.ts';
-import { RenewLocks } from '../renew-locks.ts';
-import { createOrImportRetainedKey } from '../retained-key.ts';
-import { applyRolePath } from '../roles.ts';
-import { getSecondVaultLocation, type SecondPlace } from '../second-vault-location.ts';
-import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket } from '../vault-bucket.ts';
+import { NetworkStack } from '../network/network-stack.ts';
+import { setUploadEncryption } from '../permissions/bucket-encryption.ts';
+import { applyRolePath } from '../permissions/roles.ts';
+import { RenewLocks } from '../retention/renew-locks.ts';
+import type { OwnVault } from '../storage/own-vault.ts';
+import { createOrImportRetainedKey } from '../storage/retained-key.ts';
+import { getSecondVaultLocation, type SecondPlace } from '../storage/second-vault-location.ts';
+import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket } from '../storage/vault-bucket.ts';
 import { CopyDrills } from './copy-drills.ts';
 import { COPY_RECORDS_PATTERN } from './copy-snapshots.ts';
-import type { OwnVault } from './own-vault.ts';
 import { PruneCopies } from './prune-copies.ts';
 import { admitRole, READ_BACK_READER, REPORT_READER } from './readers.ts';
 import { createSnapshotCopyRole, type SnapshotOrigin } from './snapshot-keeper.ts';

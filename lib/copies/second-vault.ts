@@ -5,12 +5,12 @@ import { Construct } from 'constructs';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { scheduleHourlyExecution } from '../schedule-starts.ts';
-import type { SecondPlace } from '../second-vault-location.ts';
-import { buildIsTrueCondition, createStateRefs, executionStartTime } from '../state-ref.ts';
-import type { StepOf } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
-import { createWait, RDS_RETRY, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
+import { scheduleHourlyExecution } from '../steps/schedule-starts.ts';
+import { buildIsTrueCondition, createStateRefs, executionStartTime } from '../steps/state-ref.ts';
+import type { StepOf } from '../steps/step-lambda.ts';
+import { createWait, RDS_RETRY, VAULT_RETRY, Workflow } from '../steps/workflow-parts.ts';
+import type { SecondPlace } from '../storage/second-vault-location.ts';
+import type { Storage } from '../storage/storage.ts';
 import { CopySnapshots } from './copy-snapshots.ts';
 import { CopyVault } from './copy-vault.ts';
 

@@ -7,11 +7,11 @@ import {
   getSnapshotCopyPattern,
   getSnapshotPrefix,
   getSnapshotSharingRoleName,
-} from '../../src/core/deployed-names.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
+} from '../../src/core/aws/deployed-names.ts';
+import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission, listRdsArns } from '../grants.ts';
-import { formatRoleArn, warnIfArnChanges } from '../roles.ts';
+import { addRolePermission, listRdsArns } from '../permissions/grants.ts';
+import { formatRoleArn, warnIfArnChanges } from '../permissions/roles.ts';
 
 /** Where the snapshots come from. */
 export interface SnapshotOrigin {

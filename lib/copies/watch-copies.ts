@@ -3,22 +3,22 @@ import { ComparisonOperator, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch
 import type { Construct } from 'constructs';
 import { SEEN_COPIES, watchCopies } from '../../lambdas/watch-copies/contract.ts';
 import { getRunbookPath } from '../../src/core/alarms/alarms.ts';
-import { AUDITS_PREFIX } from '../../src/core/audit.ts';
-import { getAlarmName } from '../../src/core/deployed-names.ts';
+import { AUDITS_PREFIX } from '../../src/core/audit/audit.ts';
+import { getAlarmName } from '../../src/core/aws/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import type { InputOf } from '../../src/core/step.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
-import { addWarmUp, createSchedulesLast } from '../first-deployment.ts';
-import { addRolePermission } from '../grants.ts';
-import { scheduleHourlyCall } from '../schedule-starts.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { addRolePermission } from '../permissions/grants.ts';
+import { addWarmUp, createSchedulesLast } from '../steps/first-deployment.ts';
+import { scheduleHourlyCall } from '../steps/schedule-starts.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
 import {
   allowListingCopies,
   allowReadingDocuments,
   allowRecording,
   getOwnVaultEnvironment,
   type OwnVault,
-} from './own-vault.ts';
+} from '../storage/own-vault.ts';
 
 export interface WatchCopiesProps extends InputOf<typeof watchCopies> {
   readonly topics: AlarmTopics;

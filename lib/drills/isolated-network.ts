@@ -14,7 +14,7 @@ import { CfnDBSubnetGroup } from 'aws-cdk-lib/aws-rds';
 import { Construct } from 'constructs';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { DRILL_PORT, type DrillNetwork } from '../../src/core/drills/copies.ts';
-import { acknowledge } from '../acknowledge.ts';
+import { acknowledge } from '../permissions/acknowledge.ts';
 
 /** This range cannot conflict with another network, because the VPC is connected to none. */
 const CIDR_BLOCK = '10.255.0.0/24';

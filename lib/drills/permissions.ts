@@ -1,7 +1,13 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
 import { DRILL_PREFIX, DRILL_TAG, type DrillNetwork } from '../../src/core/drills/copies.ts';
-import { addRolePermission, buildViaServiceCondition, formatAnyKeyArn, formatArn, listRdsArns } from '../grants.ts';
+import {
+  addRolePermission,
+  buildViaServiceCondition,
+  formatAnyKeyArn,
+  formatArn,
+  listRdsArns,
+} from '../permissions/grants.ts';
 
 /** The drill copies of all networks share one name prefix. Only their tags distinguish them. */
 const getDrillDatabaseArnPatterns = (role: Role): string[] => listRdsArns(role, ['db', 'cluster'], `${DRILL_PREFIX}*`);

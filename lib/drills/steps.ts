@@ -6,11 +6,11 @@ import { drillClean } from '../../lambdas/drill-clean/contract.ts';
 import { drillOpen } from '../../lambdas/drill-open/contract.ts';
 import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
-import { getDrillMachineName } from '../../src/core/deployed-names.ts';
-import { addRolePermission, allowInvoking, getStackMachineArn } from '../grants.ts';
-import { StepLambda, type StepOf } from '../step-lambda.ts';
-import { allowReadingPublicKey, getSigningEnvironment, type Storage } from '../storage.ts';
-import { DOCUMENTS } from '../vault-documents.ts';
+import { getDrillMachineName } from '../../src/core/aws/deployed-names.ts';
+import { addRolePermission, allowInvoking, getStackMachineArn } from '../permissions/grants.ts';
+import { StepLambda, type StepOf } from '../steps/step-lambda.ts';
+import { allowReadingPublicKey, getSigningEnvironment, type Storage } from '../storage/storage.ts';
+import { DOCUMENTS } from '../storage/vault-documents.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
 import { allowDeletingCopies, allowPreparingCopies, allowRestoringSnapshots } from './permissions.ts';
 

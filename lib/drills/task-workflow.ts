@@ -6,9 +6,9 @@ import type { DrillTaskPlan, TaskNode } from '../../src/config/aws/drill-tasks.t
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { MAX_TASK_HOURS } from '../../src/core/drills/limits.ts';
 import type { DrillOrder } from '../../src/core/drills/task.ts';
-import { addRolePermission, formatArn } from '../grants.ts';
-import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
-import { createTracedStateMachine } from '../workflow-parts.ts';
+import { addRolePermission, formatArn } from '../permissions/grants.ts';
+import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../steps/tasks.ts';
+import { createTracedStateMachine } from '../steps/workflow-parts.ts';
 import { scheduleDailyDrills } from './drills.ts';
 
 export interface TaskWorkflowProps extends DrillTaskPlan, Pick<DrillOrder, 'network' | 'vault'> {

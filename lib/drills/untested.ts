@@ -1,10 +1,10 @@
+import { getCaptureSources } from '../../src/config/aws/capture-sources.ts';
 import { MAX_TASK_NODES, planCopyDrillTasks, planDrillTasks } from '../../src/config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
-import { getCaptureSources } from '../../src/config/capture-sources.ts';
 import { isSecondVaultCopiedOnAws } from '../../src/config/from-aws.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
-import type { Remark } from '../remarks.ts';
+import type { Remark } from '../app/remarks.ts';
 
 const PROPS = ['`testRestoreEvery` and `testRestoreInFargate`', '`clientImage`', '`secondVault.testRestore`'];
 const KEYS = ['`aws.drills: { every: 30 days, fargate: {} }`', '`restore.image`', '`secondVault.drills`'];

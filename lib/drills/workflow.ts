@@ -7,7 +7,7 @@ import type { OpenedComponent } from '../../src/core/drills/opened.ts';
 import { CopyBusy } from '../../src/core/drills/ports.ts';
 import type { ComponentName, NodeName } from '../../src/core/names.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../state-ref.ts';
+import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../steps/state-ref.ts';
 import {
   buildCatchAllProps,
   createFailStates,
@@ -18,7 +18,7 @@ import {
   RDS_RETRY,
   VAULT_RETRY,
   Workflow,
-} from '../workflow-parts.ts';
+} from '../steps/workflow-parts.ts';
 import type { DrillSteps } from './steps.ts';
 
 type CalledStep = DrillSteps['all'][number]['step'];

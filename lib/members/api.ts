@@ -14,16 +14,16 @@ import { AnyPrincipal, Effect, PolicyDocument, PolicyStatement } from 'aws-cdk-l
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import { type ApiList, type ChainDefaults, memberApi } from '../../lambdas/member-api/contract.ts';
-import { getDeliveryDispatchMachineName } from '../../src/core/deployed-names.ts';
+import { getDeliveryDispatchMachineName } from '../../src/core/aws/deployed-names.ts';
 import { ROUTES, type Route } from '../../src/core/members/api.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
-import { MEMBER_LOG_PATTERNS } from '../../src/core/vault-folders.ts';
-import { acknowledge } from '../acknowledge.ts';
+import { MEMBER_LOG_PATTERNS } from '../../src/core/storage/vault-folders.ts';
+import { type AwsTarget, applyAwsTarget } from '../app/aws-target.ts';
 import { markPartAdded } from '../app/own-app.ts';
-import { type AwsTarget, applyAwsTarget } from '../aws-target.ts';
-import { allowStartingExecutions, getStackMachineArn } from '../grants.ts';
-import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { acknowledge } from '../permissions/acknowledge.ts';
+import { allowStartingExecutions, getStackMachineArn } from '../permissions/grants.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import type { Storage } from '../storage/storage.ts';
 
 export interface MemberApiProps {
   /** The vault of the network's first backup, which stores the member registry. */

@@ -31,9 +31,9 @@ import {
   getMemberBucketName,
   MemberBucketSpec,
 } from '../../src/core/members/template.ts';
-import { acknowledge } from '../acknowledge.ts';
+import { acknowledge } from '../permissions/acknowledge.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import { requireRetention } from '../require-retention.ts';
+import { requireRetention } from '../storage/require-retention.ts';
 import type { MemberBucketProps } from './bucket-props.ts';
 
 /**

@@ -1,12 +1,12 @@
 import { Duration, Stack, Token } from 'aws-cdk-lib';
 import { ArnPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { getDeliveryRoleName } from '../../src/core/deployed-names.ts';
+import { getDeliveryRoleName } from '../../src/core/aws/deployed-names.ts';
+import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import { addRolePermission } from '../grants.ts';
-import { formatRoleArn, warnIfArnChanges } from '../roles.ts';
-import type { Storage } from '../storage.ts';
+import { addRolePermission } from '../permissions/grants.ts';
+import { formatRoleArn, warnIfArnChanges } from '../permissions/roles.ts';
+import type { Storage } from '../storage/storage.ts';
 
 /** The ARN is fixed, because members' policies name the role before it exists. */
 export function getStackDeliveryRoleArn(scope: Construct, { network, namedRegion, rolePath }: Storage): string {

@@ -3,12 +3,12 @@ import { Choice, type IChainable, Succeed } from 'aws-cdk-lib/aws-stepfunctions'
 import type { Construct } from 'constructs';
 import type { listMembers } from '../../lambdas/list-members/contract.ts';
 import type { startDeliveries } from '../../lambdas/start-deliveries/contract.ts';
-import { StepFunctionsUnavailable } from '../../src/core/executions.ts';
+import { StepFunctionsUnavailable } from '../../src/core/aws/executions.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
-import type { StepLambda } from '../step-lambda.ts';
-import { createMapState, VAULT_RETRY, Workflow } from '../workflow-parts.ts';
+import { buildIsTrueCondition, createStateRefs } from '../steps/state-ref.ts';
+import type { StepLambda } from '../steps/step-lambda.ts';
+import { createMapState, VAULT_RETRY, Workflow } from '../steps/workflow-parts.ts';
 
 export interface DeliverySteps {
   readonly listMembers: StepLambda<typeof listMembers>;

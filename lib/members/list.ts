@@ -1,9 +1,9 @@
-import { getInitialChainSettings } from '../../src/config/every.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
+import { getInitialChainSettings } from '../../src/config/sets/every.ts';
 import { MemberAccounts } from '../../src/core/members/list.ts';
 import { MemberId } from '../../src/core/members/members.ts';
-import { getAwsTarget } from '../aws-target.ts';
+import { getAwsTarget } from '../app/aws-target.ts';
 
 /** Maps each configured member's id to its AWS account. Deliveries write only to buckets of that account. */
 export const getMemberAccounts = ({ members = [] }: Pick<Config, 'members'>): MemberAccounts =>

@@ -4,9 +4,9 @@ import type { Construct } from 'constructs';
 import type { deliverMember } from '../../lambdas/deliver-member/contract.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { buildIsTrueCondition, createStateRefs } from '../state-ref.ts';
-import type { StepLambda } from '../step-lambda.ts';
-import { VAULT_RETRY, Workflow } from '../workflow-parts.ts';
+import { buildIsTrueCondition, createStateRefs } from '../steps/state-ref.ts';
+import type { StepLambda } from '../steps/step-lambda.ts';
+import { VAULT_RETRY, Workflow } from '../steps/workflow-parts.ts';
 
 interface RunState extends OutputsOf<typeof deliverMember> {
   readonly member: MemberId;

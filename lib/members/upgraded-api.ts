@@ -1,7 +1,7 @@
 import { RemovalPolicies } from 'aws-cdk-lib';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
-import { addRolePermission } from '../grants.ts';
+import { addRolePermission } from '../permissions/grants.ts';
 import { MemberApi, type MemberApiProps } from './api.ts';
 
 /**

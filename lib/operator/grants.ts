@@ -13,24 +13,28 @@ import {
 } from 'aws-cdk-lib/aws-iam';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct, type IConstruct } from 'constructs';
-import { getRecoveryMachineName, getSnapshotCopyPattern, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
-import { DEFAULT_LOCK } from '../../src/core/object-lock.ts';
+import {
+  getRecoveryMachineName,
+  getSnapshotCopyPattern,
+  getSnapshotPrefix,
+} from '../../src/core/aws/deployed-names.ts';
 import { RESTORED_NODE_TAG } from '../../src/core/restore/rds.ts';
 import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
-import { acknowledgeWildcards } from '../acknowledge-wildcards.ts';
-import { listBucketKeyArns } from '../bucket-encryption.ts';
-import { buildViaServiceCondition, formatAnyKeyArn, formatArn, isDefinedInApp } from '../grants.ts';
+import { DEFAULT_LOCK } from '../../src/core/storage/object-lock.ts';
+import { acknowledgeWildcards } from '../permissions/acknowledge-wildcards.ts';
+import { listBucketKeyArns } from '../permissions/bucket-encryption.ts';
+import { buildViaServiceCondition, formatAnyKeyArn, formatArn, isDefinedInApp } from '../permissions/grants.ts';
 import {
   estimatePolicyCharacters,
   INLINE_LIMITS,
   MAX_MANAGED_POLICIES,
   watchPolicyCount,
   watchPolicyLimits,
-} from '../policy-limits.ts';
+} from '../permissions/policy-limits.ts';
 import { PropsInvalid } from '../props-invalid.ts';
-import type { SecondPlace } from '../second-vault-location.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
-import type { Storage } from '../storage.ts';
+import type { SecondPlace } from '../storage/second-vault-location.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
 import {
   findArnCharacters,

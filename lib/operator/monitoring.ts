@@ -1,9 +1,9 @@
 import { Stack } from 'aws-cdk-lib';
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import type { IConstruct } from 'constructs';
-import { getDashboardName, getNamePrefix } from '../../src/core/deployed-names.ts';
-import { formatArn } from '../grants.ts';
-import type { Storage } from '../storage.ts';
+import { getDashboardName, getNamePrefix } from '../../src/core/aws/deployed-names.ts';
+import { formatArn } from '../permissions/grants.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { Permission } from './restore-grants.ts';
 
 /** More could outgrow a policy. The first has the logs of the watchdog and of the recovery workflow. */

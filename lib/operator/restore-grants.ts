@@ -1,10 +1,10 @@
 import { type CfnResource, Lazy, Resource, Token } from 'aws-cdk-lib';
 import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
+import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
 import { buildRestoredInstanceName } from '../../src/core/restore/plan.ts';
 import { shortenToDigest } from '../../src/core/restore/rds-names.ts';
-import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { sha256 } from '../../src/io/digest.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
 import type { Database } from '../props.ts';
 
 type Conditions = Record<string, Record<string, unknown>>;

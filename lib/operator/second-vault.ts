@@ -1,9 +1,9 @@
 import { Stack, Tags } from 'aws-cdk-lib';
 import { AccountPrincipal, type IGrantable, PolicyStatement, Role, User } from 'aws-cdk-lib/aws-iam';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
+import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
 import type { SecondVaultStack } from '../copies/second-vault-stack.ts';
-import type { SecondPlace } from '../second-vault-location.ts';
-import type { Storage } from '../storage.ts';
+import type { SecondPlace } from '../storage/second-vault-location.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { Permission } from './restore-grants.ts';
 
 /** The second account cannot know a generated name, so it admits the identities with this tag. Its value is the network. */

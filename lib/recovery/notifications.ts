@@ -7,8 +7,13 @@ import { type Chain, type IStateMachine, JsonPath, Pass, TaskInput } from 'aws-c
 import { SnsPublish } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
 import { buildChatMessage, buildNotification } from '../../src/core/restore/workflow-notification.ts';
-import { addRolePermission, buildViaServiceCondition, formatArn, recordPermissionReasons } from '../grants.ts';
-import { createTracedStateMachine } from '../workflow-parts.ts';
+import {
+  addRolePermission,
+  buildViaServiceCondition,
+  formatArn,
+  recordPermissionReasons,
+} from '../permissions/grants.ts';
+import { createTracedStateMachine } from '../steps/workflow-parts.ts';
 
 /** Publishes the `notification` of the state's input. */
 export function createPublishTask(scope: Construct, topic: ITopic): SnsPublish {

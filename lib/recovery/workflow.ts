@@ -17,20 +17,20 @@ import {
 } from 'aws-cdk-lib/aws-stepfunctions';
 import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
 import { Construct } from 'constructs';
-import { CONFIG_OUTPUT, getRecoveryMachineName } from '../../src/core/deployed-names.ts';
-import { getProbeName } from '../../src/core/probe.ts';
+import { CONFIG_OUTPUT, getRecoveryMachineName } from '../../src/core/aws/deployed-names.ts';
+import { getProbeName } from '../../src/core/aws/probe.ts';
 import { advanceRecovery, type WorkflowReport } from '../../src/core/restore/workflow.ts';
 import { buildNotification } from '../../src/core/restore/workflow-notification.ts';
-import { sha256 } from '../../src/io/digest.ts';
-import { addRolePermission, allowInvoking, formatArn } from '../grants.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
 import { buildEcsPermissions } from '../operator/ecs-deployment.ts';
 import { grantOperator } from '../operator/grants.ts';
+import { PublishedConfig } from '../operator/published-config.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
-import { PublishedConfig } from '../published-config.ts';
+import { addRolePermission, allowInvoking, formatArn } from '../permissions/grants.ts';
 import type { LedgerBackup } from '../sets/ledger-backup.ts';
-import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
-import { createTracedStateMachine } from '../workflow-parts.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import { createTracedStateMachine } from '../steps/workflow-parts.ts';
+import type { Storage } from '../storage/storage.ts';
 import { AbortedRecoveryNotice, createPublishTask, grantNotification } from './notifications.ts';
 import type { RecoveryScope } from './scope.ts';
 

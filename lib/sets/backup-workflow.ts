@@ -1,14 +1,14 @@
 import { Duration } from 'aws-cdk-lib';
 import { Choice, type IChainable, type Map as MapState } from 'aws-cdk-lib/aws-stepfunctions';
 import type { Construct } from 'constructs';
-import { EcsUnavailable } from '../../src/core/sets/dump-task.ts';
+import { EcsUnavailable } from '../../src/core/aws/dump-task.ts';
 import { SecretsUnavailable } from '../../src/core/sets/identities-secret.ts';
 import type { Run, RunRequest, Ticket } from '../../src/core/sets/run.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { DatabaseBusy, RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import type { Turn } from '../../src/core/snapshots/turns.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../state-ref.ts';
+import { buildEqualsCondition, buildIsTrueCondition, createStateRefs, executionId } from '../steps/state-ref.ts';
 import {
   buildRunFlow,
   createMapState,
@@ -18,7 +18,7 @@ import {
   type RunFailures,
   VAULT_RETRY,
   Workflow,
-} from '../workflow-parts.ts';
+} from '../steps/workflow-parts.ts';
 import type { BackupSteps } from './backup-steps.ts';
 
 type Steps = { readonly [Name in Exclude<keyof BackupSteps, keyof Construct | 'all'>]: BackupSteps[Name]['step'] };

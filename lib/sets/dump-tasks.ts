@@ -2,13 +2,13 @@ import { Stack } from 'aws-cdk-lib';
 import type { CfnCluster, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
-import type { FargateNode } from '../../src/config/capture-sources.ts';
-import { DUMP_CONTAINER, type DumpSource } from '../../src/core/sets/dump-task.ts';
-import type { CaptureSources, DumpPlacements } from '../../src/core/snapshots/capture-sources.ts';
-import { listRecordPatterns } from '../../src/core/vault-folders.ts';
-import { addRolePermission, allowReadingSecrets, formatArn } from '../grants.ts';
-import type { Storage } from '../storage.ts';
-import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../tasks.ts';
+import type { FargateNode } from '../../src/config/aws/capture-sources.ts';
+import type { CaptureSources, DumpPlacements } from '../../src/core/aws/capture-sources.ts';
+import { DUMP_CONTAINER, type DumpSource } from '../../src/core/aws/dump-task.ts';
+import { listRecordPatterns } from '../../src/core/storage/vault-folders.ts';
+import { addRolePermission, allowReadingSecrets, formatArn } from '../permissions/grants.ts';
+import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../steps/tasks.ts';
+import type { Storage } from '../storage/storage.ts';
 import { allowIamLogin, allowRdsLogins } from './rds-logins.ts';
 
 export interface DumpTasksProps {

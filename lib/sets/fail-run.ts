@@ -1,8 +1,8 @@
 import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { failRun } from '../../lambdas/fail-run/contract.ts';
-import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import type { Storage } from '../storage/storage.ts';
 
 export class FailRun extends StepLambda<typeof failRun> {
   constructor(scope: Construct, storage: Storage) {

@@ -3,13 +3,13 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct } from 'constructs';
-import { getIdentitiesSecretName } from '../../src/core/deployed-names.ts';
+import type { CaptureSources } from '../../src/core/aws/capture-sources.ts';
+import { getIdentitiesSecretName } from '../../src/core/aws/deployed-names.ts';
 import { getComponentSecretName, PLACEHOLDER } from '../../src/core/sets/identities-secret.ts';
-import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
-import { acknowledge } from '../acknowledge.ts';
-import { addRolePermission, buildViaServiceCondition } from '../grants.ts';
-import { requireRetention } from '../require-retention.ts';
-import type { Storage } from '../storage.ts';
+import { acknowledge } from '../permissions/acknowledge.ts';
+import { addRolePermission, buildViaServiceCondition } from '../permissions/grants.ts';
+import { requireRetention } from '../storage/require-retention.ts';
+import type { Storage } from '../storage/storage.ts';
 
 /** Describes a Secrets Manager secret that holds a copy of one component's captured identities or keys. */
 interface SecretSpec {

@@ -2,10 +2,15 @@ import { Duration } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contract.ts';
-import { type CaptureSources, listRdsSources } from '../../src/core/snapshots/capture-sources.ts';
-import { addRolePermission } from '../grants.ts';
-import { allowDescribingKmsKeys, allowDescribingSources, buildRdsArns, hasDatabases } from '../rds-permissions.ts';
-import { StepLambda } from '../step-lambda.ts';
+import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
+import { addRolePermission } from '../permissions/grants.ts';
+import {
+  allowDescribingKmsKeys,
+  allowDescribingSources,
+  buildRdsArns,
+  hasDatabases,
+} from '../permissions/rds-permissions.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
 
 export interface PreflightProps {
   readonly network: string;

@@ -3,12 +3,12 @@ import type { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import type { Construct } from 'constructs';
 import { probe } from '../../lambdas/probe/contract.ts';
 import type { ProbeDeployment } from '../../src/config/aws/probes.ts';
-import { getProbeName } from '../../src/core/probe.ts';
-import { sha256 } from '../../src/io/digest.ts';
-import { requireApiRoutes } from '../api-routes.ts';
-import { formatArn } from '../grants.ts';
-import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { getProbeName } from '../../src/core/aws/probe.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
+import { requireApiRoutes } from '../network/api-routes.ts';
+import { formatArn } from '../permissions/grants.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import type { Storage } from '../storage/storage.ts';
 import { allowRdsLogins } from './rds-logins.ts';
 
 /** Lambda's Node.js runtimes keep Amazon's certificate authorities here, including those of RDS. */

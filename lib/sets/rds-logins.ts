@@ -1,7 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import { buildViaServicePattern } from '../../src/core/partitions.ts';
-import type { ProbedDatabase } from '../../src/core/probe.ts';
+import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
+import type { ProbedDatabase } from '../../src/core/aws/probe.ts';
 import {
   addRolePermission,
   allowReadingSecrets,
@@ -9,7 +9,7 @@ import {
   formatArn,
   isDefinedInApp,
   listRdsArns,
-} from '../grants.ts';
+} from '../permissions/grants.ts';
 
 /** Lets a probe, or the dump task of an archive, find these databases and log in to them. */
 export function allowRdsLogins(role: Role, databases: readonly ProbedDatabase[]): void {

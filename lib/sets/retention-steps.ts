@@ -2,14 +2,14 @@ import { Duration } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { listNodes } from '../../lambdas/list-nodes/contract.ts';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
-import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
-import { addRolePermission } from '../grants.ts';
-import { allowDeletingSnapshots, allowListingSnapshots } from '../rds-permissions.ts';
-import { StepLambda, type StepOf } from '../step-lambda.ts';
-import { getSigningEnvironment, type Storage } from '../storage.ts';
-import { DOCUMENTS } from '../vault-documents.ts';
-import { allowReadingDeletedHolds } from '../version-grants.ts';
+import { addRolePermission } from '../permissions/grants.ts';
+import { allowDeletingSnapshots, allowListingSnapshots } from '../permissions/rds-permissions.ts';
+import { StepLambda, type StepOf } from '../steps/step-lambda.ts';
+import { getSigningEnvironment, type Storage } from '../storage/storage.ts';
+import { DOCUMENTS } from '../storage/vault-documents.ts';
+import { allowReadingDeletedHolds } from '../storage/version-grants.ts';
 
 /** The Lambdas of the retention workflow, each with its own role. */
 export class RetentionSteps extends Construct {

@@ -5,9 +5,8 @@ import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
 import type { NodeName } from '../../src/core/names.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
-import { scheduleHourlyExecution } from '../schedule-starts.ts';
-import { createStateRefs } from '../state-ref.ts';
-import type { Storage } from '../storage.ts';
+import { scheduleHourlyExecution } from '../steps/schedule-starts.ts';
+import { createStateRefs } from '../steps/state-ref.ts';
 import {
   buildCatchAllProps,
   createMapState,
@@ -16,7 +15,8 @@ import {
   RDS_RETRY,
   VAULT_RETRY,
   Workflow,
-} from '../workflow-parts.ts';
+} from '../steps/workflow-parts.ts';
+import type { Storage } from '../storage/storage.ts';
 import { RetentionSteps } from './retention-steps.ts';
 
 /** The retention of a whole vault. It runs every hour, so that the next run finds room in the snapshot quota. */

@@ -13,8 +13,8 @@ import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import { getCheckedTimeOfDay, toCron } from '../../src/core/time/cron.ts';
 import { toRecordedSchedule } from '../../src/core/time/recorded-schedule.ts';
-import { acknowledge } from '../acknowledge.ts';
-import { addRolePermission, allowStartingExecutions, formatArn } from '../grants.ts';
+import { acknowledge } from '../permissions/acknowledge.ts';
+import { addRolePermission, allowStartingExecutions, formatArn } from '../permissions/grants.ts';
 
 /** A node with scheduled runs. `run` is their input without the slot. */
 export interface ScheduledNode {

@@ -2,20 +2,16 @@ import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { startCapture } from '../../lambdas/start-capture/contract.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
+import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../src/core/aws/capture-environment.ts';
+import { type CaptureSources, type DumpPlacements, listCaptureSecretArns } from '../../src/core/aws/capture-sources.ts';
 import { defineError } from '../../src/core/errors.ts';
-import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../src/core/snapshots/capture-environment.ts';
-import {
-  type CaptureSources,
-  type DumpPlacements,
-  listCaptureSecretArns,
-} from '../../src/core/snapshots/capture-sources.ts';
 import type { SharedServers } from '../../src/core/snapshots/turns.ts';
-import { listRecordPatterns } from '../../src/core/vault-folders.ts';
-import { requireApiRoutes } from '../api-routes.ts';
-import { addRolePermission, allowInvoking, allowReadingSecrets } from '../grants.ts';
-import { allowCreatingSnapshots, allowDescribingKmsKeys, buildRdsArns } from '../rds-permissions.ts';
-import { StepLambda } from '../step-lambda.ts';
-import type { Storage } from '../storage.ts';
+import { listRecordPatterns } from '../../src/core/storage/vault-folders.ts';
+import { requireApiRoutes } from '../network/api-routes.ts';
+import { addRolePermission, allowInvoking, allowReadingSecrets } from '../permissions/grants.ts';
+import { allowCreatingSnapshots, allowDescribingKmsKeys, buildRdsArns } from '../permissions/rds-permissions.ts';
+import { StepLambda } from '../steps/step-lambda.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { DumpTasks } from './dump-tasks.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
 import type { DatabaseProbe } from './probe.ts';

@@ -1,13 +1,13 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { WrittenUpgradingNodes } from '../../lambdas/claim-slot/contract.ts';
-import type { BackupNode } from '../../src/config/backup-nodes.ts';
-import { getProbeName } from '../../src/core/probe.ts';
+import type { BackupNode } from '../../src/config/sets/backup-nodes.ts';
+import type { CaptureSources } from '../../src/core/aws/capture-sources.ts';
+import { getProbeName } from '../../src/core/aws/probe.ts';
 import { mayHaveSuccessor } from '../../src/core/sets/generations.ts';
-import type { CaptureSources } from '../../src/core/snapshots/capture-sources.ts';
 import { formatRdsAddress, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { sha256 } from '../../src/io/digest.ts';
-import { allowInvoking, formatArn } from '../grants.ts';
-import type { Storage } from '../storage.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
+import { allowInvoking, formatArn } from '../permissions/grants.ts';
+import type { Storage } from '../storage/storage.ts';
 import { listProbedNodes } from './probe.ts';
 
 /** The nodes with several sequencers whose databases a probe reads. An archive uses the probe of its node in RDS. */

@@ -1,10 +1,10 @@
 import type { App, Stack } from 'aws-cdk-lib';
 import type { Config } from '../../src/config/schema.ts';
-import { createBackupStacks } from '../backup-stacks.ts';
+import { addRemarks } from '../app/remarks.ts';
 import { createSecondVaultStack } from '../copies/second-vault-stack.ts';
+import { allowDecryptingSecrets } from '../permissions/secret-keys.ts';
 import type { Settings } from '../props.ts';
-import { addRemarks } from '../remarks.ts';
-import { allowDecryptingSecrets } from '../secret-keys.ts';
+import { createBackupStacks } from './backup-stacks.ts';
 import { trackUsedKeys } from './unused-keys.ts';
 
 /** Every stack of a config, for this repository's app and for `createStacks` of `ledgerhold/cdk`. */

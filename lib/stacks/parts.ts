@@ -2,20 +2,20 @@ import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { PAGER_ONLY } from '../../src/config/aws/problems.ts';
 import type { Config } from '../../src/config/schema.ts';
-import type { getStackName } from '../../src/core/deployed-names.ts';
-import { buildBackupProps, buildChainProps } from '../backup-props.ts';
+import type { getStackName } from '../../src/core/aws/deployed-names.ts';
+import { addRemarks, toRemark } from '../app/remarks.ts';
 import { ChainBackup } from '../chain/backup.ts';
 import { buildDrillsProps, Drills } from '../drills/drills.ts';
 import { buildDrillTasksProps, DrillTasks } from '../drills/tasks.ts';
 import { listUntestedRemarks } from '../drills/untested.ts';
-import { GroupBackup, type GroupBackupProps } from '../group-backup.ts';
 import { MemberApi } from '../members/api.ts';
 import { Delivery } from '../members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
 import { UpgradedMemberApi } from '../members/upgraded-api.ts';
 import type { GrantContext } from '../operator/grants.ts';
-import { addRemarks, toRemark } from '../remarks.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
+import { buildBackupProps, buildChainProps } from './backup-props.ts';
+import { GroupBackup, type GroupBackupProps } from './group-backup.ts';
 
 /** A construct that can be added and removed alone, if it has a stack of its own. */
 export interface StackPart {

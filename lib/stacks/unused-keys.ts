@@ -1,9 +1,9 @@
 import { isPlaceholderSetting } from '../../src/config/for-deployment.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
-import { buildBackupProps } from '../backup-props.ts';
-import type { Remark } from '../remarks.ts';
-import { getSecondVaultLocation } from '../second-vault-location.ts';
+import type { Remark } from '../app/remarks.ts';
+import { getSecondVaultLocation } from '../storage/second-vault-location.ts';
+import { buildBackupProps } from './backup-props.ts';
 
 /** Whoever writes these expects them to work without a machine that runs `serve`. */
 const MISLEADING_KEY = /^(notify\.|secondVault\.|restoreTests$)/;

@@ -21,9 +21,9 @@ import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Trigger } from 'aws-cdk-lib/triggers';
 import { Construct } from 'constructs';
 import { buildSync } from 'esbuild';
-import { acknowledge } from '../acknowledge.ts';
-import { allowLogging } from '../grants.ts';
-import { allowVpcAttachment } from '../private-network.ts';
+import { allowVpcAttachment } from '../network/private-network.ts';
+import { acknowledge } from '../permissions/acknowledge.ts';
+import { allowLogging } from '../permissions/grants.ts';
 import type { ComponentProps } from '../props.ts';
 import { INSTANCES_CONTEXT } from './names.ts';
 

@@ -10,7 +10,7 @@ import { CloudWatchClient, DescribeAlarmsCommand } from '@aws-sdk/client-cloudwa
 import { paginateDescribeDBSnapshots, RDSClient } from '@aws-sdk/client-rds';
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import * as trial from '../../lib/trial/names.ts';
-import { CONFIG_OUTPUT, getIdentitiesSecretName, getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { CONFIG_OUTPUT, getIdentitiesSecretName, getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
 import { waitFor } from '../emulator/poll.ts';
 import { DemoStepFailed } from './errors.ts';
 import { loseAndRecover, openToyValidator } from './recovery.ts';

@@ -1,4 +1,4 @@
-import { tryParseJson } from '../../src/core/json.ts';
+import { tryParseJson } from '../../src/core/parsing/json.ts';
 import { runProgram } from '../../src/io/process/program.ts';
 import { DemoStepFailed } from './errors.ts';
 import { PROGRAM } from './prerequisites.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { formatRow } from '../../src/cli/demo/summary.ts';
 import { getExitCode } from '../../src/cli/exit-codes.ts';
 import { formatFailure } from '../../src/cli/render/failure.ts';
-import { formatCount } from '../../src/core/format-count.ts';
+import { formatCount } from '../../src/core/text/format-count.ts';
 import { prepareCdkApp } from '../emulator/cdk.ts';
 import { ACCOUNT, REGION, startMinistack } from '../emulator/ministack.ts';
 import { assertNothingDenied, runWatchdog } from './check-permissions.ts';

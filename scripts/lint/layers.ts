@@ -24,7 +24,7 @@ export const FEATURES = [
   'checks',
   'status',
   'doctor',
-  'report',
+  'reports',
   'prune',
   'serve',
   'console',
@@ -84,7 +84,11 @@ const LAYERS: readonly Layer[] = [
     imports: [...selectFolders('core', 'protocols', 'config'), ...KINDS],
     allowsPackage: isOrdinary,
   },
-  { files: `{${KINDS.join()}}`, imports: [...CORE, 'src/protocols/values.ts', ...KINDS], allowsPackage: isOrdinary },
+  {
+    files: `{${KINDS.join()}}`,
+    imports: [...CORE, 'src/protocols/schema/values.ts', ...KINDS],
+    allowsPackage: isOrdinary,
+  },
   {
     files: 'src/stores/**',
     imports: [...VAULT, ...selectFolders('stores', 'aws', 'local')],
@@ -147,7 +151,7 @@ const LAYERS: readonly Layer[] = [
     files: 'src/cli/**',
     imports: [
       ...selectFolders('cli', 'web', 'features', 'core', 'config', 'protocols'),
-      'src/io/{new-space,system/user}.ts',
+      'src/io/system/{new-space,user}.ts',
       ...KINDS,
     ],
     types: ['src/**'],
@@ -162,9 +166,9 @@ const LAYERS: readonly Layer[] = [
     imports: [
       ...CORE,
       'src/config/**',
-      'src/io/{age,digest}.ts',
-      'src/vault/lock-periods.ts',
-      'lambdas/{*/contract,deployed-chain}.ts',
+      'src/io/crypto/{age,digest}.ts',
+      'src/vault/layout/lock-periods.ts',
+      'lambdas/{*/contract,shared/deployed-chain}.ts',
       'lib/**',
     ],
     allowsPackage: (name) => isOrdinary(name) || isCdk(name),

@@ -1,5 +1,5 @@
-import { type BucketProtectionSettings, fetchBucketProtectionSettings, inspectLifecycle } from './bucket-state.ts';
 import { type BucketAddress, createS3ClientAndVaultOptions } from './open.ts';
+import { type BucketProtectionSettings, fetchBucketProtectionSettings, inspectLifecycle } from './s3/bucket-state.ts';
 
 /** Reads a bucket's ownership, versioning and Object Lock settings. Rejects like `fetchBucketProtectionSettings`. */
 export const fetchProtectionSettingsByAddress = (address: BucketAddress): Promise<BucketProtectionSettings> =>

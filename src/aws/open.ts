@@ -1,25 +1,25 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { S3Client } from '@aws-sdk/client-s3';
-import type { KmsKeyStatus } from '../core/kms.ts';
+import type { KmsKeyStatus } from '../core/aws/kms.ts';
+import { parseArnPartition } from '../core/aws/partitions.ts';
 import type { Destination } from '../core/members/delivery.ts';
 import type { BucketDestination } from '../core/members/destination.ts';
 import { getMemberPrefix } from '../core/names.ts';
-import type { LockPolicy } from '../core/object-lock.ts';
-import { parseArnPartition } from '../core/partitions.ts';
 import type { Clock, Encryption, Signer } from '../core/ports.ts';
+import type { LockPolicy } from '../core/storage/object-lock.ts';
 import type { Vault } from '../core/vault.ts';
-import { buildClientOptionsFor } from './arn-client.ts';
-import { createStsClient } from './assumed-role.ts';
-import { createKeyInspector } from './key-states.ts';
-import { createKmsEncryption } from './kms-envelope.ts';
-import { createKmsSigner } from './kms-signer.ts';
+import { buildClientOptionsFor } from './clients/arn-client.ts';
+import { createStsClient } from './clients/assumed-role.ts';
+import { withRenewedCredentials } from './clients/renew-credentials.ts';
+import { createProxyAwareRequestHandler } from './clients/request-handler.ts';
+import { createKeyInspector } from './kms/key-states.ts';
+import { createKmsEncryption } from './kms/kms-envelope.ts';
+import { createKmsSigner } from './kms/kms-signer.ts';
 import { createDeliveryClient, type DeliverySession } from './members/delivery-session.ts';
 import { createS3Destination } from './members/s3-destination.ts';
-import { createObjectLockResolver } from './object-lock.ts';
-import { withRenewedCredentials } from './renew-credentials.ts';
-import { createProxyAwareRequestHandler } from './request-handler.ts';
 import type { S3VaultOptions } from './s3/bucket.ts';
 import { createMemberS3Client, createS3Client, type S3Connection } from './s3/client.ts';
+import { createObjectLockResolver } from './s3/object-lock.ts';
 import { createS3Vault } from './s3/vault.ts';
 
 /** A bucket as written in the config. The SDK's default chain supplies credentials and Region if absent. */

@@ -1,6 +1,6 @@
-import { quoteShellArg, quoteShellPath } from '../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../core/text/shell-quote.ts';
 import type { BaseContext, CommandOptions } from '../features/shared/context.ts';
-import { resolveUserPath } from '../features/shared/paths.ts';
+import { resolveUserPath } from '../features/shared/system/paths.ts';
 import { readUserName } from '../io/system/user.ts';
 import { type CliContext, CONFIG_VARIABLE, DEFAULT_CONFIG } from './command.ts';
 import { LINE_EVERY_MS } from './render/progress.ts';

@@ -7,7 +7,7 @@ import {
   type VaultAccess,
   type VaultContext,
 } from '../features/shared/context.ts';
-import { RehearsalOnly } from '../features/shared/rehearsal.ts';
+import { RehearsalOnly } from '../features/shared/requests/rehearsal.ts';
 import { createBaseContext } from './base-context.ts';
 import { type CliContext } from './command.ts';
 

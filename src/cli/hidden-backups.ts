@@ -8,7 +8,7 @@ export async function warnOfHiddenBackups(cli: CliContext, access: VaultAccess, 
   const explain = async () => {
     const ctx = await loadVaultContext({ ...cli, warn: () => {} }, access);
     if ((await ctx.openVault()).versions === undefined) return undefined;
-    return (await import('../features/shared/losses.ts')).explainMissingBackups(ctx, hasFailed);
+    return (await import('../features/shared/inventory/losses.ts')).explainMissingBackups(ctx, hasFailed);
   };
   // The command has reported a wrong config or address itself.
   const text = await explain().catch(ignoreError(LedgerholdError));

@@ -1,6 +1,6 @@
 import { type Command, CommanderError } from 'commander';
 import type { VaultAccess } from '../features/shared/context.ts';
-import { Interrupted, type TerminationSignal } from '../features/shared/interrupted.ts';
+import { Interrupted, type TerminationSignal } from '../features/shared/errors/interrupted.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
 import { type ExitCode, getExitCode } from './exit-codes.ts';
@@ -52,7 +52,7 @@ async function executeCommand(args: readonly string[], deps: CliDeps, signal: Ab
     async (parsed, handler) => {
       flags = parsed;
       if (parsed.stack !== undefined) {
-        const { fetchStackConfig } = await import('../features/shared/stack-config.ts');
+        const { fetchStackConfig } = await import('../features/shared/aws/stack-config.ts');
         flags = { ...parsed, config: await fetchStackConfig(parsed.stack, deps) };
       }
       const ask = flags.json ? undefined : deps.createAsk?.(signal);

@@ -8,7 +8,7 @@ import { awaitsTakeOver } from './aws/second-account.ts';
 import { isChainNode } from './order.ts';
 import { parseConfig } from './parse.ts';
 import type { Config } from './schema.ts';
-import { type PathProblem, parseWithSourceMap } from './source-map.ts';
+import { type PathProblem, parseWithSourceMap } from './yaml/source-map.ts';
 
 /** Placeholders for what a deployment does not need, because a stack creates its own vault and keys. */
 const UNUSED_BY_STACKS = { vault: { folder: '.' }, signing: { kms: 'unread' }, encryption: 'none' };

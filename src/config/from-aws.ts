@@ -1,4 +1,4 @@
-import type { AwsEnvironment } from '../core/executions.ts';
+import type { AwsEnvironment } from '../core/aws/executions.ts';
 import { listNonDatabaseComponents } from '../protocols/registry.ts';
 import type { AnyNode, EthereumNode, RpcNode, Secret } from './nodes.ts';
 import { isChainNode } from './order.ts';

@@ -1,13 +1,13 @@
 import * as z from 'zod';
-import type { EthereumNode } from '../protocols/ethereum/schema.ts';
 import { ledgers } from '../protocols/ledgers.ts';
-import type { SetNode } from '../protocols/node-schema.ts';
+import type { EthereumNode } from '../protocols/schema/chain-node.ts';
+import type { SetNode } from '../protocols/schema/node-schema.ts';
 
-export type { RpcNode } from '../protocols/ethereum/rpc-schema.ts';
-export type { EthereumNode } from '../protocols/ethereum/schema.ts';
-export type { PostgresConfig, VpcPlacement } from '../protocols/node-fields.ts';
-export type { ComponentConfig, DeploymentConfig, SetNode } from '../protocols/node-schema.ts';
-export type { Secret } from '../protocols/values.ts';
+export type { EthereumNode } from '../protocols/schema/chain-node.ts';
+export type { PostgresConfig, VpcPlacement } from '../protocols/schema/node-fields.ts';
+export type { ComponentConfig, DeploymentConfig, SetNode } from '../protocols/schema/node-schema.ts';
+export type { RpcNode } from '../protocols/schema/rpc-node.ts';
+export type { Secret } from '../protocols/schema/values.ts';
 
 /** A node of any ledger. Fields that only one ledger has are read only by that ledger's functions. */
 export type AnyNode = SetNode | EthereumNode;

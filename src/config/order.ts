@@ -4,15 +4,15 @@ import type { Run } from '../core/sets/run.ts';
 import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
 import type { Protocol } from '../protocols/protocol.ts';
 import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
+import { listChainCompanionNodes } from './chain/payloads.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
-import { listChainCompanionNodes } from './payloads.ts';
-import type { Path, PathProblem } from './source-map.ts';
 import {
   type ConfiguredComponent,
   findQuiescedDatabasesWithoutPositions,
   findTopologyProblems,
   getQuiesceStatus,
-} from './topology.ts';
+} from './sections/topology.ts';
+import type { Path, PathProblem } from './yaml/source-map.ts';
 
 /** Converts a configured component to the form used in a run's input. */
 export const toRunComponent = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({

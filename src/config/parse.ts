@@ -1,15 +1,15 @@
 import type * as z from 'zod';
 import { LedgerholdError } from '../core/errors.ts';
-import { formatCount } from '../core/format-count.ts';
-import { isObject } from '../core/json.ts';
-import { addArchiveNodes } from './archives.ts';
+import { isObject } from '../core/parsing/json.ts';
+import { formatCount } from '../core/text/format-count.ts';
 import { findArchiveProblems } from './aws/archive-problems.ts';
-import { describeSizeLimitIssue } from './bounds.ts';
-import { findHistoryProblems } from './history.ts';
 import { findNodeListProblems } from './order.ts';
-import { createProblem, MAX_PROBLEMS, MISSING, toProblems } from './problems.ts';
+import { findHistoryProblems } from './retention/history.ts';
 import { Config } from './schema.ts';
-import { type ConfigProblem, type PathProblem, parseWithSourceMap } from './source-map.ts';
+import { addArchiveNodes } from './sets/archives.ts';
+import { describeSizeLimitIssue } from './yaml/bounds.ts';
+import { createProblem, MAX_PROBLEMS, MISSING, toProblems } from './yaml/problems.ts';
+import { type ConfigProblem, type PathProblem, parseWithSourceMap } from './yaml/source-map.ts';
 
 /** The config is invalid. Has its problems, in the order of the file. */
 export class ConfigInvalid extends LedgerholdError {

@@ -1,6 +1,6 @@
 import { ConfigInvalid } from './parse.ts';
-import { createProblem } from './problems.ts';
-import { type ConfigProblem, type Path, parseWithSourceMap } from './source-map.ts';
+import { createProblem } from './yaml/problems.ts';
+import { type ConfigProblem, type Path, parseWithSourceMap } from './yaml/source-map.ts';
 
 /** How the examples mark a value to replace, such as `put-your-host-here` or `PUT_YOUR_VARIABLE_HERE`. */
 const MARKED = String.raw`\bput[-_](?:your|the|a)[-_][\w-]+[-_]here\b`;

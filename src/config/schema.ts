@@ -1,22 +1,22 @@
 import * as z from 'zod';
-import { getSecondVaultRoleName } from '../core/deployed-names.ts';
+import { getSecondVaultRoleName } from '../core/aws/deployed-names.ts';
+import { KEY_ARN, REGION_NAME } from '../core/aws/partitions.ts';
+import { RolePath } from '../core/aws/role-path.ts';
 import { DrillTaskSize } from '../core/drills/task.ts';
 import { NetworkName } from '../core/names.ts';
-import { KEY_ARN, REGION_NAME } from '../core/partitions.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
-import { RolePath } from '../core/role-path.ts';
-import { listOwnFiles } from '../protocols/ethereum/schema.ts';
-import { Objectives } from '../protocols/objectives.ts';
-import { Retention } from '../protocols/retention.ts';
-import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/values.ts';
+import { listOwnFiles } from '../protocols/schema/chain-node.ts';
+import { Objectives } from '../protocols/schema/objectives.ts';
+import { Retention } from '../protocols/schema/retention.ts';
+import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/schema/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
 import { AwsAccount, Days, EncryptionSetting, ObjectLockSettings, S3Settings } from '../stores/s3/kind.ts';
-import { findEncryptionProblems, inheritEncryption } from './bucket-encryption.ts';
-import { ConsoleConfig } from './console.ts';
 import { Node } from './nodes.ts';
-import { explainAwsUnsupported } from './not-on-aws.ts';
 import { isChainNode } from './order.ts';
-import { Smtp } from './smtp.ts';
+import { findEncryptionProblems, inheritEncryption } from './sections/bucket-encryption.ts';
+import { ConsoleConfig } from './sections/console.ts';
+import { explainAwsUnsupported } from './sections/not-on-aws.ts';
+import { Smtp } from './sections/smtp.ts';
 
 const Region = z.string().regex(REGION_NAME, { error: 'write a Region, such as eu-central-1' });
 

@@ -1,7 +1,7 @@
 import { defineError } from './errors.ts';
 import type { Sha256 } from './names.ts';
 import type { Clock } from './ports.ts';
-import { type ColdKey, describeColdKeys, explainThaw, type Thaw } from './thaw.ts';
+import { type ColdKey, describeColdKeys, explainThaw, type Thaw } from './storage/thaw.ts';
 
 /** One object in a vault. `size` in bytes. */
 export interface StoredObject {
@@ -29,7 +29,7 @@ export interface ReadOptions {
 
 /**
  * The bucket or folder that stores all backups. Keys are relative, have `/` between segments, only printable ASCII, and
- * no `.` or `..` segments; any other key is `InvalidKey` (`src/vault/keys.ts`). No key is also the folder of others (`a`
+ * no `.` or `..` segments; any other key is `InvalidKey` (`src/vault/layout/keys.ts`). No key is also the folder of others (`a`
  * beside `a/b`), because file systems do not allow that. Every method rejects with `VaultUnavailable` if the store
  * cannot be reached or refuses us, and with other errors only where stated here. Reading a cold object rejects with the
  * subclass `ColdObject`.

@@ -1,4 +1,4 @@
-import type { LedgerOnAws } from './ledger.ts';
+import type { LedgerOnAws } from './contracts/ledger.ts';
 import * as listed from './lists/on-aws.ts';
 
 const ledgers: readonly LedgerOnAws[] = Object.values(listed);

@@ -1,7 +1,7 @@
 import { cantonLedger } from './canton/ledger.ts';
 import { cantonUsersLedger } from './canton-users/ledger.ts';
+import type { Ledger } from './contracts/ledger.ts';
 import { ethereumLedger } from './ethereum/ledger.ts';
-import type { Ledger } from './ledger.ts';
 import { lightningLedger } from './lightning/ledger.ts';
 import { multichainLedger } from './multichain/ledger.ts';
 import { spliceLedger } from './splice/ledger.ts';

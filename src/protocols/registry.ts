@@ -1,9 +1,9 @@
-import type { Fetched } from './fetched.ts';
-import type { Ledger, SetLedger } from './ledger.ts';
+import type { Fetched } from './contracts/fetched.ts';
+import type { Ledger, SetLedger } from './contracts/ledger.ts';
 import { ledgers } from './ledgers.ts';
-import type { SetNode } from './node-schema.ts';
 import { requireByName, UnknownProtocol } from './orderings.ts';
 import type { Protocol } from './protocol.ts';
+import type { SetNode } from './schema/node-schema.ts';
 
 /** Finds a ledger by the `protocol` of a node. Throws `UnknownProtocol`. */
 export const getLedger = (name: string): Ledger => requireByName(ledgers, name);

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import pLimit from 'p-limit';
 import { defineError, getErrorMessage, ignoreError, LedgerholdError } from '../core/errors.ts';
-import { normalizeServerUrl } from '../core/normalize-url.ts';
+import { normalizeServerUrl } from '../core/parsing/normalize-url.ts';
 import {
   ColdObject,
   KeyTaken,
@@ -12,11 +12,11 @@ import {
   VaultUnavailable,
   VaultUnfit,
 } from '../core/vault.ts';
-import { hashStream } from '../io/hash-stream.ts';
-import { awaitAnswer, awaitEachAnswer, listErrorCodes, retryDuringOutage } from '../io/outages.ts';
-import { withAbortSignal } from '../vault/blocks.ts';
-import { readSmallObject } from '../vault/get-small.ts';
-import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/keys.ts';
+import { awaitAnswer, awaitEachAnswer, listErrorCodes, retryDuringOutage } from '../io/async/outages.ts';
+import { hashStream } from '../io/crypto/hash-stream.ts';
+import { readSmallObject } from '../vault/access/get-small.ts';
+import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/layout/keys.ts';
+import { withAbortSignal } from '../vault/transfer/blocks.ts';
 import type { RangeRequest, RangeResponse, RangeSource } from '../vault/transfer/range-source.ts';
 import { readInRanges } from '../vault/transfer/read-ranges.ts';
 import { startStallTimer } from '../vault/transfer/stall-timer.ts';

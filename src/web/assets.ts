@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { html } from 'hono/html';
-import { PACKAGE_ROOT } from '../features/shared/package-root.ts';
+import { PACKAGE_ROOT } from '../features/shared/system/package-root.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
 
 /** The page's files by path. No part of a request is ever used as a file name. */

@@ -11,7 +11,7 @@ import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
 import { planRestore } from '../../src/features/restore/plan/plan.ts';
 import type { ServerProcess } from '../../src/io/postgres/servers/process.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';
 import {

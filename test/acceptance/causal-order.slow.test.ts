@@ -10,11 +10,11 @@ import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-end
 import { Fence, Slot } from '../../src/core/names.ts';
 import { Captured } from '../../src/core/sets/receipts.ts';
 import { buildBackupRunInput } from '../../src/features/shared/nodes.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { splice } from '../../src/protocols/splice/splice.ts';
-import { getAttemptPrefix } from '../../src/vault/layout.ts';
+import { getAttemptPrefix } from '../../src/vault/layout/layout.ts';
 import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { getCanonicalRecords, readHistory } from '../../src/vault/chain/history.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';

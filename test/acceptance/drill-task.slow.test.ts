@@ -7,7 +7,7 @@ import { App } from 'aws-cdk-lib';
 import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { parseConfigForCdkDeploy } from '../../src/config/for-deployment.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
-import { generateAgeIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { createFakeRds } from '../fakes/snapshots/rds.ts';
 import { createLoopbackCertificate } from '../support/certificate.ts';
 import { waitForResult } from '../support/cli/fixture.ts';

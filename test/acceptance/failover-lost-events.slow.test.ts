@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { FailoverPlan } from '../../src/core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
-import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../support/postgres/standby.ts';
 import { describeWithPostgres } from '../support/postgres.ts';

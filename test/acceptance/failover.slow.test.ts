@@ -9,7 +9,7 @@ import type { FailoverPlan } from '../../src/core/replication/failover-plan.ts';
 import { planFailover } from '../../src/features/restore/failover/failover.ts';
 import { FailoverJson, toFailoverJson } from '../../src/features/restore/failover/json.ts';
 import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
-import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';
 import { assertMatchesSchema } from '../support/json-result.ts';

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createFolderVault } from '../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
 import { findNewestManifest } from '../../src/vault/sets/newest.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { type CliFixture, runJson, startCliFixture, waitForResult } from '../support/cli/fixture.ts';

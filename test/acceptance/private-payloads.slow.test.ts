@@ -3,12 +3,12 @@ import type { Client } from 'pg';
 import { ComponentName, Fence, NetworkName, Slot } from '../../src/core/names.ts';
 import type { Artifact } from '../../src/core/sets/receipts.ts';
 import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
-import { noEncryption } from '../../src/io/no-encryption.ts';
+import { noEncryption } from '../../src/io/crypto/no-encryption.ts';
 import { summarizeDump } from '../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { tessera } from '../../src/protocols/tessera/tessera.ts';
-import { openDecodedArtifactStream } from '../../src/vault/artifact.ts';
-import { getAttemptPrefix, getChainFileKey } from '../../src/vault/layout.ts';
+import { getAttemptPrefix, getChainFileKey } from '../../src/vault/layout/layout.ts';
+import { openDecodedArtifactStream } from '../../src/vault/transfer/artifact.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { collect } from '../support/bytes.ts';
 import {

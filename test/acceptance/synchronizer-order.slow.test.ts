@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
+import { createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { canton } from '../../src/protocols/canton/canton.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';

@@ -9,7 +9,7 @@ import { runSetBackupLocally } from '../../src/features/backup/run-backup.ts';
 import { requireNamedOrOnlyNode } from '../../src/features/shared/config.ts';
 import { prepareSetNode } from '../../src/features/shared/nodes.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { type CliOptions, runCli } from '../support/cli/cli.ts';
 import { loadTestContext } from '../support/context.ts';

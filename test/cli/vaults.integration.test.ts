@@ -5,7 +5,7 @@ import { describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { UsageError } from '../../src/features/shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../src/features/shared/vaults.ts';
-import { FORMAT_KEY } from '../../src/vault/layout.ts';
+import { FORMAT_KEY } from '../../src/vault/layout/layout.ts';
 import { captureRejection } from '../support/errors.ts';
 import { describeWithMount, withSmallDisk } from '../support/small-disk.ts';
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { findAwsProblems } from '../../src/config/aws/problems.ts';
 import { ConfigInvalid, parseConfig } from '../../src/config/parse.ts';
-import type { ConfigProblem } from '../../src/config/source-map.ts';
+import type { ConfigProblem } from '../../src/config/yaml/source-map.ts';
 
 const example = (name: string) =>
   readFileSync(new URL(`../../examples/${name}/ledgerhold.yaml`, import.meta.url), 'utf8');

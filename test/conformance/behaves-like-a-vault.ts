@@ -8,7 +8,7 @@ import {
   type Vault,
   type VaultJanitor,
 } from '../../src/core/vault.ts';
-import { InvalidKey } from '../../src/vault/keys.ts';
+import { InvalidKey } from '../../src/vault/layout/keys.ts';
 import { generateNoise, splitIntoChunks } from '../support/bytes.ts';
 
 export interface VaultUnderTest {

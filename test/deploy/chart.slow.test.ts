@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Ajv } from 'ajv';
 import { parse, stringify } from 'yaml';
 import { parseConfig } from '../../src/config/parse.ts';
-import { generateAgeIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { CHART, findResource, type Resource, renderChart } from '../support/deploy/chart.ts';
 import { readImage } from '../support/deploy/container.ts';
 import { describeWithPrograms } from '../support/deploy/describe.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import { buildNextEncryptedEntry } from '../../src/features/lightning/vault/log.ts';
-import { createAgeEncryption, generateAgeIdentity } from '../../src/io/age.ts';
-import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
+import { createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 
 test('Lightning database changes in the vault can be verified with openssl, as documented', async () => {

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../src/io/age.ts';
+import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { deriveNodeId } from '../../src/protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
 import { OtherDisk } from '../fakes/lightning/other-disk.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import * as limits from '../../src/core/input-limits.ts';
+import * as limits from '../../src/core/parsing/input-limits.ts';
 import { MAX_WINDOW_BYTES } from '../../src/io/compression/zstd-frames.ts';
 import { MAX_BLOCK_BYTES } from '../../src/protocols/ethereum/blocks/splitter.ts';
 import { MAX_ERA_BLOCKS } from '../../src/protocols/ethereum/files/accumulator.ts';

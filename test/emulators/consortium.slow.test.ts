@@ -23,8 +23,8 @@ import {
   getDeliveryDispatchMachineName,
   getDrillTaskMachineName,
   getMemberDeliveryMachineName,
-} from '../../src/core/deployed-names.ts';
-import { sha256 } from '../../src/io/digest.ts';
+} from '../../src/core/aws/deployed-names.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../fakes/chain/ethereum-node.ts';
 import { startClique } from '../support/chain/clique.ts';
 import { describeWithGeth, type GethNode, runGeth, waitForBlock } from '../support/chain/geth.ts';

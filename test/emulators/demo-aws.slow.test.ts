@@ -37,7 +37,7 @@ import { saveLogs } from '../../scripts/demo-aws/logs.ts';
 import type { Deployment } from '../../scripts/demo-aws/pipeline.ts';
 import { createDatabase } from '../../scripts/emulator/rds.ts';
 import { listSchedules } from '../../scripts/emulator/scheduler.ts';
-import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
 import { DRILL_TAG } from '../../src/core/drills/copies.ts';
 import { watchStack } from '../support/alarms/watched-network.ts';
 import { PROGRAM, type ProgramResult, waitForResult } from '../support/cli/fixture.ts';

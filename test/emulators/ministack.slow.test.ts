@@ -10,7 +10,7 @@ import { HeadBucketCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { assertNothingDenied, runWatchdog } from '../../scripts/demo-aws/check-permissions.ts';
 import { createSchedule, toSlot } from '../../src/core/time/schedule.ts';
-import { readLatestLease } from '../../src/vault/leases.ts';
+import { readLatestLease } from '../../src/vault/records/leases.ts';
 import { createWatchedNetwork } from '../support/alarms/watched-network.ts';
 import { buildRunRequest, type DeployedNetwork, deployNetwork } from '../support/emulators/deployed-network.ts';
 import { listVaultKeys, verifyBucketVault, verifyFolderCopy } from '../support/emulators/deployed-vault.ts';

@@ -10,7 +10,7 @@ import { promoteIdentities } from '../../lambdas/promote-identities/contract.ts'
 import { sealManifest } from '../../lambdas/seal-manifest/contract.ts';
 import { startCapture } from '../../lambdas/start-capture/contract.ts';
 import { NotInLambda } from '../../src/aws/sets/deployed-captures.ts';
-import { type AllowedMachine, parseAllowedMachine } from '../../src/core/allowed-asl.ts';
+import { type AllowedMachine, parseAllowedMachine } from '../../src/core/aws/allowed-asl.ts';
 import { Ticket } from '../../src/core/sets/run.ts';
 import { type AnyStep, parseStepInput, toCamelCase } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';

@@ -10,8 +10,8 @@ import {
 } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { getBackupMachineName } from '../../src/core/deployed-names.ts';
-import { buildStateMachineArn } from '../../src/core/executions.ts';
+import { getBackupMachineName } from '../../src/core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '../../src/core/aws/executions.ts';
 import { RunRequest } from '../../src/core/sets/run.ts';
 import { makeNetwork } from '../fakes/multichain/network.ts';
 import { type MockMultiChainNode, startNode } from '../fakes/multichain/node.ts';
@@ -98,7 +98,7 @@ describeWithEmulator('ministack', 'a MultiChain backup, on an emulator that enfo
     expect(await network.run({ run: runAt('2026-11-24T17:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
   });
 
-  /** `docs/deploy.md`, "Nodes that come back or move", with its commands. The gate has lib/retained.slow.test.ts. */
+  /** `docs/deploy.md`, "Nodes that come back or move", with its commands. The gate has lib/stacks/retained.slow.test.ts. */
   testInLongRun(
     'a node keeps its Secrets Manager secret and backups when moved to another stack, or removed and re-added',
     async () => {

@@ -6,7 +6,7 @@ import { ListBucketsCommand } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createDatabase } from '../../scripts/emulator/rds.ts';
 import { createS3Client } from '../../src/aws/s3/client.ts';
-import { getSnapshotPrefix } from '../../src/core/deployed-names.ts';
+import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
 import { BIN, describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 

@@ -8,9 +8,9 @@ import {
   type Vault,
   type VaultJanitor,
 } from '../../src/core/vault.ts';
-import { splitIntoBlocks } from '../../src/vault/blocks.ts';
-import { clampToHalfOpenRange, readSmallObject } from '../../src/vault/get-small.ts';
-import { assertValidKey, assertValidPrefix } from '../../src/vault/keys.ts';
+import { clampToHalfOpenRange, readSmallObject } from '../../src/vault/access/get-small.ts';
+import { assertValidKey, assertValidPrefix } from '../../src/vault/layout/keys.ts';
+import { splitIntoBlocks } from '../../src/vault/transfer/blocks.ts';
 
 /** An in-memory `Vault`. Tests can corrupt its contents through `objects`. */
 export class MemoryVault implements Vault, VaultJanitor {

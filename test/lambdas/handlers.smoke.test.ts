@@ -3,7 +3,7 @@ import { App, Stack } from 'aws-cdk-lib';
 import { DatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import { createVaultPorts } from '../../lambdas/vault-ports.ts';
 import { Ledgerhold } from '../../lib/cdk.ts';
-import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { createFakeRds, type FakeRds } from '../fakes/snapshots/rds.ts';

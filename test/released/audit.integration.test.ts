@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { auditVault } from '../../src/vault/audit/audit.ts';
 import { type AuditPlace, readAuditRecord } from '../../src/vault/audit/records.ts';
-import { resolveTrustedKeys } from '../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { getTimeAfterReleases, RELEASES, unpackRelease } from '../support/released.ts';
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { DEMO_FILES } from '../../src/cli/demo/setup.ts';
-import { createFolderVault } from '../../src/local/folder-vault.ts';
-import { readManifest } from '../../src/vault/manifests.ts';
+import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
+import { readManifest } from '../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../src/vault/sets/expire.ts';
 import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
@@ -77,7 +77,7 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd:
     }
     const script = `
       import { run } from './lambdas/prune-copies/run.ts';
-      import { createFolderVault } from './src/local/folder-vault.ts';
+      import { createFolderVault } from './src/local/folder/folder-vault.ts';
       await run({}, {
         network: 'toy-net',
         vault: createFolderVault(${JSON.stringify(folder)}),

@@ -8,7 +8,7 @@ import { CloudAssembly } from 'aws-cdk-lib/cx-api';
 import { parse } from 'yaml';
 import { MemberBucket } from '../../lib/cdk.ts';
 import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
-import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
 import { listCdkItems, listOutputItems } from '../../scripts/public-interface.ts';
 import { parseConfig } from '../../src/config/parse.ts';
 import type { Config } from '../../src/config/schema.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { expect, test } from '@jest/globals';
 import { startThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { createTempFolder } from '../support/chain/geth.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';

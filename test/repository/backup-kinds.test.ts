@@ -14,7 +14,7 @@ const SIGNS = [
 const OWNERS = [
   'src/core/kinds/*',
   // Takes, copies and tests RDS snapshots.
-  '{src/{core,aws}/snapshots/*,src/vault/copies/*,lambdas/{drill-*,drill-*/*,watch-copies/*}}',
+  '{src/{core,aws}/snapshots/*,src/{core,vault}/copies/*,lambdas/{shared/drill-*,drill-*/*,watch-copies/*}}',
   // Tells the two forms of a dump apart, and the two of a volume.
   '{src/io/postgres/**,src/features/restore/{shared/open-artifact.ts,drill/servers.ts,kinds/volume/*}}',
 ];

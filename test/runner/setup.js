@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { expect } from '@jest/globals';
-import { setProcessProxy } from '../../src/io/process-proxy.ts';
+import { setProcessProxy } from '../../src/io/http/process-proxy.ts';
 
 // The last command of another file may have set one.
 setProcessProxy(undefined);

@@ -9,13 +9,13 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/g
 import { parse, stringify } from 'yaml';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { DAY_MS } from '../../src/core/time/day.ts';
-import { generateAgeIdentity } from '../../src/io/age.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
+import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
-import { splitShellWords } from '../../src/io/postgres/shell-words.ts';
-import { getManifestKey } from '../../src/vault/layout.ts';
-import { listKeys } from '../../src/vault/listing.ts';
-import { readManifest } from '../../src/vault/manifests.ts';
+import { splitShellWords } from '../../src/io/process/shell-words.ts';
+import { listKeys } from '../../src/vault/access/listing.ts';
+import { getManifestKey } from '../../src/vault/layout/layout.ts';
+import { readManifest } from '../../src/vault/logs/manifests.ts';
 import { type CliResult, runCli } from '../support/cli/cli.ts';
 import {
   isLockingServerInstalled,

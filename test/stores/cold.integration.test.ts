@@ -7,7 +7,7 @@ import { catchLedgerholdError } from '../../src/core/errors.ts';
 import { openStore as openAzure } from '../../src/stores/azure/open.ts';
 import type { S3Settings } from '../../src/stores/s3/kind.ts';
 import { openStore } from '../../src/stores/s3/open.ts';
-import { assertThawed, isListedAlike, withResolvedTiers } from '../../src/vault/cold.ts';
+import { assertThawed, isListedAlike, withResolvedTiers } from '../../src/vault/access/cold.ts';
 import { type ColdS3, startColdS3 } from '../fakes/aws/cold-s3.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
 import { serve } from '../support/loopback.ts';

@@ -6,14 +6,14 @@ import { DeleteObjectCommand, PutObjectCommand, PutObjectRetentionCommand } from
 import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { createS3BucketContext } from '../../src/aws/s3/bucket.ts';
 import { readLock } from '../../src/aws/s3/versions.ts';
-import { Assessment } from '../../src/core/findings.ts';
-import type { LockSettings } from '../../src/core/object-lock.ts';
+import { Assessment } from '../../src/core/checks/findings.ts';
+import type { LockSettings } from '../../src/core/storage/object-lock.ts';
 import type { StoredLock } from '../../src/core/vault.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { S3Settings } from '../../src/stores/s3/kind.ts';
 import { openStore } from '../../src/stores/s3/open.ts';
-import { viewVaultAsOf } from '../../src/vault/as-of.ts';
-import { listKeys } from '../../src/vault/listing.ts';
+import { viewVaultAsOf } from '../../src/vault/access/as-of.ts';
+import { listKeys } from '../../src/vault/access/listing.ts';
 import { openFakeSite } from '../support/checks/site.ts';
 import { type LockingServer, startLockingServer } from '../support/emulators/locked-bucket.ts';
 import { isInstalled } from '../support/emulators/stores.ts';

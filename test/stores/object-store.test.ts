@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
-import { withOutageWaits } from '../../src/io/outages.ts';
+import { withOutageWaits } from '../../src/io/async/outages.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../../src/stores/object-store.ts';
 import type { RangeRequest } from '../../src/vault/transfer/range-source.ts';
 

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from '@jest/globals';
 import { openStore, openVault } from '../../src/features/shared/vaults.ts';
-import { withOutageWaits } from '../../src/io/outages.ts';
+import { withOutageWaits } from '../../src/io/async/outages.ts';
 import { getBucketSettings, withBucketSettings } from '../../src/stores/kinds.ts';
 import { isInstalled, STORE_SERVERS, startStoreServer } from '../support/emulators/stores.ts';
 import { startOutageProxy } from '../support/outage-proxy.ts';

@@ -1,4 +1,4 @@
-import type { Checkpoint } from '../../src/core/checkpoint.ts';
+import type { Checkpoint } from '../../src/core/verify/checkpoint.ts';
 import type { Checkpoints } from '../../src/vault/verify/checkpoint.ts';
 
 /** Keeps the first checkpoint in memory. */

@@ -1,7 +1,7 @@
 import { toCanonicalBytes } from '../../src/core/canonical.ts';
 import type { Signer } from '../../src/core/ports.ts';
-import { sha256 } from '../../src/io/digest.ts';
-import { getSignatureKey } from '../../src/vault/layout.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
+import { getSignatureKey } from '../../src/vault/layout/layout.ts';
 
 export type Objects = Map<string, Uint8Array>;
 

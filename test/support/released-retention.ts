@@ -1,7 +1,7 @@
 // The rules of 0.6.0, as the oracle for the policies that it accepts. Never change what they compute.
 
+import type { BackupCopy } from '../../src/core/copies/copy-retention.ts';
 import type { PeriodNames } from '../../src/core/sets/retention-policy.ts';
-import type { BackupCopy } from '../../src/core/snapshots/copy-retention.ts';
 import { isInFuture } from '../../src/core/time/future.ts';
 import type { RetainableSet, RetentionGuards } from './decision/policy.ts';
 

@@ -1,8 +1,8 @@
 import { App } from 'aws-cdk-lib';
 import type { Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../lib/backup-stacks.ts';
 import { createSecondVaultStack } from '../../lib/copies/second-vault-stack.ts';
-import { UNBUNDLED } from '../../lib/step-lambda.ts';
+import { createBackupStacks } from '../../lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
 import { Config } from '../../src/config/schema.ts';
 
 export const S3 = { bucket: 'acme-second', region: 'eu-west-1', account: '222222222222' };

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import type { HealthFinding } from '../../src/core/findings.ts';
+import type { HealthFinding } from '../../src/core/checks/findings.ts';
 import { Action } from '../../src/features/console/contract.ts';
 import { groupByCause, toConsoleAction } from '../../src/web/page/findings.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { ConsoleConfig } from '../../src/config/console.ts';
+import { ConsoleConfig } from '../../src/config/sections/console.ts';
 import { createIdentityProvider } from '../../src/features/console/people.ts';
 import { createConsoleApp } from '../../src/web/app.ts';
 import { createOidcSignIn } from '../../src/web/oidc-sign-in.ts';

@@ -1,9 +1,9 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { BackupKeyGone } from '../../core/drills/ports.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { createDeployedDecryption } from '../kms-age.ts';
-import { createKmsUnwrapper } from '../kms-envelope.ts';
-import { KmsKeyUnusable } from '../kms-errors.ts';
+import { createDeployedDecryption } from '../kms/kms-age.ts';
+import { createKmsUnwrapper } from '../kms/kms-envelope.ts';
+import { KmsKeyUnusable } from '../kms/kms-errors.ts';
 
 /** KMS errors for a key that nobody can decrypt with: it is disabled, pending deletion or deleted. */
 const KEY_GONE_ERRORS = ['DisabledException', 'KMSInvalidStateException', 'NotFoundException'];

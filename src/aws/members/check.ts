@@ -8,8 +8,8 @@ import { validateSubmittedBucket } from '../../core/members/bucket-names.ts';
 import { type Deliverable, MemberRefused, MemberUnavailable, type Stored } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
-import { toByteStream } from '../../io/chunks.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { toByteStream } from '../../io/streams/chunks.ts';
 import type { S3Bucket } from '../s3/bucket.ts';
 import { getHttpStatus } from '../s3/errors.ts';
 import {

@@ -1,8 +1,8 @@
 import type { S3Client } from '@aws-sdk/client-s3';
 import { AssumeRoleCommand, type STSClient } from '@aws-sdk/client-sts';
+import { buildViaServicePattern, parseArnPartition } from '../../core/aws/partitions.ts';
 import { DeliveryRoleUnusable } from '../../core/members/delivery.ts';
-import { buildViaServicePattern, parseArnPartition } from '../../core/partitions.ts';
-import { type Credentials, extractCredentials } from '../assumed-role.ts';
+import { type Credentials, extractCredentials } from '../clients/assumed-role.ts';
 import { createMemberS3Client } from '../s3/client.ts';
 import { CANARY_PREFIX, getKeyOutsidePrefix } from './check.ts';
 import type { BucketInfo } from './faults.ts';

@@ -1,6 +1,6 @@
 import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
-import { withRetry } from '../../io/retry.ts';
+import { withRetry } from '../../io/async/retry.ts';
 import { getHttpStatus, hasErrorName, isS3OrNetworkError } from '../s3/errors.ts';
 import type { MemberBucket } from './bucket.ts';
 import {

@@ -1,8 +1,8 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { getErrorCode } from '../../core/errors.ts';
-import { reportOutage, retryDuringOutage } from '../../io/outages.ts';
-import { REREAD_PROFILES, withRenewedCredentials } from '../renew-credentials.ts';
-import { createProxyAwareRequestHandler } from '../request-handler.ts';
+import { reportOutage, retryDuringOutage } from '../../io/async/outages.ts';
+import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
+import { createProxyAwareRequestHandler } from '../clients/request-handler.ts';
 import { addEarlierAttempts, hasErrorName, isS3Outage } from './errors.ts';
 
 export interface S3Connection {

@@ -1,6 +1,6 @@
 import { type _Object, HeadObjectCommand, type HeadObjectOutput } from '@aws-sdk/client-s3';
-import { quoteShellArg } from '../../core/shell-quote.ts';
-import type { Thaw } from '../../core/thaw.ts';
+import type { Thaw } from '../../core/storage/thaw.ts';
+import { quoteShellArg } from '../../core/text/shell-quote.ts';
 import { ColdObject, type StoredObject } from '../../core/vault.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { LedgerholdError } from '../../core/errors.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
-import { isServerOutage } from '../../io/outages.ts';
+import { isServerOutage } from '../../io/async/outages.ts';
 import type { S3Bucket } from './bucket.ts';
 
 /** What errors of the SDK and of the network have in common. */

@@ -3,14 +3,14 @@ import {
   type GetObjectLockConfigurationCommandOutput,
   PutObjectRetentionCommand,
 } from '@aws-sdk/client-s3';
-import { formatCount } from '../../core/format-count.ts';
-import { type LockPolicy, type RenewLocks } from '../../core/object-lock.ts';
+import { type LockPolicy, type RenewLocks } from '../../core/storage/object-lock.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { type KeyHistory, type ObjectVersion, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getLockDays, isLockWatched, isRenewalDue, mayStayUnlocked } from '../../vault/lock-periods.ts';
-import { createObjectLockResolver } from '../object-lock.ts';
+import { getLockDays, isLockWatched, isRenewalDue, mayStayUnlocked } from '../../vault/layout/lock-periods.ts';
 import { createS3BucketContext, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
+import { createObjectLockResolver } from './object-lock.ts';
 import { listHistories, readLock } from './versions.ts';
 
 /** A monotonic clock may stand still while the machine sleeps. */

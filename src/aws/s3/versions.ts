@@ -6,9 +6,9 @@ import {
   type ListObjectVersionsCommandOutput,
 } from '@aws-sdk/client-s3';
 import type { KeyHistory, ObjectVersion, StoredLock, VaultVersions } from '../../core/vault.ts';
-import { isValidKey } from '../../vault/keys.ts';
-import { inspectLifecycle } from '../bucket-state.ts';
+import { isValidKey } from '../../vault/layout/keys.ts';
 import { createS3BucketContext, getListPrefix, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
+import { inspectLifecycle } from './bucket-state.ts';
 import { WITH_RESTORE_STATUS } from './cold.ts';
 import { getHttpStatus, hasErrorName, isDeniedOrUnsupported, translateS3Error } from './errors.ts';
 import { guessFolders } from './folders.ts';

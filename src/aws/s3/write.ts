@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { CompleteMultipartUploadCommand, PutObjectCommand, UploadPartCommand } from '@aws-sdk/client-s3';
 import { KeyTaken, type WrittenObject } from '../../core/vault.ts';
-import { hashStream } from '../../io/hash-stream.ts';
+import { hashStream } from '../../io/crypto/hash-stream.ts';
 import type { S3Bucket } from './bucket.ts';
 import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
 import { awaitS3AndTranslateErrors } from './errors.ts';

@@ -1,9 +1,9 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import type { ByteFilter, Encryption } from '../../core/ports.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { buildClientOptionsFor } from '../arn-client.ts';
-import { createDeployedDecryption, createDeployedEncryption } from '../kms-age.ts';
-import { createKmsUnwrapper } from '../kms-envelope.ts';
+import { buildClientOptionsFor } from '../clients/arn-client.ts';
+import { createDeployedDecryption, createDeployedEncryption } from '../kms/kms-age.ts';
+import { createKmsUnwrapper } from '../kms/kms-envelope.ts';
 
 export const openDeployedEncryption = (keyArn: string, recipients: readonly string[]): Encryption =>
   createDeployedEncryption(new KMSClient(buildClientOptionsFor(keyArn)), keyArn, recipients);

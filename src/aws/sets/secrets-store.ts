@@ -16,8 +16,8 @@ import {
   type StoredSecret,
 } from '../../core/sets/identities-secret.ts';
 import type { Artifact, RunIdentity } from '../../core/sets/receipts.ts';
-import { sha256 } from '../../io/digest.ts';
-import { callSecretsManager } from '../secrets-errors.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { callSecretsManager } from '../secrets/secrets-errors.ts';
 
 /** The size limit of a secret in Secrets Manager. */
 const MAX_SECRET_BYTES = 65_536;

@@ -1,7 +1,7 @@
 import { CreateDBClusterSnapshotCommand, CreateDBSnapshotCommand, type RDSClient } from '@aws-sdk/client-rds';
 import * as z from 'zod';
+import { buildSnapshotName } from '../../core/aws/deployed-names.ts';
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import { buildSnapshotName } from '../../core/deployed-names.ts';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
 import { RESOURCE_ID_FACT } from '../../core/restore/source-ids.ts';
@@ -27,9 +27,9 @@ import {
   SourceSettings,
 } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import { readLongestStallSeconds, trackStallSeconds } from '../../vault/copies/seen-progress.ts';
-import { readDocument } from '../../vault/documents.ts';
+import { readDocument } from '../../vault/logs/documents.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import type { CaptureTracker, DeployedSource } from '../sets/deployed-source.ts';
 import { fetchSnapshotFacts, type SnapshotFacts, toRdsTags } from './describe.ts';

@@ -1,6 +1,6 @@
 import { RDSClient, type RDSClientConfig } from '@aws-sdk/client-rds';
-import { REREAD_PROFILES, withRenewedCredentials } from '../renew-credentials.ts';
-import { buildClientOptions } from '../request-handler.ts';
+import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
+import { buildClientOptions } from '../clients/request-handler.ts';
 import { isThrottled } from './errors.ts';
 
 /** Creates an RDS client with timeouts and few retries, because the workflow can wait and retry at no cost. */

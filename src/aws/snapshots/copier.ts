@@ -5,7 +5,7 @@ import {
   ModifyDBSnapshotAttributeCommand,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { buildCopyTags, type CopyOrder, type SnapshotCopier, SnapshotNotCopied } from '../../core/snapshots/copies.ts';
+import { buildCopyTags, type CopyOrder, type SnapshotCopier, SnapshotNotCopied } from '../../core/copies/copies.ts';
 import { fetchSnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
 import { fetchSnapshotQuotas } from './quotas.ts';

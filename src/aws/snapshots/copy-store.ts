@@ -1,7 +1,7 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
-import { getSnapshotCopyPattern } from '../../core/deployed-names.ts';
-import { parseCopiedSetFromTags } from '../../core/snapshots/copies.ts';
-import { type CopyStore, KEEP_TAG, type StoredCopy } from '../../core/snapshots/copy-retention.ts';
+import { getSnapshotCopyPattern } from '../../core/aws/deployed-names.ts';
+import { parseCopiedSetFromTags } from '../../core/copies/copies.ts';
+import { type CopyStore, KEEP_TAG, type StoredCopy } from '../../core/copies/copy-retention.ts';
 import { COPYING } from '../../core/snapshots/rds.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
 import { toTagRecord } from './describe.ts';

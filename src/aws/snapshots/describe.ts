@@ -10,8 +10,8 @@ import {
   type RDSClient,
   type Tag,
 } from '@aws-sdk/client-rds';
+import type { FoundSnapshot } from '../../core/copies/copies.ts';
 import { buildOriginNotes, MANAGED_PASSWORD } from '../../core/restore/rds.ts';
-import type { FoundSnapshot } from '../../core/snapshots/copies.ts';
 import type { SnapshotKind, SourceSettings } from '../../core/snapshots/snapshots.ts';
 import { callRds, callRdsIgnoringError } from './errors.ts';
 import { extractClusterSettings, extractInstanceSettings } from './settings.ts';

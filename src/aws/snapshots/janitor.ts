@@ -16,7 +16,7 @@ import {
   buildSnapshotName,
   type CaptureAttempt,
   getSnapshotPrefix,
-} from '../../core/deployed-names.ts';
+} from '../../core/aws/deployed-names.ts';
 import { attemptFields, ComponentName } from '../../core/names.ts';
 import {
   type ManagedSnapshot,
@@ -26,7 +26,7 @@ import {
 } from '../../core/snapshots/janitor.ts';
 import { type RdsRef, type SnapshotKind, TAG } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import { readSnapshotScope } from '../../vault/sets/snapshot-scope.ts';
 import { toTagRecord } from './describe.ts';
 import { getRdsErrorCode } from './errors.ts';

@@ -5,8 +5,8 @@ import type { ReadLogWindow } from '../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
 import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
-import { createAwsManagedKeyCheck } from '../key-states.ts';
-import { buildClientOptions } from '../request-handler.ts';
+import { buildClientOptions } from '../clients/request-handler.ts';
+import { createAwsManagedKeyCheck } from '../kms/key-states.ts';
 import { createRdsClient } from './client.ts';
 import type { RdsSourceFacts } from './describe.ts';
 import { fetchRestoreNeeds } from './groups.ts';
@@ -67,7 +67,7 @@ export async function listAvailableSnapshots(
   // A filtered listing proves no loss, so its account does not matter.
   if (servers !== undefined) return available;
 
-  if (available.size > 0 || (await (await import('../retained.ts')).tryFetchCallerAccount(region)) === account)
+  if (available.size > 0 || (await (await import('../account/retained.ts')).tryFetchCallerAccount(region)) === account)
     return available;
   throw new SnapshotsUnavailable(`the credentials are not of account ${account}`, 'Use credentials of that account.');
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EC2Client, type EC2ClientConfig } from '@aws-sdk/client-ec2';
-import { buildClientOptions } from '../request-handler.ts';
+import { buildClientOptions } from '../clients/request-handler.ts';
 
 /** The EC2 clients for one Region. */
 export interface Ec2Deps {

@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import { toPrintableLine } from '../../core/printable.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
+import { toPrintableLine } from '../../core/text/printable.ts';
 
 export const Ec2Refused = defineCaptureFailure('Ec2Refused', 'external', (what: string, why: string) => [
   `EC2 refused ${what}: ${why}`,

@@ -9,7 +9,7 @@ import { startConsoleServer } from '../../web/server.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
-import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options/options.ts';
 
 interface Options extends VaultAccess, Partial<MemberConsoleOptions> {
   readonly port?: number;

@@ -8,7 +8,7 @@ import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
 import { KIND_EXIT_CODES, pickWorstExitCode } from '../exit-codes.ts';
-import { IDENTITY_OPTION, NO_RECORD_OPTION } from '../options.ts';
+import { IDENTITY_OPTION, NO_RECORD_OPTION } from '../options/options.ts';
 import { formatDoctorReport } from '../render/doctor.ts';
 
 interface Options extends DoctorRequest, Pick<VaultAccess, 'publicKey' | 'record'> {

@@ -1,6 +1,6 @@
 import { relative } from 'node:path';
 import { type Command, Option } from 'commander';
-import { quoteShellPath } from '../../core/shell-quote.ts';
+import { quoteShellPath } from '../../core/text/shell-quote.ts';
 import { writeRetainedResourcesIntoConfig } from '../../features/setup/adopt-retained.ts';
 import { NewAwsConfigJson, writeAwsProject } from '../../features/setup/create-aws-config.ts';
 import { ChartProjectJson, createChartProject } from '../../features/setup/create-chart-project.ts';
@@ -22,8 +22,8 @@ import {
 import { type RecoverRequest, recoverConfig } from '../../features/setup/recover-config.ts';
 import { readInstallations } from '../../features/setup/splice-installations.ts';
 import { takeOverForConstruct, takeOverSecondVault } from '../../features/setup/take-over.ts';
-import { formatRecoveryPage } from '../../features/shared/recovery-page.ts';
-import { detectSetup } from '../../features/shared/setup.ts';
+import { formatRecoveryPage } from '../../features/shared/advice/recovery-page.ts';
+import { detectSetup } from '../../features/shared/advice/setup.ts';
 import { refuseOptions, UsageError } from '../../features/shared/usage-error.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';

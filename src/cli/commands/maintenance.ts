@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { MAX_MAINTENANCE_SECONDS } from '../../core/maintenance.ts';
+import { MAX_MAINTENANCE_SECONDS } from '../../core/alarms/maintenance.ts';
 import {
   announceMaintenance,
   endMaintenance,
@@ -9,7 +9,7 @@ import {
 import { PageDeadline, readPageDeadlines } from '../../features/checks/page-deadlines.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadContext } from '../context.ts';
-import { parseDuration } from '../durations.ts';
+import { parseDuration } from '../options/durations.ts';
 import { formatAnnouncedMaintenance, formatEndedMaintenance } from '../render/maintenance.ts';
 
 interface NodeFlags {

@@ -1,15 +1,15 @@
 import { type Command, Option } from 'commander';
 import { ConfigMissing } from '../../config/missing.ts';
-import { PERIOD_UNITS } from '../../core/report/period.ts';
-import { type WriteReportRequest, WrittenReport, writeReport } from '../../features/report/report.ts';
-import { VerifiedReport, verifyReportOffline, verifyReportWithVault } from '../../features/report/verify-report.ts';
+import { PERIOD_UNITS } from '../../core/reports/period.ts';
+import { type WriteReportRequest, WrittenReport, writeReport } from '../../features/reports/report.ts';
+import { VerifiedReport, verifyReportOffline, verifyReportWithVault } from '../../features/reports/verify-report.ts';
 import type { VaultAccess } from '../../features/shared/context.ts';
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
-import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../options/options.ts';
 import { formatVerifiedReport, formatWrittenReport } from '../render/report.ts';
-import { STATUS_CODES } from '../status-codes.ts';
+import { STATUS_CODES } from './status-codes.ts';
 
 const RESULT_CODES = {
   met: { exit: 0, code: 'MET' },

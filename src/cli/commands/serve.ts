@@ -11,8 +11,8 @@ import { getExitCode, pickWorstExitCode } from '../exit-codes.ts';
 import { toFailureJson } from '../render/failure.ts';
 import { createJsonLogFormat } from '../render/json-log.ts';
 import { formatServeResult } from '../render/serve.ts';
-import { getCheckExitCode } from '../status-codes.ts';
 import { BACKUP_EXITS } from './sets/backup.ts';
+import { getCheckExitCode } from './status-codes.ts';
 
 interface Options {
   readonly once?: boolean;

@@ -3,7 +3,7 @@ import { verifyDumpFilesRestorableTogether } from '../../features/verify/verify-
 import { createBaseContext } from '../base-context.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { formatDumpsResult } from '../render/sets/dumps.ts';
-import { STATUS_CODES } from '../status-codes.ts';
+import { STATUS_CODES } from './status-codes.ts';
 
 /** `verify --dumps`. */
 export async function runVerifyDumps(cli: CliContext, files: readonly string[]): Promise<CommandResult> {

@@ -1,5 +1,5 @@
 import type { VaultAccess } from '../../features/shared/context.ts';
-import { warnIfNotRecorded } from '../../features/shared/recording.ts';
+import { warnIfNotRecorded } from '../../features/shared/evidence/recording.ts';
 import { UsageError } from '../../features/shared/usage-error.ts';
 import { toVerifyJson, VerifyJson } from '../../features/verify/backups-json.ts';
 import { withStaleChains } from '../../features/verify/stale-copy.ts';
@@ -13,7 +13,7 @@ import type { CliContext, CommandResult } from '../command.ts';
 import { loadVaultContext } from '../context.ts';
 import { createFileProgressTracker } from '../render/chain/verify-progress.ts';
 import { formatVerifyDetails, formatVerifyResult } from '../render/verify.ts';
-import { STATUS_CODES } from '../status-codes.ts';
+import { STATUS_CODES } from './status-codes.ts';
 
 export interface VerifyFlags extends VaultAccess, Omit<VerifyRequest, 'sets' | 'mode' | 'trackFiles'> {
   readonly ended?: readonly string[];

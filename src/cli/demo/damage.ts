@@ -6,10 +6,10 @@ import { type Dumper, PG_DUMP } from '../../features/backup/capture/database-cap
 import { runSetBackupLocally } from '../../features/backup/run-backup.ts';
 import { requireNamedOrOnlyNode } from '../../features/shared/config.ts';
 import { prepareSetNode } from '../../features/shared/nodes.ts';
-import { createFolderVault } from '../../local/folder-vault.ts';
+import { createFolderVault } from '../../local/folder/folder-vault.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
-import { requireSetBySelector } from '../../vault/manifests.ts';
+import { requireSetBySelector } from '../../vault/logs/manifests.ts';
 import type { CliContext, CommandResult } from '../command.ts';
 import { runVerify } from '../commands/verify-vault.ts';
 import { loadContext } from '../context.ts';

@@ -4,7 +4,7 @@ import { DeliverJson } from '../../features/members/json.ts';
 import { ApplyJson } from '../../features/restore/apply/json.ts';
 import { DrillJson } from '../../features/restore/drill/json.ts';
 import { RestorePlanJson } from '../../features/restore/plan/json.ts';
-import { ErrorJson } from '../../features/shared/error-json.ts';
+import { ErrorJson } from '../../features/shared/errors/error-json.ts';
 import { VerifyJson } from '../../features/verify/backups-json.ts';
 
 export const FailureJson = z.object({ error: ErrorJson.omit({ problems: true }) });

@@ -1,6 +1,6 @@
-import { formatBytes } from '../../core/format-bytes.ts';
-import { formatCount } from '../../core/format-count.ts';
 import type { LedgerHistory } from '../../core/history/json.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { formatMilliseconds } from '../../features/shared/format.ts';
 import type { CommandResult } from '../command.ts';
 import type { PasteFormat } from './pasted-command.ts';

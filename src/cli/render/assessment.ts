@@ -1,5 +1,5 @@
+import type { Assessment, HealthFinding, Recovery } from '../../core/checks/findings.ts';
 import { createFirstOccurrenceFilter, NEEDS } from '../../core/checks/results.ts';
-import type { Assessment, HealthFinding, Recovery } from '../../core/findings.ts';
 import { describeCounterpartyCounts } from '../../core/sets/commitments.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';

@@ -1,6 +1,6 @@
 import type { WriteStream } from 'node:tty';
 import { DefaultRenderer, Listr, ListrLogger, type ListrTask, ListrTaskState, ProcessOutput } from 'listr2';
-import { toPrintableLine } from '../../core/printable.ts';
+import { toPrintableLine } from '../../core/text/printable.ts';
 import { type ProgressView } from '../command.ts';
 import { formatProgress } from './progress.ts';
 import type { Sink } from './sink.ts';

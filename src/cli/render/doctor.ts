@@ -1,6 +1,6 @@
+import type { Severity } from '../../core/checks/findings.ts';
 import { WORST_SEVERITY_FIRST } from '../../core/checks/results.ts';
-import type { Severity } from '../../core/findings.ts';
-import { formatCount } from '../../core/format-count.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import type { DoctorReport } from '../../features/doctor/doctor.ts';
 import type { RenderAdvice } from '../command.ts';
 import { formatLevel } from './assessment.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../core/ports.ts';
-import { escapeInvisible } from '../../core/printable.ts';
+import { escapeInvisible } from '../../core/text/printable.ts';
 import type { LogFormat } from '../command.ts';
 
 /** One JSON object a line. A message that starts with the name of one of `nodes` is about that node. */

@@ -1,4 +1,4 @@
-import { formatBytes } from '../../core/format-bytes.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
 import { formatSeconds } from '../../features/shared/format.ts';
 import type { ProgressView, ShownProgress } from '../command.ts';
 

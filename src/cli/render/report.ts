@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
-import { createTimeFormatter } from '../../core/report/period.ts';
-import { type Control, RESULT_LABELS, type Report } from '../../core/report/report.ts';
-import type { WrittenReport } from '../../features/report/report.ts';
-import type { VerifiedReport } from '../../features/report/verify-report.ts';
+import { createTimeFormatter } from '../../core/reports/period.ts';
+import { type Control, RESULT_LABELS, type Report } from '../../core/reports/report.ts';
+import type { WrittenReport } from '../../features/reports/report.ts';
+import type { VerifiedReport } from '../../features/reports/verify-report.ts';
 import { formatTable } from '../../features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';
 

@@ -1,6 +1,6 @@
 import { basename, dirname, join } from 'node:path';
-import { formatCount } from '../../core/format-count.ts';
-import { quoteShellPath } from '../../core/shell-quote.ts';
+import { formatCount } from '../../core/text/format-count.ts';
+import { quoteShellPath } from '../../core/text/shell-quote.ts';
 import type { AdoptedResources } from '../../features/setup/adopt-retained.ts';
 import type { NewAwsConfig } from '../../features/setup/create-aws-config.ts';
 import type { ChartProject } from '../../features/setup/create-chart-project.ts';
@@ -12,7 +12,7 @@ import type { RecoveredConfig } from '../../features/setup/recover-config.ts';
 import type { TakeOver } from '../../features/setup/take-over.ts';
 import type { BaseContext } from '../../features/shared/context.ts';
 import { formatTable } from '../../features/shared/format.ts';
-import { PACKAGE_ROOT } from '../../features/shared/package-root.ts';
+import { PACKAGE_ROOT } from '../../features/shared/system/package-root.ts';
 
 const KEY_PURPOSES: Readonly<Record<string, string>> = {
   'signing-key.pem': 'signs backups. Keep it on this machine only',

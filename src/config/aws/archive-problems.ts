@@ -1,10 +1,10 @@
 import { NodeName } from '../../core/names.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { toArchiveName } from '../archives.ts';
 import type { SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
-import type { PathProblem } from '../source-map.ts';
+import { toArchiveName } from '../sets/archives.ts';
+import type { PathProblem } from '../yaml/source-map.ts';
 import { describeMissingCredentials, toProbedDatabase } from './probes.ts';
 
 /** Why a requested archive could never work. Expects the nodes as the user has listed them. */

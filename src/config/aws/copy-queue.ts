@@ -1,12 +1,12 @@
 import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
-import { FILE_COPY_LAG_SECONDS, MAX_CONCURRENT_COPIES, MAX_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
+import { FILE_COPY_LAG_SECONDS, MAX_CONCURRENT_COPIES, MAX_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
 import { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { getIntervalSeconds } from '../every.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import type { SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import { getIntervalSeconds } from '../sets/every.ts';
 import type { AwsProblem } from './problems.ts';
 
 /** One copy, with the pause before the next. */

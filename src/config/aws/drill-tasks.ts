@@ -1,12 +1,12 @@
 import { DrillTaskSize } from '../../core/drills/task.ts';
 import type { NodeName } from '../../core/names.ts';
 import { pickStorageArgs } from '../../protocols/ethereum/restore/storage.ts';
-import { isArchive } from '../archives.ts';
-import { getCaptureSources } from '../capture-sources.ts';
 import type { VpcPlacement } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
-import type { PathProblem } from '../source-map.ts';
+import { isArchive } from '../sets/archives.ts';
+import type { PathProblem } from '../yaml/source-map.ts';
+import { getCaptureSources } from './capture-sources.ts';
 
 /** A node whose restore a Fargate task can test. */
 export interface TaskNode {

@@ -1,8 +1,8 @@
 import type { NodeName } from '../../core/names.ts';
-import { omitArchives } from '../archives.ts';
-import { getCaptureSources } from '../capture-sources.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import { omitArchives } from '../sets/archives.ts';
+import { getCaptureSources } from './capture-sources.ts';
 
 /** A node that AWS drills: one with databases that are captured as snapshots, or with files that drills may open. */
 export interface DrilledNode {

@@ -1,11 +1,11 @@
-import type { ProbedDatabase, ProbedNode } from '../../core/probe.ts';
-import { ENVIRONMENT_LIMIT } from '../../core/snapshots/capture-environment.ts';
-import type { ProbePlacement } from '../../protocols/node-fields.ts';
+import { ENVIRONMENT_LIMIT } from '../../core/aws/capture-environment.ts';
+import type { ProbedDatabase, ProbedNode } from '../../core/aws/probe.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
+import type { ProbePlacement } from '../../protocols/schema/node-fields.ts';
 import type { ComponentConfig, SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
-import type { PathProblem } from '../source-map.ts';
+import type { PathProblem } from '../yaml/source-map.ts';
 
 /** What a stack needs to deploy a node's probe. Never has a secret. */
 export interface ProbeDeployment {

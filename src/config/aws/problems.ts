@@ -1,17 +1,17 @@
 import { isIP } from 'node:net';
-import { isUsualRegionName } from '../../core/partitions.ts';
+import type { CaptureSource } from '../../core/aws/capture-sources.ts';
+import { isUsualRegionName } from '../../core/aws/partitions.ts';
 import { describeShortHistory } from '../../core/retention/snapshot-budget.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
-import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
 import { formatQuotaRequest, getQuotaWithRoom } from '../../core/snapshots/quota.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
-import { getCaptureSources } from '../capture-sources.ts';
 import { canLambdaReadRpcSettings, isSecondVaultCopiedOnAws } from '../from-aws.ts';
-import { findShortLocks } from '../lock-periods.ts';
-import { listNodesWithReorderedVpc } from '../node-groups.ts';
 import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
+import { findShortLocks } from '../retention/lock-periods.ts';
 import type { Config } from '../schema.ts';
+import { getCaptureSources } from './capture-sources.ts';
+import { listNodesWithReorderedVpc } from './node-groups.ts';
 import { describeCrowdedServers } from './shared-servers.ts';
 import {
   computeCopyBudgets,

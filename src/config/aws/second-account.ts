@@ -1,6 +1,6 @@
-import { getKeyAlias } from '../../core/deployed-names.ts';
-import { getRegionPartition } from '../../core/partitions.ts';
-import { getAlgorithm } from '../../core/server-side-encryption.ts';
+import { getKeyAlias } from '../../core/aws/deployed-names.ts';
+import { getRegionPartition } from '../../core/aws/partitions.ts';
+import { getAlgorithm } from '../../core/storage/server-side-encryption.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { findSecretReferences } from '../secrets.ts';

@@ -1,8 +1,8 @@
-import { getCaptureSources } from '../capture-sources.ts';
-import { isStoredAsSecret } from '../deployed.ts';
-import { getIntervalSeconds } from '../every.ts';
 import type { AnyNode } from '../nodes.ts';
 import type { Config } from '../schema.ts';
+import { getIntervalSeconds } from '../sets/every.ts';
+import { getCaptureSources } from './capture-sources.ts';
+import { isStoredAsSecret } from './deployed.ts';
 import type { AwsProblem } from './problems.ts';
 
 /** A secret has at most 100 versions, and Secrets Manager removes none that is less than a day old. */

@@ -1,10 +1,10 @@
 import { ComponentName } from '../../core/names.ts';
 import { ASSUMED_TURN_SECONDS, type SharedServers } from '../../core/snapshots/turns.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { getIntervalSeconds } from '../every.ts';
 import type { SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import { getIntervalSeconds } from '../sets/every.ts';
 
 const listPartsInRds = (node: SetNode) =>
   Object.entries(node.components)

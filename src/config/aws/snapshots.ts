@@ -1,3 +1,4 @@
+import { MIN_COPY_AGE_SECONDS } from '../../core/copies/copy-retention.ts';
 import {
   chooseDefaultRetention,
   computeSnapshotBudgets,
@@ -9,14 +10,13 @@ import {
   type SnapshotNode,
 } from '../../core/retention/snapshot-budget.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import { MIN_COPY_AGE_SECONDS } from '../../core/snapshots/copy-retention.ts';
 import type { DeclaredQuotas } from '../../core/snapshots/quota.ts';
-import { getBackupNodes } from '../backup-nodes.ts';
-import { getCaptureSources } from '../capture-sources.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import { isSetNode } from '../order.ts';
-import { getPruningWindows } from '../restore-policy.ts';
+import { getPruningWindows } from '../restore/restore-policy.ts';
 import type { Config, SnapshotQuota } from '../schema.ts';
+import { getBackupNodes } from '../sets/backup-nodes.ts';
+import { getCaptureSources } from './capture-sources.ts';
 import { estimateQueueSeconds } from './shared-servers.ts';
 
 /** The enabled nodes with databases in RDS. */

@@ -1,9 +1,9 @@
+import { type CaptureSources, listCaptureSecretArns } from '../../core/aws/capture-sources.ts';
+import { getIdentitiesSecretName } from '../../core/aws/deployed-names.ts';
 import type { WatchedNode } from '../../core/checks/watched-node.ts';
-import { getIdentitiesSecretName } from '../../core/deployed-names.ts';
 import { IN_DUMP } from '../../core/sets/absent-identities.ts';
 import { getComponentSecretName } from '../../core/sets/identities-secret.ts';
-import { type CaptureSources, listCaptureSecretArns } from '../../core/snapshots/capture-sources.ts';
-import type { BackupNode } from '../backup-nodes.ts';
+import type { BackupNode } from '../sets/backup-nodes.ts';
 
 /** What the watchdog must know about scheduled nodes. */
 export const toEnabledWatchedNodes = (

@@ -1,4 +1,4 @@
-import { isObject } from '../json.ts';
+import { isObject } from '../parsing/json.ts';
 
 /** The fields of an account that decide its state. Tutorials and generators put keys and notes beside them. */
 const ACCOUNT_FIELD = /^(?:balance|nonce|code|storage|version)$/i;

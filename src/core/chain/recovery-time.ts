@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { formatCount } from '../format-count.ts';
 import { Instant } from '../names.ts';
 import type { DrillRecord } from '../sets/drill.ts';
+import { formatCount } from '../text/format-count.ts';
 import { formatSeconds } from '../time/format-seconds.ts';
 import { BlockNumber } from './chain.ts';
 import { isStateEncrypted, type StoredState } from './stored-state.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Seq, Sha256 } from '../names.ts';
+import { isOlderVersion } from '../parsing/versions.ts';
 import { Artifact } from '../sets/receipts.ts';
-import { isOlderVersion } from '../versions.ts';
 import { BlockRef } from './chain.ts';
 
 /** Describes the data directory that a restore test has built: `states/<node>/<block>_<id>.json`. */

@@ -1,6 +1,6 @@
-import { getStackName } from '../deployed-names.ts';
-import type { RemedyAction } from '../findings.ts';
-import { quoteShellArg } from '../shell-quote.ts';
+import { getStackName } from '../aws/deployed-names.ts';
+import { quoteShellArg } from '../text/shell-quote.ts';
+import type { RemedyAction } from './findings.ts';
 
 /** A key of the config, such as `restore.genesis`, and its new value as YAML if there is only one right value. */
 export interface Setting {

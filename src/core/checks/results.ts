@@ -1,6 +1,6 @@
 import { ALARMS, type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
 import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
-import { type Assessment, type HealthFinding, Level, type Recovery, type Severity } from '../findings.ts';
+import { type Assessment, type HealthFinding, Level, type Recovery, type Severity } from './findings.ts';
 import { advise, PLAIN_SETUP, type Remedy, renderRemedy, type Setup } from './remedy.ts';
 
 /** What a check needs besides the vault, and how a caller that lacks it says so. */

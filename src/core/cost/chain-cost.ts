@@ -1,4 +1,4 @@
-import type { AllowedMachine } from '../allowed-asl.ts';
+import type { AllowedMachine } from '../aws/allowed-asl.ts';
 import { TICK_SECONDS } from '../chain/settings.ts';
 import { countMonthlyRuns, formatRounded, GIGABYTE, MONTH_SECONDS, sum } from './month.ts';
 import type { CostLine, Prices } from './prices.ts';

@@ -1,7 +1,7 @@
-import type { AllowedMachine } from '../allowed-asl.ts';
-import { countDownloadRequests } from '../download-ranges.ts';
+import type { AllowedMachine } from '../aws/allowed-asl.ts';
 import type { DrillTaskSize } from '../drills/task.ts';
 import { getPollIntervalSeconds } from '../snapshots/rds.ts';
+import { countDownloadRequests } from '../storage/download-ranges.ts';
 import { CHAIN_RUNS, type ChainLoad, estimateChainCosts } from './chain-cost.ts';
 import { countMonthlyRuns, formatRounded, GIGABYTE, MONTH_SECONDS, sum } from './month.ts';
 import type { CostLine, Prices } from './prices.ts';

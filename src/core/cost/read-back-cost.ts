@@ -1,6 +1,6 @@
-import { RANGE_BYTES } from '../download-ranges.ts';
 import { READ_AGAIN_DAYS } from '../evidence/due.ts';
-import { formatBytes } from '../format-bytes.ts';
+import { RANGE_BYTES } from '../storage/download-ranges.ts';
+import { formatBytes } from '../text/format-bytes.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
 import type { ChainLoad } from './chain-cost.ts';
 import { MONTH_SECONDS, sum } from './month.ts';

@@ -1,4 +1,4 @@
-import type { AllowedMachine, AslState, Processor } from '../allowed-asl.ts';
+import type { AllowedMachine, AslState, Processor } from '../aws/allowed-asl.ts';
 
 type Rule = Extract<AslState, { Type: 'Choice' }>['Choices'][number];
 

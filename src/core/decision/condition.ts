@@ -1,13 +1,13 @@
 /** The second question: in what condition is a backup, and each of its components? */
 
 import { canKeyOpen } from '../evidence/queries.ts';
-import { getRecipients } from '../evidence/recipients.ts';
 import type { Evidence, VaultRole } from '../evidence/record.ts';
 import { type BackupData, isInRepository, listData } from '../kinds/kinds.ts';
-import type { Finding } from '../proof.ts';
 import { type Fact, listRecordedFaults } from '../restore/faults.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import type { Artifact } from '../sets/receipts.ts';
+import { getRecipients } from '../sets/recipients.ts';
+import type { Finding } from '../verify/proof.ts';
 
 /**
  * Worst first. A backup has the worst condition of its parts.

@@ -1,5 +1,6 @@
 /** The input of the third question. It is plain data: `src/vault/retention/gather.ts` reads it from a vault. */
 
+import type { BackupCopy } from '../copies/copy-retention.ts';
 import type { HistoryBackup, Recovery } from '../history/facts.ts';
 import type { BackupKind } from '../kinds/kind.ts';
 import type { Fact } from '../restore/faults.ts';
@@ -8,7 +9,6 @@ import type { Reason } from '../sets/manifest.ts';
 import type { Verdict } from '../sets/positions.ts';
 import type { PruningWindows } from '../sets/pruning-windows.ts';
 import type { PeriodNames, PolicyReason, RetentionPolicy } from '../sets/retention-policy.ts';
-import type { BackupCopy } from '../snapshots/copy-retention.ts';
 import type { Condition } from './condition.ts';
 
 /** One backup in one vault. A flag that is absent is false, and a list that is absent is empty. */

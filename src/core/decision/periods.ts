@@ -1,9 +1,9 @@
 /** What `keepLast`, `within`, `daily`, `weekly`, `monthly` and `yearly` select. */
 
+import { MAX_COPY_LAG_SECONDS } from '../copies/copies.ts';
+import type { BackupCopy } from '../copies/copy-retention.ts';
 import { Instant } from '../names.ts';
 import { PERIODS, type PeriodNames, type PolicyReason, type RetentionPolicy } from '../sets/retention-policy.ts';
-import { MAX_COPY_LAG_SECONDS } from '../snapshots/copies.ts';
-import type { BackupCopy } from '../snapshots/copy-retention.ts';
 import { LONG_PAUSE_MS, omitFuture } from './clock.ts';
 import type { Backup, NodeFacts } from './facts.ts';
 

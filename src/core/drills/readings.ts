@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { ANSWERS } from '../probe.ts';
+import { ANSWERS } from '../aws/probe.ts';
 
 /** Credentials for a restored copy. The password is generated for this copy only. */
 const CopyLogin = z.strictObject({

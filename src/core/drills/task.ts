@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { NetworkName, NodeName } from '../names.ts';
-import { LockPolicy } from '../object-lock.ts';
-import { ServerSideEncryption } from '../server-side-encryption.ts';
+import { LockPolicy } from '../storage/object-lock.ts';
+import { ServerSideEncryption } from '../storage/server-side-encryption.ts';
 import { MAX_TASK_DISK_GIB } from './limits.ts';
 
 /** What a Fargate task needs to test one node. Its definition has it as JSON in `DRILL_ORDER`. */

@@ -1,7 +1,7 @@
 import { type BackupData, findBase, isInRepository } from '../kinds/kinds.ts';
+import { hasAllRecipients } from '../sets/recipients.ts';
 import { isInFuture } from '../time/future.ts';
 import { DAY_SECONDS } from '../time/schedule.ts';
-import { hasAllRecipients } from './recipients.ts';
 import type { Damage, Evidence, Extent, KeyTest, RestoreTest, VaultRole } from './record.ts';
 
 /** After these times, a result should be renewed. */

@@ -1,4 +1,4 @@
-import { getRecipients } from '../evidence/recipients.ts';
+import { getRecipients } from '../sets/recipients.ts';
 import { isLongPause, selectBackupsInPeriod } from './facts.ts';
 import {
   formatLinkId,

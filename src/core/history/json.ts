@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Json } from '../json.ts';
+import type { Json } from '../parsing/json.ts';
 
 /** A decimal string, because it can exceed 2^53. A range has the positions above `after`, up to and including `to`. */
 const Position = z.string();

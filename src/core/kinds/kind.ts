@@ -1,6 +1,6 @@
-import type { Finding } from '../proof.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import type { Reading } from '../sets/positions.ts';
+import type { Finding } from '../verify/proof.ts';
 
 export type BackupParts = Pick<Manifest, 'facts' | 'components'>;
 

@@ -1,10 +1,10 @@
-import { createViolation } from '../proof.ts';
 import {
   findPgBackRestReference,
   formatPgBackRestId,
   PGBACKREST_BACKUP,
   parsePgBackRestReading,
 } from '../sets/pgbackrest.ts';
+import { createViolation } from '../verify/proof.ts';
 import type { BackupKind } from './kind.ts';
 
 export const PGBACKREST: BackupKind = {

@@ -1,6 +1,6 @@
-import { createViolation } from '../proof.ts';
 import { isSnapshotReferenceKey } from '../snapshots/janitor.ts';
 import { SNAPSHOT_CONTENT } from '../snapshots/snapshots.ts';
+import { createViolation } from '../verify/proof.ts';
 import type { BackupKind, BackupParts } from './kind.ts';
 
 /** Each component's reference to its snapshot. */

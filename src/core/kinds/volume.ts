@@ -1,6 +1,6 @@
-import { createViolation } from '../proof.ts';
 import { getVolumeSnapshotId } from '../sets/volumes.ts';
 import { EBS_VOLUME } from '../sets/volumes-ebs.ts';
+import { createViolation } from '../verify/proof.ts';
 import type { BackupKind } from './kind.ts';
 
 /** In Kubernetes or on EBS. */

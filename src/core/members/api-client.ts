@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
-import { parseKnownFields } from '../unknown-fields.ts';
+import { parseKnownFields } from '../parsing/unknown-fields.ts';
 import { FaultBody, type MemberRouteId, ROUTES, type Route } from './api.ts';
 
 /** Sends one signed request. `json` is undefined if the response is not JSON. */

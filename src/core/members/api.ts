@@ -1,8 +1,8 @@
 import * as z from 'zod';
+import { REGION_NAME } from '../aws/partitions.ts';
 import { ChainSettings } from '../chain/settings.ts';
 import { LedgerholdError } from '../errors.ts';
 import { MAX_SEQ, NetworkName, NodeName } from '../names.ts';
-import { REGION_NAME } from '../partitions.ts';
 import { DeliveryAlarm } from './delivery-alarm.ts';
 import { CheckReport, Member, MemberFault } from './members.ts';
 import { ReadBack } from './read-back.ts';

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { getRegionPartition, KEY_ARN, REGION } from '../partitions.ts';
+import { getRegionPartition, KEY_ARN, REGION } from '../aws/partitions.ts';
 import type { BucketDestination } from './destination.ts';
 import type { MemberFault } from './members.ts';
 

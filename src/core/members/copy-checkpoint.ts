@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { BlockNumber, BlockRef } from '../chain/chain.ts';
 import { ValidatorState } from '../chain/validator-state.ts';
-import { Checkpoint } from '../checkpoint.ts';
 import { Sha256 } from '../names.ts';
-import { Seal } from '../seen.ts';
 import { DAY_MS } from '../time/day.ts';
+import { Checkpoint } from '../verify/checkpoint.ts';
+import { Seal } from '../verify/seen.ts';
 
 /** Consecutive blocks with the same validators, and who signed them. */
 const SignedRange = z.strictObject({

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { BlockNumber, HistoryDamaged } from '../chain/chain.ts';
-import { DeliveryTotals } from '../delivery-totals.ts';
 import { defineError, LedgerholdError } from '../errors.ts';
 import { Instant, NetworkName, Seq, Sha256 } from '../names.ts';
 import type { WrittenObject } from '../vault.ts';
+import { DeliveryTotals } from '../verify/delivery-totals.ts';
 import { type Member, type MemberFault, MemberId } from './members.ts';
 
 /** One object to deliver. It has the same key in the vault and at members. Size in bytes. */

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { REGION } from '../partitions.ts';
+import { REGION } from '../aws/partitions.ts';
 
 const AWS_REGION_NAME = new RegExp(`^${REGION}$`);
 

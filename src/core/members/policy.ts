@@ -1,7 +1,7 @@
-import { getDeliveryRoleName } from '../deployed-names.ts';
+import { getDeliveryRoleName } from '../aws/deployed-names.ts';
+import { buildViaServicePattern } from '../aws/partitions.ts';
+import { buildRoleArn } from '../aws/role-path.ts';
 import { getMemberPrefix } from '../names.ts';
-import { buildViaServicePattern } from '../partitions.ts';
-import { buildRoleArn } from '../role-path.ts';
 import {
   buildHttpsOnlyStatement,
   buildWriteOnceStatement,

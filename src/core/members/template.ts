@@ -1,7 +1,7 @@
 import * as z from 'zod';
+import { KEY_ARN, REGION } from '../aws/partitions.ts';
+import { RolePath } from '../aws/role-path.ts';
 import { NetworkName } from '../names.ts';
-import { KEY_ARN, REGION } from '../partitions.ts';
-import { RolePath } from '../role-path.ts';
 import type { PolicyDocument } from './bucket-policy.ts';
 import {
   buildDeliveryAlarmRule,

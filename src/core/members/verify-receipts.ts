@@ -1,7 +1,7 @@
 import type { BlockRef } from '../chain/chain.ts';
-import { type DeliveryTotals } from '../delivery-totals.ts';
 import type { Instant, Sha256 } from '../names.ts';
-import { createUnknownFinding, createViolation, type Finding } from '../proof.ts';
+import { type DeliveryTotals } from '../verify/delivery-totals.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../verify/proof.ts';
 import {
   addDeliveryTotals,
   type Cursor,

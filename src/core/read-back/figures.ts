@@ -1,6 +1,6 @@
+import type { ReadFigures } from '../checks/findings.ts';
 import type { VaultRole } from '../evidence/record.ts';
-import type { ReadFigures } from '../findings.ts';
-import { formatCount } from '../format-count.ts';
+import { formatCount } from '../text/format-count.ts';
 import { formatSeconds } from '../time/format-seconds.ts';
 import { isReadable, OVERDUE_DAYS, type ReadRegister, type TrackedBackup } from './register.ts';
 

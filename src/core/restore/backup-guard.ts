@@ -1,6 +1,6 @@
 import { defineError } from '../errors.ts';
-import { maskAddress } from '../mask-command.ts';
 import { RdsIdentifier } from '../snapshots/snapshots.ts';
+import { maskAddress } from '../text/mask-command.ts';
 import type { RestoreEntry } from './restore-log.ts';
 
 /** The address to which a restore or failover moved a component, and the addresses that this replaced. */

@@ -1,4 +1,4 @@
-import { quoteShellArg } from '../shell-quote.ts';
+import { quoteShellArg } from '../text/shell-quote.ts';
 
 export interface ComposeProject {
   readonly dir: string;

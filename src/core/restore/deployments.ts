@@ -1,4 +1,4 @@
-import { quoteShellArg, quoteShellPath } from '../shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../text/shell-quote.ts';
 import { type ComposeProject, formatCompose, isStartedDirectly } from './compose-call.ts';
 import type { Command } from './plan.ts';
 

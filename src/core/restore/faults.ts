@@ -1,8 +1,8 @@
-import { COLD, isColdFinding } from '../cold.ts';
 import { findRestoreTest, getRepositoryReadAt, listDamage, listFailuresOnBase } from '../evidence/queries.ts';
 import type { Evidence, VaultRole } from '../evidence/record.ts';
 import { type BackupData, findBase } from '../kinds/kinds.ts';
-import type { Finding } from '../proof.ts';
+import { COLD, isColdFinding } from '../verify/cold.ts';
+import type { Finding } from '../verify/proof.ts';
 import { describeAgeAndLimit } from './set-age.ts';
 
 export interface NotChecked {

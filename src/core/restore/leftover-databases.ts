@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Digest } from '../canonical.ts';
-import type { Json } from '../json.ts';
+import type { Json } from '../parsing/json.ts';
 import { buildSwapNames } from './plan.ts';
 import { type ListedDatabase, parseRestoreMark, type RestoreMark } from './state.ts';
 

@@ -1,5 +1,5 @@
+import type { ServerDatabase } from '../aws/probe.ts';
 import type { Digest } from '../canonical.ts';
-import type { ServerDatabase } from '../probe.ts';
 import { buildSwapNames } from './plan.ts';
 
 /*

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { isExecutionArn } from '../executions.ts';
-import { tryParseJson } from '../json.ts';
+import { isExecutionArn } from '../aws/executions.ts';
+import { tryParseJson } from '../parsing/json.ts';
 import { findOutcome, type RunRecord, type StepOutcome } from './run-record.ts';
 
 /** Notes in a run's record at which step it is. Notes, and not fields, so that earlier releases still read the record. */

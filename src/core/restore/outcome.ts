@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { tryParseJson } from '../json.ts';
 import type { Instant } from '../names.ts';
+import { tryParseJson } from '../parsing/json.ts';
 import { findOutcome, type RunRecord } from './run-record.ts';
 import { getAnsweredDoubt } from './step-states.ts';
 import type { RecoveryStep } from './steps.ts';

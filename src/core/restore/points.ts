@@ -1,8 +1,8 @@
 import type { Digest } from '../canonical.ts';
 import { defineError } from '../errors.ts';
-import { formatCount } from '../format-count.ts';
 import { formatIsoSeconds, Instant } from '../names.ts';
 import type { SnapshotKind } from '../snapshots/snapshots.ts';
+import { formatCount } from '../text/format-count.ts';
 import type { Part, State } from './fit.ts';
 import { buildRestoredInstanceName, type RestorePlan } from './plan.ts';
 import type { LoggedServer, SelfHostedServer } from './server-steps.ts';

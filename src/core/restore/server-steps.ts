@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { formatIsoSeconds } from '../names.ts';
-import { quoteShellArg, quoteShellPath } from '../shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../text/shell-quote.ts';
 import type { Command } from './plan.ts';
 
 /** The base backup that a server's recovery begins with, and where it stops. */

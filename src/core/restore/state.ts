@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { tryParseJson } from '../json.ts';
 import { Instant, Sha256 } from '../names.ts';
+import { tryParseJson } from '../parsing/json.ts';
 import { LeftOut } from './left-out.ts';
 
 export const MARK_FORMAT = 'ledgerhold/restore-mark/1';

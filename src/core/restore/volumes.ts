@@ -1,4 +1,4 @@
-import { quoteShellArg } from '../shell-quote.ts';
+import { quoteShellArg } from '../text/shell-quote.ts';
 import { formatKubectl } from './deployments.ts';
 import type { Command } from './plan.ts';
 

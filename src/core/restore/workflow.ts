@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { defineError } from '../errors.ts';
 import { NodeName, Sha256 } from '../names.ts';
-import { formatSuggestion } from '../nearest.ts';
 import { defineStep } from '../step.ts';
+import { formatSuggestion } from '../text/nearest.ts';
 import { ACCEPTABLE_HAZARDS } from './objections.ts';
 import { RecoveryOutcome } from './outcome.ts';
 import { CheckedStep } from './steps.ts';

@@ -1,10 +1,10 @@
 import { getCloudWatchAlarmRule } from '../alarms/alarms.ts';
-import { formatCount } from '../format-count.ts';
+import { type CaptureSources, listRdsSources } from '../aws/capture-sources.ts';
 import { formatRetention, type RetentionPolicy } from '../sets/retention-policy.ts';
-import { type CaptureSources, listRdsSources } from '../snapshots/capture-sources.ts';
 import { formatQuotaRequest, getQuotaWithRoom } from '../snapshots/quota.ts';
 import { type SnapshotKind, toRdsRef } from '../snapshots/snapshots.ts';
 import { ASSUMED_TURN_SECONDS } from '../snapshots/turns.ts';
+import { formatCount } from '../text/format-count.ts';
 import { countMaxSets, countSetsAfterDays, type RetainedSchedule } from './retention-estimate.ts';
 import {
   countLateSets,

@@ -1,4 +1,4 @@
-import { formatCount } from '../format-count.ts';
+import { formatCount } from '../text/format-count.ts';
 import { getSetKeyFingerprints } from './node-keys.ts';
 
 /** What a Canton database has that its synchronizer cannot give back after a restore. An absent field is not known. */

@@ -1,5 +1,5 @@
-import { buildRecipientsNote } from '../evidence/recipients.ts';
 import type { Encryption } from '../ports.ts';
+import { buildRecipientsNote } from '../sets/recipients.ts';
 
 /** Identifiers of a component's private keys. Never contains key material. */
 export interface NodeKeys {

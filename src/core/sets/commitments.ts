@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { tryParseJson } from '../json.ts';
+import { tryParseJson } from '../parsing/json.ts';
 
 /**
  * Canton's participants exchange hashes of the contracts that they share, one for each period. This is what a participant

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { tryParseJson } from '../json.ts';
 import { formatSetId, Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
+import { tryParseJson } from '../parsing/json.ts';
 import { Fingerprint, type Manifest } from './manifest.ts';
 
 /**

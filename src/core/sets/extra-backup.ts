@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { isUnderWay, type Maintenance } from '../alarms/maintenance.ts';
 import { defineError } from '../errors.ts';
-import { isUnderWay, type Maintenance } from '../maintenance.ts';
 import { isInFuture } from '../time/future.ts';
 import { getIdentitiesState } from './absent-identities.ts';
 import type { Manifest } from './manifest.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { tryParseJson } from '../json.ts';
+import { tryParseJson } from '../parsing/json.ts';
 import { PGBACKREST_FACT } from './pgbackrest.ts';
 import type { EndReceipt } from './receipts.ts';
 

@@ -1,4 +1,4 @@
-import { tryParseJson } from '../json.ts';
+import { tryParseJson } from '../parsing/json.ts';
 import { getReadingIfKnown, Reading } from './positions.ts';
 import type { Captured } from './receipts.ts';
 

@@ -1,4 +1,4 @@
-import { formatCount } from '../format-count.ts';
+import { formatCount } from '../text/format-count.ts';
 import { matchesRecordedReading, type Reading } from './positions.ts';
 import { defineCaptureFailure } from './receipts.ts';
 

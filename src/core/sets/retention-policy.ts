@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { formatCount } from '../format-count.ts';
+import { formatCount } from '../text/format-count.ts';
 import type { Calendar } from '../time/calendar.ts';
 import { formatSeconds } from '../time/format-seconds.ts';
 

@@ -1,5 +1,5 @@
 import { defineError } from '../errors.ts';
-import { formatSuggestion } from '../nearest.ts';
+import { formatSuggestion } from '../text/nearest.ts';
 
 /** Where a component's state is stored, as far as the order of captures needs it. */
 export type SourceIdentity =

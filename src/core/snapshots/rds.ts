@@ -1,6 +1,6 @@
 import { defineError } from '../errors.ts';
-import { formatCount } from '../format-count.ts';
 import { defineCaptureFailure } from '../sets/receipts.ts';
+import { formatCount } from '../text/format-count.ts';
 
 /** RDS did not answer, or cannot answer now: throttling, 5xx, the network. */
 export const RdsUnavailable = defineError(

@@ -1,5 +1,5 @@
 import { getMaxLossSeconds } from '../alarms/alarms.ts';
-import { formatCount } from '../format-count.ts';
+import { formatCount } from '../text/format-count.ts';
 import { formatSeconds } from './format-seconds.ts';
 import { getLossLimitSeconds, RUN_TOLERANCE } from './loss-limit.ts';
 import { DAY_SECONDS } from './schedule.ts';

@@ -1,12 +1,12 @@
+import { getChainCompanionNode } from '../../config/chain/payloads.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
-import { getChainCompanionNode } from '../../config/payloads.ts';
 import type { Slot } from '../../core/names.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import { listNodeLogs, rememberNewestBackups } from '../shared/known-backups.ts';
+import { listNodeLogs, rememberNewestBackups } from '../shared/inventory/known-backups.ts';
 import { backUpChain, type ChainBackupOutcome } from './chain/backup.ts';
 import {
   backUpSetNode,

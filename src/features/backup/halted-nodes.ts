@@ -7,7 +7,7 @@ import type { Clock } from '../../core/ports.ts';
 import { runDetachedCommandOrThrow } from '../../io/process/command.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import { createNodePorts } from '../shared/ledger-ports.ts';
+import { createNodePorts } from '../shared/ledgers/ledger-ports.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
 import {
   GATE,

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { VaultReadOnly } from '../../vault/as-of.ts';
+import { VaultReadOnly } from '../../vault/access/as-of.ts';
 import { placeRetentionHold } from '../../vault/sets/holds.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { getStepMemory, Yielded } from '../shared/invocation.ts';
+import { getStepMemory, Yielded } from '../shared/system/invocation.ts';
 
 /** How long a set is protected: longer than any restore. If the process is killed, the hold expires by itself. */
 const HOLD_HOURS = 24;

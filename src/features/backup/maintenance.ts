@@ -1,20 +1,20 @@
 import { hostname } from 'node:os';
 import * as z from 'zod';
-import { getChainCompanionNode } from '../../config/payloads.ts';
+import { getChainCompanionNode } from '../../config/chain/payloads.ts';
 import {
   findOpenMaintenance,
   MAX_MAINTENANCE_SECONDS,
   MAX_REASON_LENGTH,
   Maintenance,
-} from '../../core/maintenance.ts';
+} from '../../core/alarms/maintenance.ts';
 import { type NodeName, toInstant } from '../../core/names.ts';
-import { toPrintableLine } from '../../core/printable.ts';
-import { type MaintenanceWriter, updateMaintenance } from '../../vault/maintenance.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
+import { toPrintableLine } from '../../core/text/printable.ts';
+import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
+import { type MaintenanceWriter, updateMaintenance } from '../../vault/records/maintenance.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
-import { isNewMachine } from '../shared/rehearsal.ts';
-import { parseRequestTime } from '../shared/request-time.ts';
+import { isNewMachine } from '../shared/requests/rehearsal.ts';
+import { parseRequestTime } from '../shared/requests/request-time.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVaultToFill } from '../shared/vaults.ts';

@@ -1,4 +1,3 @@
-import type { Finding } from '../../core/proof.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Takeover } from '../../core/restore/takeover.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
@@ -8,20 +7,21 @@ import type { Lease } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { isHolderProcessCertainlyDead } from '../../local/holder.ts';
-import { readDocument } from '../../vault/documents.ts';
-import { getDrillKey, getDrillsPrefix, getManifestKey, getTakeoversPrefix } from '../../vault/layout.ts';
-import { readLease } from '../../vault/leases.ts';
-import { findSlotManifest, HISTORY, SETS } from '../../vault/manifest-log.ts';
-import type { StoredManifest } from '../../vault/manifests.ts';
-import { findNewestNumber } from '../../vault/numbered.ts';
-import { findNewestRestoreOrUndo } from '../../vault/restores.ts';
+import { getDrillKey, getDrillsPrefix, getManifestKey, getTakeoversPrefix } from '../../vault/layout/layout.ts';
+import { readDocument } from '../../vault/logs/documents.ts';
+import { findSlotManifest, HISTORY, SETS } from '../../vault/logs/manifest-log.ts';
+import type { StoredManifest } from '../../vault/logs/manifests.ts';
+import { findNewestNumber } from '../../vault/logs/numbered.ts';
+import { readOrAddFinding } from '../../vault/logs/verify-log.ts';
+import { readLease } from '../../vault/records/leases.ts';
+import { findNewestRestoreOrUndo } from '../../vault/records/restores.ts';
+import { readNewestTakeover } from '../../vault/records/takeovers.ts';
 import { listKeptSeqs } from '../../vault/sets/kept.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
 import { listNewestLeaseKeys } from '../../vault/sets/slots.ts';
-import { readNewestTakeover } from '../../vault/takeovers.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
 
 /** The state of a node's backup, read from the vault. */
 export interface NodeBackupStatus {

@@ -1,18 +1,18 @@
-import { getIntervalSeconds } from '../../config/every.ts';
 import type { SetNode } from '../../config/nodes.ts';
-import { getPruningWindows } from '../../config/restore-policy.ts';
+import { getPruningWindows } from '../../config/restore/restore-policy.ts';
+import { getIntervalSeconds } from '../../config/sets/every.ts';
 import { isPinningReason } from '../../core/decision/rules/needed.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { countYearlyGrowthFromPin } from '../../core/retention/retention-estimate.ts';
 import { keepsAll } from '../../core/sets/retention-policy.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import type { Vault } from '../../core/vault.ts';
+import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
 import { getMaxGapHours } from '../../vault/retention/gather.ts';
 import { readHoldStatements } from '../../vault/sets/hold-statements.ts';
 import { readKeptSetsNewestFirst } from '../../vault/sets/kept.ts';
 import { listReleasedSlots } from '../../vault/sets/user-holds.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
 import type { Context } from '../shared/context.ts';
-import { getMaxRestorableAgeHours } from '../shared/node-snapshots.ts';
+import { getMaxRestorableAgeHours } from '../shared/inventory/node-snapshots.ts';
 import { getNodeRetention } from './snapshot-budget.ts';
 import { listSnapshotSources } from './snapshot-sources.ts';
 

@@ -6,12 +6,12 @@ import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/vol
 import { SourceUnusable } from '../../core/snapshots/rds.ts';
 import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { openSession } from '../../io/postgres/sessions/session.ts';
-import { createValidatingPositionReader } from '../../protocols/position-reader.ts';
+import { createValidatingPositionReader } from '../../protocols/readers/position-reader.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import type { LoadedConfig } from '../shared/config.ts';
-import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
+import { resolveRdsSourceOrReason, toRdsComponent } from '../shared/databases/rds-database.ts';
+import { getDatabaseVolumes } from '../shared/inventory/node-snapshots.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { resolveRdsSourceOrReason, toRdsComponent } from '../shared/rds-database.ts';
 import type { CaptureControl, LocalCapture } from './capture/captures.ts';
 import type { CapturePorts } from './capture/database-capture.ts';
 import { withServiceStopped } from './capture/halts.ts';

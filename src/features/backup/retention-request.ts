@@ -1,5 +1,5 @@
 import { getSnapshotRetention } from '../../config/aws/snapshots.ts';
-import { findLongestSetAgeHours, getPruningWindows } from '../../config/restore-policy.ts';
+import { findLongestSetAgeHours, getPruningWindows } from '../../config/restore/restore-policy.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Signer } from '../../core/ports.ts';
 import { getDeployedAgeLimitHours } from '../../core/retention/standstill.ts';
@@ -7,9 +7,9 @@ import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { RetentionRequest } from '../../vault/retention/retain.ts';
 import type { Context } from '../shared/context.ts';
-import { openPhysicalBackupJanitor } from '../shared/janitors.ts';
-import { getMaxRestorableAgeHours, openRdsJanitor } from '../shared/node-snapshots.ts';
-import { hasRetiredSnapshots, isRetainedOnAws } from '../shared/retired-nodes.ts';
+import { openPhysicalBackupJanitor } from '../shared/inventory/janitors.ts';
+import { getMaxRestorableAgeHours, openRdsJanitor } from '../shared/inventory/node-snapshots.ts';
+import { hasRetiredSnapshots, isRetainedOnAws } from '../shared/inventory/retired-nodes.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { findRetentionPolicy, hasOwnRetention } from './snapshot-budget.ts';
 

@@ -6,10 +6,10 @@ import {
   type Executions,
   FailedOnAws,
   parseCauseMessage,
-} from '../../core/executions.ts';
+} from '../../core/aws/executions.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { Interrupted } from '../shared/interrupted.ts';
-import { getStepMemory, yieldIfDue } from '../shared/invocation.ts';
+import { Interrupted } from '../shared/errors/interrupted.ts';
+import { getStepMemory, yieldIfDue } from '../shared/system/invocation.ts';
 import { lookUpError } from './aws/error-docs.ts';
 
 /** The pause between polls starts short, to show a refusal at once, and grows because of the service's rate limits. */

@@ -3,11 +3,11 @@ import { deriveBackupRestrictions, RestoreUnfinished } from '../../core/restore/
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
-import { getStuckCalls } from '../../io/stuck-calls.ts';
+import { getStuckCalls } from '../../io/threads/stuck-calls.ts';
 import type { AnyManifest } from '../../vault/catch-up/branches.ts';
-import { type ManifestLog, readSealedManifest } from '../../vault/manifest-log.ts';
+import { type ManifestLog, readSealedManifest } from '../../vault/logs/manifest-log.ts';
+import { toLog } from '../../vault/logs/numbered.ts';
 import { compareLog, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
-import { toLog } from '../../vault/numbered.ts';
 import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { openVault } from '../shared/vaults.ts';

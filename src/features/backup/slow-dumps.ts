@@ -1,12 +1,12 @@
-import { getIntervalSeconds } from '../../config/every.ts';
+import { getIntervalSeconds } from '../../config/sets/every.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { describeSlowDumps, type TimedDump } from '../../core/sets/slow-dumps.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readIfIntact } from '../../vault/documents.ts';
+import { readIfIntact } from '../../vault/logs/documents.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
+import { getDatabaseVolumes } from '../shared/inventory/node-snapshots.ts';
+import { getDatabaseRepositories } from '../shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { getDatabaseRepositories } from '../shared/pgbackrest.ts';
 
 /** Judges the dumps of the node's newest backup, for the databases that are still dumped. */
 export async function findSlowDumps(

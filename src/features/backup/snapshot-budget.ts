@@ -1,7 +1,7 @@
 import { getSnapshotRetention, listRdsNodes, toSnapshotLimits } from '../../config/aws/snapshots.ts';
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
-import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { Config } from '../../config/schema.ts';
 import {
   computeSnapshotBudgets,

@@ -1,10 +1,10 @@
-import { getCaptureSources } from '../../config/capture-sources.ts';
+import { getCaptureSources } from '../../config/aws/capture-sources.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
+import { listCaptureAddresses } from '../../core/aws/capture-sources.ts';
 import { defineError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { listCaptureAddresses } from '../../core/snapshots/capture-sources.ts';
 import type { Vault } from '../../core/vault.ts';
 import { formatSourceWithoutCredentials } from '../../io/postgres/connection.ts';
 import { describeMoves, readSourceAddressesFromReceipts } from '../../vault/sets/config-facts.ts';

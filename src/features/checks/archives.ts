@@ -23,9 +23,9 @@ import { findRepositoryRisks, MAX_RETENTION } from '../../io/postgres/wal/risks.
 import { parseTimelineId } from '../../io/postgres/wal/timelines.ts';
 import { type ArchivedServer, findPgBackRestConfig, getServerKey } from '../restore/kinds/pgbackrest/plan/servers.ts';
 import { readSoundArchive } from '../restore/kinds/pgbackrest/plan/sound-archive.ts';
+import { loadEvidence } from '../shared/evidence/repository-reads.ts';
 import { formatSeconds } from '../shared/format.ts';
-import { type ConfiguredRepository, getDatabaseRepositories, listArchives } from '../shared/pgbackrest.ts';
-import { loadEvidence } from '../shared/repository-reads.ts';
+import { type ConfiguredRepository, getDatabaseRepositories, listArchives } from '../shared/inventory/pgbackrest.ts';
 import type { Check, CheckContext } from './check.ts';
 
 /** Checks that pgBackRest has a complete and current archive of every server for which the config names one. */

@@ -1,6 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { usesFormerSecondVault } from '../../config/aws/second-account.ts';
 import type { AnyNode } from '../../config/nodes.ts';
+import { isUnderWay, type Maintenance } from '../../core/alarms/maintenance.ts';
+import type { Assessment, Recovery } from '../../core/checks/findings.ts';
 import {
   type CheckInfo,
   type CheckResult,
@@ -10,12 +12,12 @@ import {
   toFailFinding,
 } from '../../core/checks/results.ts';
 import { getErrorMessage, ignoreError, LedgerholdError } from '../../core/errors.ts';
-import type { Assessment, Recovery } from '../../core/findings.ts';
-import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { getProtocol } from '../../protocols/registry.ts';
+import { withRequestLimit } from '../../vault/access/request-limit.ts';
+import { listExistingNodes } from '../../vault/audit/nodes.ts';
 import { createInspector, type Inspector, toRecovery } from '../../vault/checks/inspect.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { LOSS_CHECK, toLossFindings } from '../../vault/checks/loss.ts';
@@ -24,14 +26,12 @@ import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob } from '../../vault/checks/run.ts';
 import { addWaits, createWaitPorts } from '../../vault/checks/waits.ts';
-import { readVaultFormat } from '../../vault/format.ts';
-import { listExistingNodes } from '../../vault/nodes.ts';
-import { withRequestLimit } from '../../vault/request-limit.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
+import { readVaultFormat } from '../../vault/logs/format.ts';
+import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
+import { detectSetup } from '../shared/advice/setup.ts';
 import { type Context, createContext, type VaultContext } from '../shared/context.ts';
-import { findVaultLosses } from '../shared/losses.ts';
-import { readOwnTest } from '../shared/own-tests.ts';
-import { detectSetup } from '../shared/setup.ts';
+import { readOwnTest } from '../shared/evidence/own-tests.ts';
+import { findVaultLosses } from '../shared/inventory/losses.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
 import { createKmsKeysCheck } from './aws/kms-keys.ts';
@@ -126,7 +126,7 @@ export function createCheckRunner(
           ? (await import('../../aws/snapshots/open.ts')).openRestoreNeeds(region, ...database)
           : undefined,
       inspectSecret: async (id) =>
-        (await import('../../aws/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
+        (await import('../../aws/secrets/secret-states.ts')).inspectSecret(id, ctx?.config.aws?.region),
     });
     const waitPorts = createWaitPorts(inspector, readTrust);
     let maintenance: Maintenance[] = [];

@@ -1,12 +1,12 @@
+import type { Assessment } from '../../core/checks/findings.ts';
 import { isOutage } from '../../core/checks/results.ts';
-import type { Assessment } from '../../core/findings.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createListingCache } from '../../vault/access/listing-cache.ts';
+import { withRequestLimit } from '../../vault/access/request-limit.ts';
 import type { ListedChainState } from '../../vault/chain/state.ts';
 import { readChainState } from '../../vault/chain/state.ts';
-import { getChainFileKey } from '../../vault/layout.ts';
-import { createListingCache } from '../../vault/listing-cache.ts';
-import { findHeadSeq, HISTORY, SETS } from '../../vault/manifest-log.ts';
-import { withRequestLimit } from '../../vault/request-limit.ts';
+import { getChainFileKey } from '../../vault/layout/layout.ts';
+import { findHeadSeq, HISTORY, SETS } from '../../vault/logs/manifest-log.ts';
 import type { ChainBackupStatus } from '../backup/chain/status.ts';
 import type { NodeBackupStatus } from '../backup/node-status.ts';
 import type { VaultContext } from '../shared/context.ts';

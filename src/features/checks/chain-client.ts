@@ -8,7 +8,7 @@ import {
 } from '../../protocols/ethereum/restore/proof-of-stake.ts';
 import { listStorageHazards } from '../../protocols/ethereum/restore/storage-hazards.ts';
 import { askClientIfInstalled, describeIncompatibility } from '../restore/ledgers/chain/compatible-client.ts';
-import { resolveProgramPath } from '../shared/paths.ts';
+import { resolveProgramPath } from '../shared/system/paths.ts';
 import type { CheckContext } from './check.ts';
 
 /** For `doctor`: what a restore needs of the chain's clients, besides the blocks. `genesis` is undefined if unknown. */

@@ -10,7 +10,7 @@ import {
 import { getBackupSynchronizers } from '../../protocols/canton/synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet } from '../../protocols/canton/upgrades.ts';
 import { queryLiveInventories } from '../restore/survey/inventories.ts';
-import { openLiveDatabases } from '../shared/database-readers.ts';
+import { openLiveDatabases } from '../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import type { Check, CheckContext } from './check.ts';
 

@@ -1,22 +1,22 @@
 import { stat } from 'node:fs/promises';
+import { getCaptureSources } from '../../config/aws/capture-sources.ts';
 import { toEnabledWatchedNodes } from '../../config/aws/watched-nodes.ts';
-import { getBackupNodes } from '../../config/backup-nodes.ts';
-import { getCaptureSources } from '../../config/capture-sources.ts';
-import { getConfiguredSchedule, getTimeOfDay } from '../../config/every.ts';
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { isBackedUpOnAws, runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
-import { listChainCompanionNodes } from '../../config/payloads.ts';
-import { getRestoreAgeLimit } from '../../config/restore-policy.ts';
-import { explainUntestable, getRestoreTestSeconds, WEEKLY_TESTS } from '../../config/restore-tests.ts';
+import { getRestoreAgeLimit } from '../../config/restore/restore-policy.ts';
+import { explainUntestable, getRestoreTestSeconds, WEEKLY_TESTS } from '../../config/restore/restore-tests.ts';
+import { getBackupNodes } from '../../config/sets/backup-nodes.ts';
+import { getConfiguredSchedule, getTimeOfDay } from '../../config/sets/every.ts';
 import { setting } from '../../core/checks/remedy.ts';
 import { listMutedCounterparties } from '../../protocols/canton/counterparties.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
+import type { SetNode } from '../../protocols/schema/node-schema.ts';
 import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
 import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
-import { readHeartbeat } from '../shared/schedules.ts';
+import { readHeartbeat } from '../shared/schedules/schedules.ts';
 import type { LiveNodes } from './live-nodes.ts';
 
 /** Describes the config's nodes, and the private payloads of its chains, for the checks of the vault. */

@@ -1,6 +1,7 @@
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { ChainManifest } from '../../core/chain/chain.ts';
+import { describeData } from '../../core/checks/confirmations.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
@@ -9,12 +10,11 @@ import {
   toSkippedFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
+import { FILE_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { describeData } from '../../core/evidence/confirmations.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { FILE_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { isSameVault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';

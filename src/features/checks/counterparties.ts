@@ -1,6 +1,6 @@
 import { isSetNode } from '../../config/order.ts';
 import { COMMITTING_ROLE, type Commitments, type CounterpartyCounts } from '../../core/sets/commitments.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
+import type { SetNode } from '../../protocols/schema/node-schema.ts';
 import { countAnswers, findRestartTime } from '../../vault/checks/counterparties.ts';
 import { readRestoreLog } from '../../vault/sets/backup-guard.ts';
 import type { Context } from '../shared/context.ts';

@@ -1,3 +1,4 @@
+import { ProbeUnavailable } from '../../core/aws/probe.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -8,10 +9,9 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
-import { ProbeUnavailable } from '../../core/probe.ts';
 import { type Facts } from '../../core/sets/facts.ts';
 import { describeOrderOnly, type Reading } from '../../core/sets/positions.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { assertPgDumpAcceptsCertificates, requireCompatiblePgDump } from '../../io/postgres/dumps/tool.ts';
 import { queryNodeRoles } from '../../io/postgres/restores/permissions.ts';
@@ -22,19 +22,19 @@ import { listUnreadableObjects } from '../../io/postgres/sessions/unreadable.ts'
 import type { ToolOptions } from '../../io/postgres/tools.ts';
 import { assertStanzaFitsServer } from '../../io/postgres/wal/repository.ts';
 import { CONFIRM_WAL } from '../../io/volumes/preflight.ts';
-import { createValidatingPositionReader } from '../../protocols/position-reader.ts';
+import { createValidatingPositionReader } from '../../protocols/readers/position-reader.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
-import { formatVolumeLocation } from '../../protocols/volumes.ts';
+import { formatVolumeLocation } from '../../protocols/schema/volumes.ts';
 import { findSlowDumps } from '../backup/slow-dumps.ts';
 import { checkDatabaseVolume } from '../backup/volumes/snapshots.ts';
 import { NotTheOwner } from '../restore/shared/errors.ts';
 import { resolveSourcesWithSuperuserLogin } from '../restore/shared/sources.ts';
 import { readCurrentPosition } from '../restore/survey/parts.ts';
-import { openRdsDatabase } from '../shared/database-readers.ts';
-import { getDatabaseVolumes } from '../shared/node-snapshots.ts';
+import { openRdsDatabase } from '../shared/databases/database-readers.ts';
+import { toRdsComponent } from '../shared/databases/rds-database.ts';
+import { getDatabaseVolumes } from '../shared/inventory/node-snapshots.ts';
+import { getDatabaseRepositories } from '../shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
-import { getDatabaseRepositories } from '../shared/pgbackrest.ts';
-import { toRdsComponent } from '../shared/rds-database.ts';
 import type { Check, CheckContext } from './check.ts';
 import { checkOtherDatabases } from './other-databases.ts';
 import { checkSharedServers } from './shared-servers.ts';

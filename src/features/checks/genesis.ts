@@ -8,8 +8,7 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { isObject } from '../../core/json.ts';
-import { ignoreNodeError } from '../../protocols/answers.ts';
+import { isObject } from '../../core/parsing/json.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import type { ChainNode } from '../../protocols/ethereum/nodes/chain-node.ts';
 import {
@@ -17,6 +16,7 @@ import {
   findUnsupportedConsensusProblem,
 } from '../../protocols/ethereum/restore/genesis-check.ts';
 import { describeGenesisFormError } from '../../protocols/ethereum/seals/consensus.ts';
+import { ignoreNodeError } from '../../protocols/shared/answers.ts';
 import { readStoredGenesis } from '../../vault/chain/genesis.ts';
 import { compareGenesisWithNodeRules, listNamedNodes, USE_CURRENT_GENESIS } from '../restore/ledgers/chain/survey.ts';
 import { UsageError } from '../shared/usage-error.ts';

@@ -1,5 +1,5 @@
-import { findHistoryAlternative } from '../../config/history.ts';
 import { isSetNode } from '../../config/order.ts';
+import { findHistoryAlternative } from '../../config/retention/history.ts';
 import type { Config } from '../../config/schema.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
@@ -11,11 +11,11 @@ import { type History, listLinks } from '../../core/history/stretches.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { readNotes } from '../../core/sets/notes.ts';
 import { keepsAll } from '../../core/sets/retention-policy.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
-import { mapNodes } from '../../vault/concurrency.ts';
+import type { SetNode } from '../../protocols/schema/node-schema.ts';
+import { mapNodes } from '../../vault/access/concurrency.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { getNodeRetention } from '../backup/snapshot-budget.ts';
-import { readNodeHistory } from '../shared/history.ts';
+import { readNodeHistory } from '../shared/inventory/history.ts';
 import type { Check, CheckContext } from './check.ts';
 
 /** Reads the manifest of every kept backup, so only `doctor` runs it. */

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { writesUnencrypted } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
-import { listChainCompanionNodes } from '../../config/payloads.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
@@ -12,18 +12,18 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { getRecipients, hasAllRecipients } from '../../core/evidence/recipients.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
+import { getRecipients, hasAllRecipients } from '../../core/sets/recipients.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { openDecodedArtifactStream } from '../../vault/artifact.ts';
-import { mapNodes } from '../../vault/concurrency.ts';
-import { readReceipts, type StoredManifest } from '../../vault/manifests.ts';
+import { mapNodes } from '../../vault/access/concurrency.ts';
+import { readReceipts, type StoredManifest } from '../../vault/logs/manifests.ts';
+import { toFingerprint } from '../../vault/logs/trust.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
-import { toFingerprint } from '../../vault/trust.ts';
+import { openDecodedArtifactStream } from '../../vault/transfer/artifact.ts';
 import { openEncryption, openSigner } from '../shared/config.ts';
-import { takeNodeInventory, VAULT_ONLY } from '../shared/inventory.ts';
-import { withRecording } from '../shared/recording.ts';
+import { withRecording } from '../shared/evidence/recording.ts';
+import { takeNodeInventory, VAULT_ONLY } from '../shared/inventory/inventory.ts';
 import { findSigningKeyMismatch } from '../shared/signing-keys.ts';
 import type { Check, CheckContext } from './check.ts';
 

@@ -1,9 +1,9 @@
-import type { DatabaseReader } from '../../core/probe.ts';
+import type { DatabaseReader } from '../../core/aws/probe.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
-import { ignoreNodeError } from '../../protocols/answers.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
+import type { SetNode } from '../../protocols/schema/node-schema.ts';
+import { ignoreNodeError } from '../../protocols/shared/answers.ts';
 import type { Context } from '../shared/context.ts';
-import { openLiveDatabases } from '../shared/database-readers.ts';
+import { openLiveDatabases } from '../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 /** The vault's checks wait for this, and `restore plan` gives them ten seconds. */

@@ -7,10 +7,10 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import { NoSuchDatabase } from '../../io/postgres/errors.ts';
-import { ignoreNodeError } from '../../protocols/answers.ts';
 import { SCHEMA_ROLES } from '../../protocols/canton/schema-reads.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
+import type { SetNode } from '../../protocols/schema/node-schema.ts';
+import { ignoreNodeError } from '../../protocols/shared/answers.ts';
 import type { ComponentNotes, LivePosition } from '../../vault/checks/ports.ts';
 import { readReplicaCopy } from '../lightning/use-cases/replica-copy.ts';
 import { readStandbyCopy } from '../lightning/wallet/copy.ts';
@@ -21,10 +21,10 @@ import {
   readCurrentPosition,
 } from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
-import { openLiveDatabases } from '../shared/database-readers.ts';
-import { createNodePorts } from '../shared/ledger-ports.ts';
+import { openLiveDatabases } from '../shared/databases/database-readers.ts';
+import { createNodePorts } from '../shared/ledgers/ledger-ports.ts';
+import { omitNotStarted } from '../shared/ledgers/successors.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
-import { omitNotStarted } from '../shared/successors.ts';
 import { readLiveCommitments } from './counterparties.ts';
 import { askLiveDatabases } from './live-answers.ts';
 

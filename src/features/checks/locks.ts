@@ -1,9 +1,14 @@
-import { findShortLocks } from '../../config/lock-periods.ts';
+import { findShortLocks } from '../../config/retention/lock-periods.ts';
 import { type CheckFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { UNLOCKED_REMEDY } from '../../core/object-lock.ts';
+import { UNLOCKED_REMEDY } from '../../core/storage/object-lock.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import { formatSeconds } from '../shared/format.ts';
-import { listRenewedVaults, openRenewalStates, type RenewalState, type RenewedVault } from '../shared/locks.ts';
+import {
+  listRenewedVaults,
+  openRenewalStates,
+  type RenewalState,
+  type RenewedVault,
+} from '../shared/inventory/locks.ts';
 import type { ListedCheck } from './check.ts';
 
 /** Reports what this machine's `serve` has recorded about its last renewal of each vault's locks. */

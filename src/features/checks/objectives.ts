@@ -1,11 +1,11 @@
-import { getIntervalSeconds } from '../../config/every.ts';
-import { getObjectives } from '../../config/objectives.ts';
+import { getObjectives } from '../../config/reports/objectives.ts';
+import { getIntervalSeconds } from '../../config/sets/every.ts';
 import { type CheckFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
-import type { NodeObjectives } from '../../core/report/report.ts';
+import type { NodeObjectives } from '../../core/reports/report.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
-import { mapNodes } from '../../vault/concurrency.ts';
+import { mapNodes } from '../../vault/access/concurrency.ts';
+import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
 import { findNewestPassedDrill } from '../../vault/sets/drills.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
 import type { Check, CheckContext } from './check.ts';
 
 /** Warns of objectives that the report will find unmet. */

@@ -6,7 +6,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { createInspector } from '../../vault/checks/inspect.ts';
 import { readLossClock } from '../../vault/checks/loss-clock.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
 import type { Context } from '../shared/context.ts';
 import { listConfiguredCheckedNodes } from './checked-nodes.ts';
 

@@ -1,6 +1,6 @@
 import { toWarnFinding } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
+import type { SetNode } from '../../protocols/schema/node-schema.ts';
 import { describePinGrowth } from '../backup/pin-growth.ts';
 import type { Check } from './check.ts';
 

@@ -8,12 +8,12 @@ import {
 import { buildReaderSourceLinks, type Part } from '../../core/restore/fit.ts';
 import type { ComponentReading } from '../../core/sets/positions.ts';
 import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '../../core/sets/positions.ts';
-import type { SetNode } from '../../protocols/node-schema.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
+import type { SetNode } from '../../protocols/schema/node-schema.ts';
 import { describeConflictWithAllSources } from '../../vault/checks/fit.ts';
 import type { LivePosition } from '../../vault/checks/ports.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';
-import { openLiveDatabases } from '../shared/database-readers.ts';
+import { openLiveDatabases } from '../shared/databases/database-readers.ts';
 import { formatComparison } from '../shared/format.ts';
 import type { Check } from './check.ts';
 

@@ -5,19 +5,19 @@ import { type CheckFinding, toOkFinding, toWarnFinding } from '../../core/checks
 import { READ_BACK_LAMBDA } from '../../core/cost/read-back-cost.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../core/evidence/due.ts';
 import { NO_EVIDENCE } from '../../core/evidence/record.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
 import { adviseBudget } from '../../core/read-back/advice.ts';
 import { findSufficientBudget } from '../../core/read-back/estimate.ts';
 import type { ReadLoad } from '../../core/read-back/forecast.ts';
 import { isReadable, listTrackedBackups, OVERDUE_DAYS } from '../../core/read-back/register.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { ignoreNodeError } from '../../protocols/answers.ts';
+import { ignoreNodeError } from '../../protocols/shared/answers.ts';
+import { resolveGivenOrOwnKeys, type Trust } from '../../vault/logs/trust.ts';
 import { openReadRegister } from '../../vault/read-back/coverage.ts';
 import { measureChainFiles, measureSets } from '../../vault/read-back/load.ts';
 import { surveyKeptSets } from '../../vault/read-back/survey.ts';
-import { resolveGivenOrOwnKeys, type Trust } from '../../vault/trust.ts';
 import { getNodeOutlook } from '../backup/outlook.ts';
-import { openRepositoryReader } from '../shared/repository-reads.ts';
+import { openRepositoryReader } from '../shared/evidence/repository-reads.ts';
 import type { Check, CheckContext } from './check.ts';
 
 interface MeasuredNode {

@@ -1,9 +1,9 @@
-import { omitArchives } from '../../config/archives.ts';
 import { getDeploymentIfChainRunsOnAws, runsOnAws } from '../../config/from-aws.ts';
-import { listHistoryComponents } from '../../config/history.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
+import { listHistoryComponents } from '../../config/retention/history.ts';
 import type { Config } from '../../config/schema.ts';
+import { omitArchives } from '../../config/sets/archives.ts';
 import {
   type CheckInfo,
   createFirstOccurrenceFilter,
@@ -11,9 +11,9 @@ import {
   toSkippedFinding,
 } from '../../core/checks/results.ts';
 import { getErrorMessage } from '../../core/errors.ts';
-import { listErrorCodes } from '../../io/outages.ts';
-import type { ComponentConfig, SetNode } from '../../protocols/node-schema.ts';
+import { listErrorCodes } from '../../io/async/outages.ts';
 import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
+import type { ComponentConfig, SetNode } from '../../protocols/schema/node-schema.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { LOSS_CHECK } from '../../vault/checks/loss.ts';
 import { MAINTENANCE_CHECK } from '../../vault/checks/maintenance.ts';

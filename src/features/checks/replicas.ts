@@ -1,7 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type CheckFinding, toFailFinding, toSkippedFinding } from '../../core/checks/results.ts';
-import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
+import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
 import { getSetLedger } from '../../protocols/registry.ts';
 import { SETTINGS_FILE } from '../lightning/plugin/settings.ts';
 import { findSpoolOrReplicaFault } from '../lightning/use-cases/faults.ts';

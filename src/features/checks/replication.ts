@@ -40,7 +40,7 @@ export const createReplicationCheck = (loadTopologyReader: (region?: string) => 
 });
 
 export const replicationCheck = createReplicationCheck(async (region) => {
-  return (await import('../../aws/replication-topology.ts')).openTopologyReader(region);
+  return (await import('../../aws/snapshots/replication-topology.ts')).openTopologyReader(region);
 });
 
 function listComponentReplicationFindings(component: Replicated, allComponents: readonly Replicated[]): CheckFinding[] {

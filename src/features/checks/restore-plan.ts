@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { Assessment } from '../../core/checks/findings.ts';
 import { getErrorMessage } from '../../core/errors.ts';
-import { Assessment } from '../../core/findings.ts';
 import type { RestorePlanRequest } from '../restore/contracts/request.ts';
 import { RestorePlanJson } from '../restore/plan/json.ts';
 import type { RestorePlanResult } from '../restore/plan/plan.ts';

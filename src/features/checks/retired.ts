@@ -1,14 +1,14 @@
-import type { Audit } from '../../core/audit.ts';
+import type { Audit } from '../../core/audit/audit.ts';
 import { type CheckFinding, type CheckInfo, toWarnFinding } from '../../core/checks/results.ts';
-import { FILE_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
+import { FILE_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import type { Inspector } from '../../vault/checks/inspect.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { createRetiredNodeJobs } from '../../vault/checks/retired.ts';
 import type { CheckJob } from '../../vault/checks/run.ts';
 import type { Context } from '../shared/context.ts';
-import { type JobFailure, readJobFailures } from '../shared/job-failures.ts';
-import { isInConfig, listRetiredNodes } from '../shared/retired-nodes.ts';
+import { isInConfig, listRetiredNodes } from '../shared/inventory/retired-nodes.ts';
+import { type JobFailure, readJobFailures } from '../shared/schedules/job-failures.ts';
 import { secondVaultCheck } from './copies.ts';
 
 export interface RetiredChecks {

@@ -8,7 +8,7 @@ import {
   queryHostedNeighbors,
   queryRdsNeighbors,
 } from '../restore/survey/neighbors.ts';
-import type { ReaderContext } from '../shared/database-readers.ts';
+import type { ReaderContext } from '../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 
 const ADVICE = {

@@ -7,13 +7,13 @@ import {
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { ignoreNodeError } from '../../protocols/answers.ts';
 import { fetchHeadsOfRespondingNodes } from '../../protocols/ethereum/nodes/agreement.ts';
 import type { NodeHead } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { fetchConsensusHeader } from '../../protocols/ethereum/nodes/consensus-header.ts';
 import { fetchNodeIds, fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
 import { findSplit } from '../../protocols/ethereum/nodes/split.ts';
-import { type EthereumNode, listOwnFiles } from '../../protocols/ethereum/schema.ts';
+import { type EthereumNode, listOwnFiles } from '../../protocols/schema/chain-node.ts';
+import { ignoreNodeError } from '../../protocols/shared/answers.ts';
 import { decryptNodeFile, formatOtherKeyRemedy, type OwnNode, readOwnNode } from '../backup/chain/own-node.ts';
 import { openChainClients } from '../backup/chain/source.ts';
 import type { Check, CheckContext } from './check.ts';

@@ -1,6 +1,6 @@
-import { formatBytes } from '../../core/format-bytes.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { readMember } from '../../vault/members/members.ts';
 import { backUpNode, type NodeBackup } from '../backup/back-up-node.ts';
 import { setChainSchedule } from '../backup/chain/schedules.ts';

@@ -1,5 +1,5 @@
 import type { BaseContext } from '../shared/context.ts';
-import { describeError } from '../shared/describe-error.ts';
+import { describeError } from '../shared/errors/describe-error.ts';
 import type { ActionJson, JobJson, OutcomeJson } from './contract.ts';
 
 /** Who runs a task, and where its progress goes. */

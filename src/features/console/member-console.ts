@@ -1,10 +1,10 @@
-import { quoteShellArg, quoteShellPath } from '../../core/shell-quote.ts';
-import { toFingerprint } from '../../vault/trust.ts';
+import { quoteShellArg, quoteShellPath } from '../../core/text/shell-quote.ts';
+import { toFingerprint } from '../../vault/logs/trust.ts';
 import type { MemberApiAddress } from '../members/client/client.ts';
 import * as own from '../members/client/member.ts';
 import { buildOwnTemplate } from '../members/client/template.ts';
+import { readRunbook } from '../shared/advice/runbook.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { readRunbook } from '../shared/runbook.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { verifyOwnCopy } from '../verify/own-copy.ts';
 import { describeVerification, succeed } from './actions.ts';

@@ -2,7 +2,7 @@ import type * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import { type Cache, createCache } from '../../io/async/cache.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { describeError } from '../shared/describe-error.ts';
+import { describeError } from '../shared/errors/describe-error.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import {
   Action,

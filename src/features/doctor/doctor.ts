@@ -1,4 +1,5 @@
 import { isSetNode } from '../../config/order.ts';
+import type { Assessment } from '../../core/checks/findings.ts';
 import { advise, DEPLOY, renderRemedy, type Setup, setting } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
@@ -15,15 +16,14 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import type { ErrorKind } from '../../core/errors.ts';
-import type { Assessment } from '../../core/findings.ts';
 import { resumeHaltedNodes } from '../backup/halted-nodes.ts';
 import { createCheckRunner } from '../checks/assess.ts';
 import { haltedCheck } from '../checks/halted.ts';
 import { IDENTITY_HERE } from '../checks/machine.ts';
+import { detectSetup } from '../shared/advice/setup.ts';
 import { describeConfig, requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
-import { detectSetup } from '../shared/setup.ts';
 import type { DeployContext } from './deploy/check.ts';
 import { catchAccessDeniedAsWarning } from './deploy/check.ts';
 import { DEPLOY_CHECKS } from './deploy/registry.ts';

@@ -8,12 +8,12 @@ import { addSeenKeysToFacts } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { copyMissingVaultObjects } from '../../vault/copies/copy-vault.ts';
-import { readManifest, type StoredManifest } from '../../vault/manifests.ts';
+import { readManifest, type StoredManifest } from '../../vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
 import { readSeenKeysIfTrusted } from '../../vault/rotation/seen-keys.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
 import { verifyVault } from '../../vault/verify/verify.ts';
 import type { Context } from '../shared/context.ts';
-import { withRecording } from '../shared/recording.ts';
+import { withRecording } from '../shared/evidence/recording.ts';
 import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
 import type { Blocker } from './blocker.ts';
 import {

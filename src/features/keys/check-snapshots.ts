@@ -10,7 +10,7 @@ import { getSetKeyFingerprints } from '../../core/rotation/node-keys.ts';
 import { isOriginalComplete } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
-import type { StoredManifest } from '../../vault/manifests.ts';
+import type { StoredManifest } from '../../vault/logs/manifests.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import { listSnapshotSources } from '../backup/snapshot-sources.ts';
 import type { Context } from '../shared/context.ts';

@@ -12,8 +12,8 @@ import {
   withDatabaseSnapshot,
 } from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
-import { DatabaseUnseen } from '../shared/database-access.ts';
-import { openRdsDatabase } from '../shared/database-readers.ts';
+import { openRdsDatabase } from '../shared/databases/database-readers.ts';
+import { DatabaseUnseen } from '../shared/logins/database-access.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
 
 /** A component in RDS whose keys cannot be read from here. */

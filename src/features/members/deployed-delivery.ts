@@ -1,6 +1,6 @@
-import { buildMemberExecutionName, getDeliveryDispatchMachineName } from '../../core/deployed-names.ts';
+import { buildMemberExecutionName, getDeliveryDispatchMachineName } from '../../core/aws/deployed-names.ts';
+import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '../../core/aws/executions.ts';
 import { ignoreError } from '../../core/errors.ts';
-import { buildExecutionArn, buildExecutionName, ExecutionNameTaken } from '../../core/executions.ts';
 import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import type { Member } from '../../core/members/members.ts';
 import type { OpenRegistry } from './registry.ts';
@@ -23,7 +23,7 @@ export async function openAwsDeliveryIfDeployed({
 }: Pick<OpenRegistry, 'ctx' | 'clock'>): Promise<DeployedDelivery | undefined> {
   const { aws, network } = config;
   if (aws === undefined) return undefined;
-  const { createDeploymentExecutionsClient } = await import('../../aws/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('../../aws/deployment/executions.ts');
   const machine = getDeliveryDispatchMachineName(network);
   const executions = createDeploymentExecutionsClient(aws, machine);
   return {

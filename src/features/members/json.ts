@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { DeliveryTotals } from '../../core/delivery-totals.ts';
 import { ChainLag } from '../../core/members/api.ts';
 import { DeliveryReceipt, toMemberFault, wantsChainFiles } from '../../core/members/delivery.ts';
 import { Member, MemberFault } from '../../core/members/members.ts';
 import { ReadBack } from '../../core/members/read-back.ts';
 import { Sha256 } from '../../core/names.ts';
+import { DeliveryTotals } from '../../core/verify/delivery-totals.ts';
 import type { SignedDocument } from '../../vault/members/documents.ts';
 import type { UnreadableMember } from '../../vault/members/members.ts';
 import type { MemberStatus } from '../../vault/members/status.ts';

@@ -1,14 +1,14 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
 import { ignoreError, type LedgerholdError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
-import { formatCount } from '../../core/format-count.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import { isAwaited, type Member } from '../../core/members/members.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { waitAtMost } from '../../io/async/time-limit.ts';
 import { findSpoolSpace, type SharedDownloads, shareDownloads } from '../../local/members/shared-downloads.ts';
-import { listVaultSubfolderNames } from '../../vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
 import { recheckMemberIfDiskReturned, runDestinationCheck } from '../../vault/members/check.ts';
 import { compareLog, getNodeLogs, isBehindOrForked, VaultOutdated } from '../../vault/members/compare-logs.ts';
 import {

@@ -1,5 +1,6 @@
-import { getRegionIfUsedInNames } from '../../config/named-region.ts';
+import { getRegionIfUsedInNames } from '../../config/aws/named-region.ts';
 import { type Config, type VaultLocation } from '../../config/schema.ts';
+import { getRegionPartition } from '../../core/aws/partitions.ts';
 import { getStoreUrl } from '../../core/members/destination.ts';
 import {
   createAccountMismatchFault,
@@ -8,8 +9,7 @@ import {
 } from '../../core/members/destinations-on-aws.ts';
 import { buildDeliveryRoleArn } from '../../core/members/policy.ts';
 import { getMemberPrefix } from '../../core/names.ts';
-import { normalizeServerUrl } from '../../core/normalize-url.ts';
-import { getRegionPartition } from '../../core/partitions.ts';
+import { normalizeServerUrl } from '../../core/parsing/normalize-url.ts';
 import type { Clock } from '../../core/ports.ts';
 import { createFolderDestination } from '../../local/members/folder-destination.ts';
 import { SealedFiles } from '../../local/members/sealed-files.ts';

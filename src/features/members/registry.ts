@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { type Member, MemberId } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
-import { initOrAssertVaultNetwork } from '../../vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../vault/logs/format.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
 import { listHistoryGaps } from '../../core/history/gaps.ts';
 import { describeLosses } from '../../core/history/losses.ts';
-import { createFileInspector } from '../../vault/inspect-files.ts';
+import { createFileInspector } from '../../vault/files/inspect-files.ts';
 import type { LiveSet } from '../../vault/retention/candidates.ts';
 import {
   isWaitingForReadBack,

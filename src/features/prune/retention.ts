@@ -1,19 +1,19 @@
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { isSetNode } from '../../config/order.ts';
-import { listChainCompanionNodes } from '../../config/payloads.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { assertStoreOfNetwork, ForeignVault } from '../../core/foreign-vault.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import { assertStoreOfNetwork, ForeignVault } from '../../core/storage/foreign-vault.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import type { Vault } from '../../core/vault.ts';
-import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
+import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/disk/reserve.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
 import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
 import type { NodeFailureHandler } from '../../vault/copies/copy-vault.ts';
-import { readVaultFormat } from '../../vault/format.ts';
-import type { Inspections } from '../../vault/inspect-files.ts';
+import type { Inspections } from '../../vault/files/inspect-files.ts';
+import { readVaultFormat } from '../../vault/logs/format.ts';
 import { toRetentionFailure, toRetentionResults } from '../../vault/retention/results.ts';
 import {
   applyRetention,
@@ -25,9 +25,9 @@ import {
 import { buildRetentionRequest, type RetentionSubject, readRetentionPolicy } from '../backup/retention-request.ts';
 import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
-import { tryRecordResults } from '../shared/evidence.ts';
+import { tryRecordResults } from '../shared/evidence/evidence.ts';
+import { openRepositoryReader, readBudgetLeft } from '../shared/evidence/repository-reads.ts';
 import { logWarning } from '../shared/log.ts';
-import { openRepositoryReader, readBudgetLeft } from '../shared/repository-reads.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import type { PruneContext } from './context.ts';
 import { planRetentionWithReads } from './history.ts';

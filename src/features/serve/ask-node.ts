@@ -9,9 +9,9 @@ import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { readCurrentPosition, withDatabaseSnapshot } from '../restore/survey/parts.ts';
 import type { Context } from '../shared/context.ts';
-import { createNodePorts } from '../shared/ledger-ports.ts';
+import { createNodePorts } from '../shared/ledgers/ledger-ports.ts';
+import { omitNotStarted } from '../shared/ledgers/successors.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
-import { omitNotStarted } from '../shared/successors.ts';
 
 const TIMEOUT_SECONDS = 20;
 

@@ -1,12 +1,12 @@
-import { type Audit, listOpenLosses } from '../../core/audit.ts';
+import { type Audit, listOpenLosses } from '../../core/audit/audit.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { withoutV8NewSpaceGrowth } from '../../io/new-space.ts';
-import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
+import { withoutV8NewSpaceGrowth } from '../../io/system/new-space.ts';
+import { withHangingDiskGuard } from '../../local/disk/hanging-disk.ts';
 import { AUDIT_INTERVAL_MS, recordAudit } from '../../vault/audit/schedule.ts';
 import { openSigner } from '../shared/config.ts';
-import { noteJobFailures } from '../shared/job-failures.ts';
+import { type AuditedVault, openAuditedVaults } from '../shared/inventory/losses.ts';
 import { logWarning } from '../shared/log.ts';
-import { type AuditedVault, openAuditedVaults } from '../shared/losses.ts';
+import { noteJobFailures } from '../shared/schedules/job-failures.ts';
 import { createStateStore } from '../shared/state.ts';
 import { formatVaultLocation } from '../shared/vaults.ts';
 import type { ServeContext } from './context.ts';

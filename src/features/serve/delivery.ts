@@ -1,8 +1,8 @@
 import pLimit from 'p-limit';
 import { LedgerholdError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { isDeliveryDue, type Member } from '../../core/members/members.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { checkDueMembers } from '../../vault/members/check.ts';
 import type { DeliveryResult } from '../../vault/members/deliver.ts';

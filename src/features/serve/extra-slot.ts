@@ -1,5 +1,5 @@
 import type { SetNode } from '../../config/nodes.ts';
-import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
+import { isUnderWay, type Maintenance } from '../../core/alarms/maintenance.ts';
 import {
   describeChanges,
   findChanges,
@@ -22,9 +22,9 @@ import {
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { listAllSourceAddresses } from '../backup/source-addresses.ts';
 import { queryLiveInventories } from '../restore/survey/inventories.ts';
+import { listStartedSince } from '../shared/ledgers/successors.ts';
 import { logProgress } from '../shared/log.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
-import { listStartedSince } from '../shared/successors.ts';
 import { findIdentitiesError, queryStandstills } from './ask-node.ts';
 import type { ServeContext } from './context.ts';
 import type { ExtraSlot } from './node-schedule.ts';

@@ -1,7 +1,7 @@
-import { listChainCompanionNodes } from '../../config/payloads.ts';
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import type { Context } from '../shared/context.ts';
 import { logWarning } from '../shared/log.ts';
-import { openHeartbeat, readHeartbeat, tryRecordSchedules } from '../shared/schedules.ts';
+import { openHeartbeat, readHeartbeat, tryRecordSchedules } from '../shared/schedules/schedules.ts';
 import type { ServedNode } from './node-schedule.ts';
 
 const HEARTBEAT_MS = 60_000;

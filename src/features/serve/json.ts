@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { Assessment } from '../../core/findings.ts';
-import { describeError } from '../shared/describe-error.ts';
-import { ErrorJson } from '../shared/error-json.ts';
+import { Assessment } from '../../core/checks/findings.ts';
+import { describeError } from '../shared/errors/describe-error.ts';
+import { ErrorJson } from '../shared/errors/error-json.ts';
 import type { Json } from '../shared/json.ts';
 import { IdentitiesJson } from '../status/sets/json.ts';
 import { FAILURE_STEPS } from './failures.ts';

@@ -1,7 +1,12 @@
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { formatCount } from '../../core/format-count.ts';
-import { describeUnlocked, getRenewalIntervalMs } from '../../core/object-lock.ts';
-import { listRenewedVaults, openRenewalStates, type RenewalState, type RenewedVault } from '../shared/locks.ts';
+import { describeUnlocked, getRenewalIntervalMs } from '../../core/storage/object-lock.ts';
+import { formatCount } from '../../core/text/format-count.ts';
+import {
+  listRenewedVaults,
+  openRenewalStates,
+  type RenewalState,
+  type RenewedVault,
+} from '../shared/inventory/locks.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { openStore } from '../shared/vaults.ts';
 import type { ServeContext } from './context.ts';

@@ -1,7 +1,7 @@
 import { ALARMS, isServeAlarm } from '../../core/alarms/alarms.ts';
+import type { Assessment, HealthFinding } from '../../core/checks/findings.ts';
 import { isAlarmWaiting, isOutage } from '../../core/checks/results.ts';
 import { getErrorMessage } from '../../core/errors.ts';
-import type { Assessment, HealthFinding } from '../../core/findings.ts';
 import type { Pause } from '../../io/async/time-limit.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import type { ListedCheck } from '../checks/check.ts';

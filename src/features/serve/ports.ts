@@ -1,5 +1,5 @@
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { isSetNode } from '../../config/order.ts';
-import { listChainCompanionNodes } from '../../config/payloads.ts';
 import { findSecretReferences, readSecret, SecretMissing } from '../../config/secrets.ts';
 import { pause } from '../../local/timers.ts';
 import { getSetLedger } from '../../protocols/registry.ts';

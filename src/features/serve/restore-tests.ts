@@ -1,11 +1,11 @@
-import { getIntervalSeconds } from '../../config/every.ts';
 import type { AnyNode } from '../../config/nodes.ts';
-import { getRestoreTestSeconds } from '../../config/restore-tests.ts';
+import { getRestoreTestSeconds } from '../../config/restore/restore-tests.ts';
+import { getIntervalSeconds } from '../../config/sets/every.ts';
 import { defineError } from '../../core/errors.ts';
 import { isRestoreTestDue } from '../../core/evidence/due.ts';
-import { isOtherProcessTesting } from '../../local/test-folder.ts';
-import { readEvidence } from '../../vault/evidence.ts';
-import { resolveTrustedKeys } from '../../vault/trust.ts';
+import { isOtherProcessTesting } from '../../local/disk/test-folder.ts';
+import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
+import { readEvidence } from '../../vault/records/evidence.ts';
 import { createTestKey, type TestKey, testRestore } from '../restore/drill/keyless-test.ts';
 import { getTestParentFolder, removeInterruptedTests } from '../restore/shared/drill-folder.ts';
 import { selectNamedOrEnabledNodes } from '../shared/config.ts';

@@ -1,8 +1,8 @@
 import { isBackedUpOnAws } from '../../config/from-aws.ts';
 import { isChainNode } from '../../config/order.ts';
-import { explainUntestable, RESTORE_TESTS_LINE } from '../../config/restore-tests.ts';
+import { explainUntestable, RESTORE_TESTS_LINE } from '../../config/restore/restore-tests.ts';
+import type { Assessment } from '../../core/checks/findings.ts';
 import { getErrorMessage } from '../../core/errors.ts';
-import type { Assessment } from '../../core/findings.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import { listTimeZoneWarnings } from '../../core/time/zone-abbreviations.ts';
 import { pause } from '../../local/timers.ts';

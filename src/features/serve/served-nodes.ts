@@ -1,8 +1,8 @@
-import { getInitialChainSettings, getIntervalSeconds, getTimeOfDay } from '../../config/every.ts';
 import { isBackedUpOnAws } from '../../config/from-aws.ts';
 import type { AnyNode, EthereumNode } from '../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../config/order.ts';
 import { SecretMissing } from '../../config/secrets.ts';
+import { getInitialChainSettings, getIntervalSeconds, getTimeOfDay } from '../../config/sets/every.ts';
 import { findLatestDueSlot, getChainIntervalSeconds } from '../../core/chain/settings.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { listReaderSourcePairs } from '../../core/restore/network-plan.ts';
@@ -11,7 +11,7 @@ import type { Vault } from '../../core/vault.ts';
 import { createCache } from '../../io/async/cache.ts';
 import { findCatchUpSlotIfFileLimitReached } from '../../vault/chain/newest-history.ts';
 import { readStoredOrDefaultSettings } from '../../vault/chain/settings.ts';
-import { readMaintenanceIfAny } from '../../vault/maintenance.ts';
+import { readMaintenanceIfAny } from '../../vault/records/maintenance.ts';
 import { assertLocalCaptureSupported } from '../backup/snapshot-sources.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../restore/survey/parts.ts';
 import type { LoadedConfig } from '../shared/config.ts';

@@ -1,5 +1,5 @@
 import type { ServeAlarm } from '../../core/alarms/alarms.ts';
-import type { HealthFinding } from '../../core/findings.ts';
+import type { HealthFinding } from '../../core/checks/findings.ts';
 import type { IdentitiesState } from '../../core/sets/absent-identities.ts';
 import type { ExtraCause } from '../../core/sets/extra-backup.ts';
 import { ORDER_WORDS } from '../../core/sets/order-words.ts';

@@ -1,22 +1,22 @@
 import type { VaultLocation } from '../../config/schema.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
-import { formatCount } from '../../core/format-count.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
-import { withHangingDiskGuard } from '../../local/hanging-disk.ts';
-import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/reserve.ts';
+import { withHangingDiskGuard } from '../../local/disk/hanging-disk.ts';
+import { isVaultDiskFullError, withReserveReleaseOnDiskFull } from '../../local/disk/reserve.ts';
 import {
   CopyDamaged,
   CopyRefused,
   copyMissingVaultObjects,
   type NodeFailureHandler,
 } from '../../vault/copies/copy-vault.ts';
-import { listVaultSubfolderNames } from '../../vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
 import { VaultOutdated } from '../../vault/members/compare-logs.ts';
 import { expireBackupsInSecondVault, type SecondVaultScope } from '../prune/retention.ts';
 import { findOpenFill } from '../restore/records/fills.ts';
-import { createCopyProgress } from '../shared/copy-progress.ts';
-import { runAsTransfer } from '../shared/outages.ts';
+import { createCopyProgress } from '../shared/transfer/copy-progress.ts';
+import { runAsTransfer } from '../shared/transfer/outages.ts';
 import { openJanitor, openWritableVault } from '../shared/vaults.ts';
 import type { ServeContext } from './context.ts';
 

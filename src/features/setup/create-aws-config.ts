@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
+import { getRegionPartition, parseAccountId, REGION_NAME } from '../../core/aws/partitions.ts';
 import { getErrorCode } from '../../core/errors.ts';
-import { getRegionPartition, parseAccountId, REGION_NAME } from '../../core/partitions.ts';
 import { ledgers } from '../../protocols/ledgers.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';
-import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import { PACKAGE_ROOT } from '../shared/system/package-root.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { type NewConfigRequest, writeNewConfig } from './create-config.ts';
 import { writeIfAbsent } from './create-keys.ts';

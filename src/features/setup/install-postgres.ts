@@ -1,4 +1,4 @@
-import { formatBytes } from '../../core/format-bytes.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
 import { installPostgresUnlessCached, selectPostgresRelease } from '../../io/postgres/packages/fetch.ts';
 import type { BaseContext } from '../shared/context.ts';
 import type { Json } from '../shared/json.ts';

@@ -1,7 +1,7 @@
 import { parse } from 'yaml';
 import type { Vault } from '../../core/vault.ts';
 import { findNewestChainManifest } from '../../vault/chain/newest-history.ts';
-import type { StoredConfig } from '../../vault/configs.ts';
+import type { StoredConfig } from '../../vault/records/configs.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { parse } from 'yaml';
-import { isObject } from '../../core/json.ts';
+import { isObject } from '../../core/parsing/json.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type StoredConfig, shareNode } from '../../vault/configs.ts';
-import { CONFIGS_PREFIX, parseConfigNumber } from '../../vault/layout.ts';
+import { CONFIGS_PREFIX, parseConfigNumber } from '../../vault/layout/layout.ts';
+import { type StoredConfig, shareNode } from '../../vault/records/configs.ts';
 
 /** Changes are shown for this many days before the config was stored. */
 const REVIEWED_DAYS = 90;

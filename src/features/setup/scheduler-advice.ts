@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
-import { getIntervalSeconds } from '../../config/every.ts';
-import { quoteShellPath } from '../../core/shell-quote.ts';
+import { getIntervalSeconds } from '../../config/sets/every.ts';
+import { quoteShellPath } from '../../core/text/shell-quote.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
-import { readTextFile } from '../../io/text-file.ts';
+import { readTextFile } from '../../io/system/text-file.ts';
 import type { RunResult } from '../restore/run/run.ts';
 import type { Context } from '../shared/context.ts';
-import { readHeartbeat } from '../shared/schedules.ts';
+import { readHeartbeat } from '../shared/schedules/schedules.ts';
 import { isReadOnly } from '../shared/vaults.ts';
 import { getServiceUnitFile } from './paths.ts';
 import { listVaultFolders, writeServiceUnit } from './service-unit.ts';

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Config } from '../../config/schema.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/package-root.ts';
+import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/system/package-root.ts';
 import { writeIfAbsent } from './create-keys.ts';
 import { SECRETS_FOLDER } from './discover/discovery.ts';
 import { getServiceUnitFile, LOGIN_FOLDERS, listLoginFolders } from './paths.ts';

@@ -1,16 +1,16 @@
+import type { DatabaseReader } from '../../core/aws/probe.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import type { DatabaseReader } from '../../core/probe.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getBackupInstallation, type Installation } from '../../protocols/canton/installation.ts';
-import type { Calls } from '../../protocols/fetched.ts';
+import type { Calls } from '../../protocols/contracts/fetched.ts';
 import { readAppStatus } from '../../protocols/splice/app-status.ts';
 import type { SpliceNode } from '../../protocols/splice/schema.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
+import { type Installations, isSpliceNode } from '../shared/advice/splice-page.ts';
 import type { Context } from '../shared/context.ts';
-import { openLiveDatabases } from '../shared/database-readers.ts';
-import { createHttpCalls, findAppProbe } from '../shared/ledger-ports.ts';
+import { openLiveDatabases } from '../shared/databases/database-readers.ts';
+import { createHttpCalls, findAppProbe } from '../shared/ledgers/ledger-ports.ts';
 import { prepareSetNode } from '../shared/nodes.ts';
-import { type Installations, isSpliceNode } from '../shared/splice-page.ts';
 
 /** Reads the settings of the Splice nodes from their newest backups. Leaves out those that cannot be read. */
 export async function readBackedUpInstallations(

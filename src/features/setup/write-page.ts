@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
-import { getWriteRemedy } from '../../io/file-errors.ts';
+import { getWriteRemedy } from '../../io/system/file-errors.ts';
 import { writeFileAtomically } from '../../io/system/replace-file.ts';
+import { formatRecoveryPage, getRecoveryPagePath, type PageSource } from '../shared/advice/recovery-page.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { FileNotWritten } from '../shared/new-file.ts';
-import { formatRecoveryPage, getRecoveryPagePath, type PageSource } from '../shared/recovery-page.ts';
+import { FileNotWritten } from '../shared/system/new-file.ts';
 
 /** Writes or replaces the page to keep offline. Resolves to its path. Rejects with `FileNotWritten`. */
 export async function writeRecoveryPage(source: PageSource): Promise<string> {

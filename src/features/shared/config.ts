@@ -1,22 +1,22 @@
 import { dirname } from 'node:path';
-import { omitArchives } from '../../config/archives.ts';
+import { getChainCompanionNode, listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { ConfigMissing } from '../../config/missing.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { parseConfig } from '../../config/parse.ts';
-import { getChainCompanionNode, listChainCompanionNodes } from '../../config/payloads.ts';
 import { assertNoPlaceholders } from '../../config/placeholders.ts';
 import type { Config } from '../../config/schema.ts';
 import type { SecretSources } from '../../config/secrets.ts';
+import { omitArchives } from '../../config/sets/archives.ts';
 import { defineError, getErrorCode } from '../../core/errors.ts';
-import { MAX_CONFIG_BYTES } from '../../core/input-limits.ts';
-import { formatSuggestion } from '../../core/nearest.ts';
+import { MAX_CONFIG_BYTES } from '../../core/parsing/input-limits.ts';
 import type { ConvertFileTime, Encryption, Signer } from '../../core/ports.ts';
+import { formatSuggestion } from '../../core/text/nearest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { FileTooLarge } from '../../io/file-errors.ts';
-import { noEncryption } from '../../io/no-encryption.ts';
-import { readTextFile } from '../../io/text-file.ts';
-import { createKeyFileSigner } from '../../local/key-file-signer.ts';
-import { resolveUserPath } from './paths.ts';
+import { noEncryption } from '../../io/crypto/no-encryption.ts';
+import { FileTooLarge } from '../../io/system/file-errors.ts';
+import { readTextFile } from '../../io/system/text-file.ts';
+import { createKeyFileSigner } from '../../local/keys/key-file-signer.ts';
+import { resolveUserPath } from './system/paths.ts';
 
 /** A valid config. Loading it contacts nothing and reads no secret. */
 export interface LoadedConfig {
@@ -66,7 +66,7 @@ export async function loadConfig(
     env,
     readFile: (path) => readTextFile(resolveFromConfigFolder(path)),
     // Loads the AWS SDK only if it is needed.
-    secretsManager: async (id) => (await import('../../aws/read-secret.ts')).readSecretValue(id),
+    secretsManager: async (id) => (await import('../../aws/secrets/read-secret.ts')).readSecretValue(id),
   };
   return { configFile, configText: text, config: parse(name, text), path: resolveFromConfigFolder, secrets };
 }
@@ -99,7 +99,7 @@ export async function openEncryption(
   const { recipients } = encryption;
   if (recipients !== undefined) {
     // Imported here, because loading the age library takes a tenth of a second.
-    const { createAgeEncryption } = await import('../../io/age.ts');
+    const { createAgeEncryption } = await import('../../io/crypto/age.ts');
     return {
       ...createAgeEncryption([...recipients, ...(testRecipient === undefined ? [] : [testRecipient])]),
       recipients,

@@ -2,9 +2,9 @@ import { omitSecretVariables } from '../../config/secrets.ts';
 import type { Clock, ConvertFileTime, Decryption } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { LoadedConfig } from './config.ts';
-import type { DatabaseAccess } from './database-access.ts';
-import type { Invocation } from './invocation.ts';
+import type { DatabaseAccess } from './logins/database-access.ts';
 import { readConfigPublicKeys, readPublicKeys } from './signing-keys.ts';
+import type { Invocation } from './system/invocation.ts';
 import { openVault, openVaultAt } from './vaults.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

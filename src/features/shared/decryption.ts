@@ -1,5 +1,5 @@
 import type { Decryption } from '../../core/ports.ts';
-import { readTextFile } from '../../io/text-file.ts';
+import { readTextFile } from '../../io/system/text-file.ts';
 import type { BaseContext } from './context.ts';
 import { UsageError } from './usage-error.ts';
 
@@ -14,6 +14,6 @@ export async function openDecryption(
     const remedy = 'Give the path of a file that exists and that you may read.';
     throw new UsageError(`${identity} cannot be read`, remedy, { cause });
   });
-  const age = await import('../../io/age.ts');
+  const age = await import('../../io/crypto/age.ts');
   return Object.assign(age.createAgeDecryption(text), { recipients: await age.listAgeRecipients(text) });
 }

@@ -1,1 +1,1 @@
-export type { Json } from '../../core/json.ts';
+export type { Json } from '../../core/parsing/json.ts';

@@ -1,11 +1,11 @@
-import { getConfiguredSchedule } from '../../config/every.ts';
 import type { AnyNode, PostgresConfig, SetNode } from '../../config/nodes.ts';
 import { findFirstCaptureOrderConflict, getComponents, isChainNode, toRunComponent } from '../../config/order.ts';
 import { ConfigInvalid } from '../../config/parse.ts';
-import { createProblem } from '../../config/problems.ts';
 import { omitSecretVariables } from '../../config/secrets.ts';
-import { parseWithSourceMap } from '../../config/source-map.ts';
-import { type ConfiguredComponent, getQuiesceStatus } from '../../config/topology.ts';
+import { type ConfiguredComponent, getQuiesceStatus } from '../../config/sections/topology.ts';
+import { getConfiguredSchedule } from '../../config/sets/every.ts';
+import { createProblem } from '../../config/yaml/problems.ts';
+import { parseWithSourceMap } from '../../config/yaml/source-map.ts';
 import { Slot } from '../../core/names.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
 import { restrictInvariantsToDeclaredSources } from '../../core/sets/positions.ts';
@@ -17,8 +17,8 @@ import { formatHosts, type PostgresSource, parseConnection, setUrlDatabase } fro
 import type { Protocol } from '../../protocols/protocol.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { describeConfig, type LoadedConfig, NotSupportedYet } from './config.ts';
-import { type LoginPorts, resolveLogin } from './database-login.ts';
-import { queryDatabaseName } from './effective-database.ts';
+import { type LoginPorts, resolveLogin } from './logins/database-login.ts';
+import { queryDatabaseName } from './logins/effective-database.ts';
 import { UsageError } from './usage-error.ts';
 
 /** A node with resolved database addresses and a validated capture order. */

@@ -6,11 +6,11 @@ import { isSameVault, type Vault, type VaultJanitor } from '../../core/vault.ts'
 import { assertFolderStillMounted, openStore as openFolderStore, recordFolderMount } from '../../stores/folder/open.ts';
 import type { Store, StoreOpener, StoreSources } from '../../stores/kind.ts';
 import { ADDRESS_FORMS, getBucketSettings, getVaultKind, VAULT_KINDS, withBucketSettings } from '../../stores/kinds.ts';
-import { VaultReadOnly, viewVaultAsOf, viewVaultReadOnly } from '../../vault/as-of.ts';
+import { VaultReadOnly, viewVaultAsOf, viewVaultReadOnly } from '../../vault/access/as-of.ts';
 import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
-import { FORMAT_KEY } from '../../vault/layout.ts';
+import { FORMAT_KEY } from '../../vault/layout/layout.ts';
 import type { LoadedConfig } from './config.ts';
-import { resolveUserPath } from './paths.ts';
+import { resolveUserPath } from './system/paths.ts';
 import { UsageError } from './usage-error.ts';
 
 /** Resolves the paths and secrets of a location. One that was read from an address has no secrets. */

@@ -1,13 +1,13 @@
-import type { Loss } from '../../core/audit.ts';
+import type { Loss } from '../../core/audit/audit.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { createViolation, type Finding } from '../../core/verify/proof.ts';
 import { readAuditRecord } from '../../vault/audit/records.ts';
 import { auditNow, hasNewestChanged, recordAudit } from '../../vault/audit/schedule.ts';
 import { describeOpenLosses } from '../../vault/checks/loss.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { type AuditedVault, formatPublicKey, openAuditedVaults } from '../shared/losses.ts';
+import { type AuditedVault, formatPublicKey, openAuditedVaults } from '../shared/inventory/losses.ts';
 
 /** Audits both vaults, and records that if this machine may. The verification itself reports damaged files. */
 export async function auditDuringVerification(ctx: VaultContext, verified: VerifyReport): Promise<Finding[]> {

@@ -8,7 +8,7 @@ import {
   SecondVaultReport,
   SetReport,
   VerifyStatusJson,
-} from '../../core/verify-report.ts';
+} from '../../core/verify/verify-report.ts';
 import type { Json } from '../shared/json.ts';
 import type { VerifyResult } from './verify-backups.ts';
 

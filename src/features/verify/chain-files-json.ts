@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { VerifyStatusJson } from '../../core/verify-report.ts';
+import { VerifyStatusJson } from '../../core/verify/verify-report.ts';
 import { HASH_RULES } from '../../protocols/ethereum/blocks/hash-rules.ts';
 import type { Json } from '../shared/json.ts';
 import { listNonSigners } from './committed-ranges.ts';

@@ -1,4 +1,3 @@
-import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import {
   type Comparison,
   describeReadersBehindPruning,
@@ -7,6 +6,7 @@ import {
   type Reading,
   readsAnotherSource,
 } from '../../core/sets/positions.ts';
+import { type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
 
 /** A database in a dump that another tool made. `about` names the file, and the database if the file has several. */
 export interface DumpedNode {

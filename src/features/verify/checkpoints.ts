@@ -2,13 +2,13 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { getErrorMessage, ignoreError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
-import { createSignedCheckpointStore } from '../../local/checkpoint-file.ts';
-import { KeyFileUnusable } from '../../local/key-file-signer.ts';
+import { KeyFileUnusable } from '../../local/keys/key-file-signer.ts';
+import { createSignedCheckpointStore } from '../../local/state/checkpoint-file.ts';
 import type { Checkpoints } from '../../vault/verify/checkpoint.ts';
 import { openSigner } from '../shared/config.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { PACKAGE_ROOT } from '../shared/package-root.ts';
 import { findConfigStateFolders } from '../shared/state.ts';
+import { PACKAGE_ROOT } from '../shared/system/package-root.ts';
 
 /**
  * Opens the checkpoints of the config's own vault. Undefined for another vault or other keys, because a checkpoint is

@@ -1,16 +1,16 @@
 import { ignoreError } from '../../core/errors.ts';
 import { listHistoryGaps } from '../../core/history/gaps.ts';
 import { hasPruned } from '../../core/history/range.ts';
-import { createNote, type Finding } from '../../core/proof.ts';
-import type { SeenLog } from '../../core/seen.ts';
 import { ColdObject } from '../../core/vault.ts';
-import { mapNodes } from '../../vault/concurrency.ts';
-import { readManifestIfIntact } from '../../vault/manifests.ts';
+import { createNote, type Finding } from '../../core/verify/proof.ts';
+import type { SeenLog } from '../../core/verify/seen.ts';
+import { mapNodes } from '../../vault/access/concurrency.ts';
+import { readManifestIfIntact } from '../../vault/logs/manifests.ts';
+import { readOrAddFinding } from '../../vault/logs/verify-log.ts';
 import { listFoundDamage } from '../../vault/verify/recorded-damage.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
-import { readOrAddFinding } from '../../vault/verify-log.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { findHistoryPeriod, readNodeHistory } from '../shared/history.ts';
+import { findHistoryPeriod, readNodeHistory } from '../shared/inventory/history.ts';
 
 const MAX_GAPS_NAMED = 3;
 

@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { streamRawFileBytes } from '../../io/decompressed-file.ts';
+import { streamRawFileBytes } from '../../io/compression/decompressed-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import { type Checksums, findChecksumProblems } from '../../protocols/ethereum/files/checksums.ts';
 import {

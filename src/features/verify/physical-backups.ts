@@ -1,12 +1,12 @@
 import { isInRepository, listData } from '../../core/kinds/kinds.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { createViolation, type Finding } from '../../core/verify/proof.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { findPhysicalProblems } from '../../vault/sets/outside.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { listPlaces } from '../shared/inventory.ts';
-import type { Recording } from '../shared/recording.ts';
-import { openRepositoryReader } from '../shared/repository-reads.ts';
+import type { Recording } from '../shared/evidence/recording.ts';
+import { openRepositoryReader } from '../shared/evidence/repository-reads.ts';
+import { listPlaces } from '../shared/inventory/inventory.ts';
 import { findValidConfig } from '../shared/vaults.ts';
 
 /**

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ChainRecord } from '../../core/chain/chain.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createViolation, type Finding } from '../../core/verify/proof.ts';
 import { decompressStream } from '../../io/compression/decompress.ts';
-import { tapSha256 } from '../../io/hash-stream.ts';
+import { tapSha256 } from '../../io/crypto/hash-stream.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
@@ -18,10 +18,10 @@ import {
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
 import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
-import { tapStream } from '../../vault/artifact.ts';
+import { mapLazilyInGrowingBatches } from '../../vault/access/concurrency.ts';
 import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
-import { mapLazilyInGrowingBatches } from '../../vault/concurrency.ts';
-import { getChainFileKey } from '../../vault/layout.ts';
+import { getChainFileKey } from '../../vault/layout/layout.ts';
+import { tapStream } from '../../vault/transfer/artifact.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { createSealThreadOptions, type TrackFiles, verifyFilesInThreads } from './threads.ts';
 

@@ -1,11 +1,11 @@
 import { listSnapshotReferences } from '../../core/kinds/rds.ts';
-import type { Finding } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { readSnapshotCopyRecord } from '../../vault/copies/usable-copy.ts';
 import { getReason, toUnseenInRds } from '../../vault/sets/outside.ts';
 import { findMissingRdsSnapshots } from '../../vault/sets/status.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { createSnapshotLister } from '../shared/inventory.ts';
+import { createSnapshotLister } from '../shared/inventory/inventory.ts';
 import { createPhysicalBackupVerifier } from './physical-backups.ts';
 
 /** Creates a function that checks that a set's RDS snapshots and physical backups still exist. It lists them only once. */

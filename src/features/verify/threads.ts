@@ -2,14 +2,14 @@ import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Progress } from '../../core/ports.ts';
-import { openDecompressed } from '../../io/decompressed-file.ts';
-import { deserializeError, runInWorkerThreads } from '../../io/worker-pool.ts';
+import { openDecompressed } from '../../io/compression/decompressed-file.ts';
+import { deserializeError, runInWorkerThreads } from '../../io/threads/worker-pool.ts';
 import type { InputFile } from '../../protocols/ethereum/files/parts.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import { createSpareCoreCounter, type SpareThreadOptions } from '../../protocols/ethereum/seals/spare-threads.ts';
 import type { VerifyFileTask } from '../../protocols/ethereum/verify-file-worker.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { PACKAGE_ROOT } from '../shared/package-root.ts';
+import { PACKAGE_ROOT } from '../shared/system/package-root.ts';
 import { type BlockTotals, sumBlockTotals } from './block-totals.ts';
 
 /** Receives the progress of files that are verified in parallel. */

@@ -1,13 +1,13 @@
 import { isChainNode } from '../../config/order.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
-import { createNote, type Finding } from '../../core/proof.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapNodes } from '../../vault/concurrency.ts';
-import { readManifestIfIntact } from '../../vault/manifests.ts';
+import { createNote, type Finding } from '../../core/verify/proof.ts';
+import { mapNodes } from '../../vault/access/concurrency.ts';
+import { readManifestIfIntact } from '../../vault/logs/manifests.ts';
 import type { VerifyReport } from '../../vault/verify/verify.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { describeUpgradeSinceSet } from '../shared/network-upgrade.ts';
+import { describeUpgradeSinceSet } from '../shared/ledgers/network-upgrade.ts';
 
 /** Lists the network upgrades since each node's newest set, as notes. They do not change the verdict. */
 export async function listNetworkUpgradesSinceNewestSets(

@@ -7,7 +7,7 @@ import { canton } from '../../protocols/canton/canton.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { splice } from '../../protocols/splice/splice.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { toErrorCode } from '../shared/error-code.ts';
+import { toErrorCode } from '../shared/errors/error-code.ts';
 import {
   checkDumpsRestorableTogether,
   createUnknownLevelFinding,

@@ -1,5 +1,5 @@
 import { defineError } from '../../core/errors.ts';
-import { withoutOutageWaits } from '../outages.ts';
+import { withoutOutageWaits } from './outages.ts';
 
 export const CheckTimedOut = defineError('CheckTimedOut', 'external', (seconds: number) => [
   `no answer within ${seconds} s`,

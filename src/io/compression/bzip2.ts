@@ -1,7 +1,7 @@
 import { pipeline } from 'node:stream/promises';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
-import { CompressionDamaged } from '../file-errors.ts';
 import { startProgram } from '../process/program.ts';
+import { CompressionDamaged } from '../system/file-errors.ts';
 
 export const Bzip2Missing = defineError('Bzip2Missing', 'usage', (why: string) => [
   `the program \`bzip2\` cannot be started: ${why}`,

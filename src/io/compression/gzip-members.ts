@@ -1,4 +1,4 @@
-import { CompressionDamaged } from '../file-errors.ts';
+import { CompressionDamaged } from '../system/file-errors.ts';
 import type { ByteReader } from './byte-reader.ts';
 
 /**

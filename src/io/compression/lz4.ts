@@ -1,4 +1,4 @@
-import { CompressionDamaged } from '../file-errors.ts';
+import { CompressionDamaged } from '../system/file-errors.ts';
 
 const MAGIC = 0x18_4d_22_04;
 const FLAGS = { blockChecksum: 0x10, contentSize: 0x08, dictionary: 0x01 };

@@ -2,7 +2,7 @@ import type { BigIntStats } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { getErrorMessage } from '../../core/errors.ts';
-import { detachChunkBuffer } from '../chunks.ts';
+import { detachChunkBuffer } from '../streams/chunks.ts';
 import { computeTarChecksum, countTarPadding, TAR_BLOCK_BYTES, TAR_FIELDS } from './tar-header.ts';
 
 export interface TarEntry {

@@ -1,4 +1,4 @@
-import { CompressionDamaged, WindowTooLarge } from '../file-errors.ts';
+import { CompressionDamaged, WindowTooLarge } from '../system/file-errors.ts';
 import type { ByteReader } from './byte-reader.ts';
 
 /**

@@ -1,8 +1,8 @@
-import { maskVia } from '../../core/mask-command.ts';
-import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../../core/normalize-url.ts';
-import { BadPostgresSource } from '../../core/postgres-source.ts';
+import { POSTGRES_URL_PARAMETERS, splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
+import { BadPostgresSource } from '../../core/parsing/postgres-source.ts';
 import { MAX_NAME_BYTES, truncateUtf8 } from '../../core/restore/state.ts';
-import { splitShellWords } from './shell-words.ts';
+import { maskVia } from '../../core/text/mask-command.ts';
+import { splitShellWords } from '../process/shell-words.ts';
 
 export interface Server {
   /** A name, an address or the folder of a socket. Empty: the default where the programs run. */

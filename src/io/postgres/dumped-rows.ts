@@ -1,10 +1,10 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FactRow } from '../../core/sets/facts.ts';
-import { peekHead, type RemainingBytes } from '../chunks.ts';
-import { openDecompressed } from '../decompressed-file.ts';
-import { FileUnreadable } from '../file-errors.ts';
+import { openDecompressed } from '../compression/decompressed-file.ts';
 import { type Program, startProgram } from '../process/program.ts';
+import { peekHead, type RemainingBytes } from '../streams/chunks.ts';
+import { FileUnreadable } from '../system/file-errors.ts';
 import { type PostgresSource, parseConnection } from './connection.ts';
 import { assertNotConverted } from './dumps/converted.ts';
 import { decodeLatin1BytesAsUtf8, parseCopyLine } from './dumps/copy-text.ts';

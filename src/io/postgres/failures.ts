@@ -1,6 +1,6 @@
 import { getErrorMessage } from '../../core/errors.ts';
-import { maskArguments, maskCommand } from '../../core/mask-command.ts';
 import type { CaptureFailed } from '../../core/sets/receipts.ts';
+import { maskArguments, maskCommand } from '../../core/text/mask-command.ts';
 import type { ProgramEnd } from '../process/program.ts';
 import { type Connection, formatHosts, redactPassword } from './connection.ts';
 import {

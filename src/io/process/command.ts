@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { defineError } from '../../core/errors.ts';
-import { maskArguments, maskCommand } from '../../core/mask-command.ts';
-import { splitShellWords } from '../postgres/shell-words.ts';
+import { maskArguments, maskCommand } from '../../core/text/mask-command.ts';
 import { killGroup, readOutputTail, spawnDetached } from './child.ts';
+import { splitShellWords } from './shell-words.ts';
 
 /** A configured command failed or timed out. */
 export const CommandFailed = defineError('CommandFailed', 'external', (command: string, why: string) => [

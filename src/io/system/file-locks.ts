@@ -1,6 +1,6 @@
 import { readdir, readFile, readlink, realpath, stat } from 'node:fs/promises';
 import { getErrorCode } from '../../core/errors.ts';
-import { ignoreMissingFile } from '../file-errors.ts';
+import { ignoreMissingFile } from './file-errors.ts';
 
 /** Whether a process holds an fcntl lock on the file. */
 export const isLocked = async (path: string): Promise<boolean> => (await findLockHolderPid(path)) !== undefined;

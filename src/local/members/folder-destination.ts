@@ -12,18 +12,18 @@ import type { MemberFault } from '../../core/members/members.ts';
 import { getMemberPrefix } from '../../core/names.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import { VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
-import { computeStreamSha256 } from '../../io/digest.ts';
-import { getStuckCalls } from '../../io/stuck-calls.ts';
-import { InvalidKey, UNFINISHED } from '../../vault/keys.ts';
+import { computeStreamSha256 } from '../../io/crypto/digest.ts';
+import { getStuckCalls } from '../../io/threads/stuck-calls.ts';
+import { InvalidKey, UNFINISHED } from '../../vault/layout/keys.ts';
 import { systemTimer, type Timer, withIdleTimeout } from '../../vault/members/idle-timeout.ts';
 import { toMemberError } from '../../vault/members/store-destination.ts';
-import { hasDiskFullCode, ignoreMissing, translateDiskErrors } from '../disk-errors.ts';
-import { createDurableWriter } from '../folder-fill.ts';
-import { createFolderTree, type FolderTree } from '../folder-tree.ts';
-import { createTreeVault, removeAbandonedTempFiles } from '../folder-vault.ts';
-import { type ContentWriter, probeWriteAccess, writeObjectIfAbsent } from '../folder-write.ts';
-import { assertFileSystemSupportsVault } from '../probe-disk.ts';
-import { resolveRealPath } from '../real-path.ts';
+import { hasDiskFullCode, ignoreMissing, translateDiskErrors } from '../disk/disk-errors.ts';
+import { resolveRealPath } from '../disk/real-path.ts';
+import { createDurableWriter } from '../folder/folder-fill.ts';
+import { createFolderTree, type FolderTree } from '../folder/folder-tree.ts';
+import { createTreeVault, removeAbandonedTempFiles } from '../folder/folder-vault.ts';
+import { type ContentWriter, probeWriteAccess, writeObjectIfAbsent } from '../folder/folder-write.ts';
+import { assertFileSystemSupportsVault } from '../folder/probe-disk.ts';
 import type { SealedFiles } from './sealed-files.ts';
 
 /** This file shows that a folder is the one that was checked, not an empty mount point. */

@@ -3,10 +3,10 @@ import type { Stats } from 'node:fs';
 import { copyFile, lstat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createChangedObjectError, type Deliverable } from '../../core/members/delivery.ts';
-import { withPooledBuffer } from '../block-buffers.ts';
-import { translateDiskErrors } from '../disk-errors.ts';
-import { openObject } from '../folder-read.ts';
-import { createFolderTree, type FolderTree } from '../folder-tree.ts';
+import { withPooledBuffer } from '../disk/block-buffers.ts';
+import { translateDiskErrors } from '../disk/disk-errors.ts';
+import { openObject } from '../folder/folder-read.ts';
+import { createFolderTree, type FolderTree } from '../folder/folder-tree.ts';
 
 /** Larger files are streamed: on a slow disk a single copy call would take so long that it seems to hang. */
 const MAX_COPY_BYTES = 256 * 1024 * 1024;

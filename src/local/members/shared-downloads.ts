@@ -1,7 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import type { StoredObject, Vault } from '../../core/vault.ts';
-import { forwardVault } from '../../vault/forward.ts';
+import { forwardVault } from '../../vault/access/forward.ts';
 import { SpooledDownload } from './spooled-download.ts';
 
 type ChainFile = Pick<StoredObject, 'key' | 'size'>;

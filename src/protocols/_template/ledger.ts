@@ -1,10 +1,10 @@
-import type { SetLedger } from '../ledger.ts';
+import type { SetLedger } from '../contracts/ledger.ts';
 import { defineKeysComponent } from './keys.ts';
 import { templateOnAws } from './on-aws.ts';
 import { TemplateNode } from './schema.ts';
 import { template } from './template.ts';
 
-/** `src/protocols/ledgers.ts` lists this object. `src/protocols/ledger.ts` describes everything that a ledger can add. */
+/** `src/protocols/ledgers.ts` lists this object. `src/protocols/contracts/ledger.ts` describes everything that a ledger can add. */
 export const templateLedger: SetLedger<TemplateNode> = {
   name: 'template',
   keeps: 'sets',

@@ -1,4 +1,4 @@
-import type { LedgerOnAws } from '../ledger.ts';
+import type { LedgerOnAws } from '../contracts/ledger.ts';
 import { captureKeys } from './keys.ts';
 
 /** Bundled into Lambdas, so this file must not import the schema or anything that only the CLI needs. */

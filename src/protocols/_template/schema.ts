@@ -1,6 +1,6 @@
 import type * as z from 'zod';
-import { defineSetNodeSchema } from '../node-schema.ts';
-import { ServiceUrl } from '../values.ts';
+import { defineSetNodeSchema } from '../schema/node-schema.ts';
+import { ServiceUrl } from '../schema/values.ts';
 
 /** A node in the config: the fields common to all ledgers, plus the template ledger's own. */
 export const TemplateNode = defineSetNodeSchema('template', {

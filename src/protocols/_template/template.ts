@@ -1,7 +1,7 @@
 import type { Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { convertPositionErrorsToResult, requireInteger, requireSingleRow, WrongDatabase } from '../tables.ts';
+import { convertPositionErrorsToResult, requireInteger, requireSingleRow, WrongDatabase } from '../shared/tables.ts';
 import { KEYS_CONTENT, parseKeyOwnerReading } from './keys.ts';
 import { templateOrdering } from './ordering.ts';
 

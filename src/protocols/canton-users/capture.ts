@@ -1,9 +1,9 @@
 import type { z } from 'zod';
-import { isObject } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
+import { isObject } from '../../core/parsing/json.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import type { FetchPorts } from '../fetched.ts';
+import type { FetchPorts } from '../contracts/fetched.ts';
 import {
   type Party,
   parseUsersDocument,

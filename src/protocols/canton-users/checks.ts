@@ -1,5 +1,5 @@
 import { toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
-import type { NodeCheck } from '../ledger.ts';
+import type { NodeCheck } from '../contracts/ledger.ts';
 import { createLedgerApi } from './ledger-api.ts';
 import { IdentityProviders, ParticipantId, Users } from './responses.ts';
 import type { CantonUsersNode } from './schema.ts';

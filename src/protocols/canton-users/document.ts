@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../core/json.ts';
 import { Instant } from '../../core/names.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import type { Reading } from '../../core/sets/positions.ts';
-import { readUnlessDamaged } from '../readings.ts';
+import { readUnlessDamaged } from '../shared/readings.ts';
 import { UsersDamaged } from './errors.ts';
 
 /** `Artifact.content` of the stored document. */

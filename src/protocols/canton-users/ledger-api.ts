@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
-import { tryParseJson } from '../../core/json.ts';
-import { toPrintableLine } from '../../core/printable.ts';
-import { RpcUnavailable } from '../../io/json-rpc-errors.ts';
-import { createTokenProvider, type TokenProvider } from '../../io/oauth.ts';
-import type { NodePorts } from '../fetched.ts';
-import { toAuthWithLazySecret } from '../login.ts';
-import { type RetryTiming, systemRetryTiming, withNetworkRetry } from '../retry.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
+import { toPrintableLine } from '../../core/text/printable.ts';
+import { RpcUnavailable } from '../../io/http/json-rpc-errors.ts';
+import { createTokenProvider, type TokenProvider } from '../../io/http/oauth.ts';
+import type { NodePorts } from '../contracts/fetched.ts';
+import { toAuthWithLazySecret } from '../shared/login.ts';
+import { type RetryTiming, systemRetryTiming, withNetworkRetry } from '../shared/retry.ts';
 import { LedgerApiFailed, LedgerApiRefused, NotLedgerApi } from './errors.ts';
 import type { CantonUsersNode } from './schema.ts';
 

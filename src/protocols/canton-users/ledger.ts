@@ -1,5 +1,5 @@
-import type { Fetched } from '../fetched.ts';
-import type { SetLedger } from '../ledger.ts';
+import type { Fetched } from '../contracts/fetched.ts';
+import type { SetLedger } from '../contracts/ledger.ts';
 import { cantonUsers } from './canton-users.ts';
 import { captureUsers } from './capture.ts';
 import { usersCheck } from './checks.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
-import type { LedgerOnAws } from '../ledger.ts';
-import type { Login } from '../login.ts';
+import type { CaptureSource } from '../../core/aws/capture-sources.ts';
+import type { LedgerOnAws } from '../contracts/ledger.ts';
+import type { Login } from '../shared/login.ts';
 import { captureUsers } from './capture.ts';
 import type { CantonUsersNode } from './schema.ts';
 

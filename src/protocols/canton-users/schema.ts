@@ -1,7 +1,7 @@
 import type * as z from 'zod';
-import { Login } from '../login.ts';
-import { defineSetNodeSchema, OptionalComponents } from '../node-schema.ts';
-import { ServiceUrl } from '../values.ts';
+import { defineSetNodeSchema, OptionalComponents } from '../schema/node-schema.ts';
+import { ServiceUrl } from '../schema/values.ts';
+import { Login } from '../shared/login.ts';
 
 /** Config of a participant that is queried over its JSON Ledger API. Its databases are configured as another node. */
 export const CantonUsersNode = defineSetNodeSchema(

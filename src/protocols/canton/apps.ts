@@ -1,6 +1,6 @@
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import type { Counter } from '../../core/sets/positions.ts';
-import { hasTable } from '../tables.ts';
+import { hasTable } from '../shared/tables.ts';
 import { appReader, type RoleReader } from './roles.ts';
 
 /** The Participant Query Store's one row. At a start, PQS deletes what it has stored beyond this offset. */

@@ -1,7 +1,7 @@
 import type { FactQuery } from '../../core/sets/facts.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import type { Protocol } from '../protocol.ts';
-import { VOLUME_CONTENTS } from '../volumes.ts';
+import { VOLUME_CONTENTS } from '../schema/volumes.ts';
 import { anyAppReader, PQS_QUERY } from './apps.ts';
 import { findHealthProblem } from './health.ts';
 import { cantonOrdering } from './ordering.ts';

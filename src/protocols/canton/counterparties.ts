@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { SetNode } from '../node-schema.ts';
+import type { SetNode } from '../schema/node-schema.ts';
 
 export const MutedCounterparties = z.object({
   muteCounterparties: z

@@ -1,5 +1,5 @@
 import type { QueryFacts } from '../../core/ports.ts';
-import { getRowsOfAllSchemas } from '../tables.ts';
+import { getRowsOfAllSchemas } from '../shared/tables.ts';
 import { OFFSETS_QUERY, readNewestMigrationId } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 

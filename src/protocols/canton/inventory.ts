@@ -3,7 +3,7 @@ import type { QueryFacts } from '../../core/ports.ts';
 import { buildInventoryNotes, type Inventory } from '../../core/rotation/inventory.ts';
 import { buildKeyNotes, type NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../tables.ts';
+import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
 import { queryInstallationNotes } from './installation.ts';
 import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
 import { NODE_TABLE, readNodeId } from './positions.ts';

@@ -1,6 +1,6 @@
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { hasTable, requireTableRows, requireText } from '../tables.ts';
+import { hasTable, requireTableRows, requireText } from '../shared/tables.ts';
 
 const PRIVATE = 'common_crypto_private_keys';
 const IN_KMS = 'common_kms_metadata_store';

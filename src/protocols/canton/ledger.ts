@@ -1,4 +1,4 @@
-import type { SetLedger } from '../ledger.ts';
+import type { SetLedger } from '../contracts/ledger.ts';
 import { canton } from './canton.ts';
 import { CantonNode, createQuiesceStopStartControls } from './quiesce.ts';
 

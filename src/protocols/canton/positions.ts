@@ -9,7 +9,7 @@ import {
   requireTableRows,
   requireText,
   WrongDatabase,
-} from '../tables.ts';
+} from '../shared/tables.ts';
 
 /** Validates an id and adds the role prefix, as in `PAR::name::1220…`. Only the node's own tables omit the prefix. */
 function toMemberId(prefix: 'PAR' | 'MED' | 'SEQ', id: string, source: string): string {

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import type { StoppableService } from '../fetched.ts';
-import { defineSetNodeSchema } from '../node-schema.ts';
-import { Seconds } from '../values.ts';
+import type { StoppableService } from '../contracts/fetched.ts';
+import { defineSetNodeSchema } from '../schema/node-schema.ts';
+import { Seconds } from '../schema/values.ts';
 import { MutedCounterparties } from './counterparties.ts';
 import { IgnoredDatabases } from './other-databases.ts';
 

@@ -8,7 +8,7 @@ import {
   PositionUnclear,
   requireTableRows,
   WrongDatabase,
-} from '../tables.ts';
+} from '../shared/tables.ts';
 import { NODE_TABLE } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 import type { RoleReader } from './roles.ts';

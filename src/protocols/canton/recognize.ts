@@ -1,5 +1,5 @@
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
-import { hasRows, hasTable } from '../tables.ts';
+import { hasRows, hasTable } from '../shared/tables.ts';
 import { PQS_QUERY } from './apps.ts';
 import { canton } from './canton.ts';
 import { NODE_TABLE } from './positions.ts';

@@ -1,7 +1,13 @@
 import { tryOrUndefined } from '../../core/errors.ts';
 import type { FactQuery, FactRow, Facts } from '../../core/sets/facts.ts';
 import type { Counter, KnownReading } from '../../core/sets/positions.ts';
-import { getRowsOfAllSchemas, PositionUnclear, requireInteger, requireTableRows, requireText } from '../tables.ts';
+import {
+  getRowsOfAllSchemas,
+  PositionUnclear,
+  requireInteger,
+  requireTableRows,
+  requireText,
+} from '../shared/tables.ts';
 
 /** A node's links to other nodes, read from its database. Optional: positions are still read without these tables. */
 export type Relations = Pick<

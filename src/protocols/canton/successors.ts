@@ -9,7 +9,7 @@ import {
   parseGeneration,
 } from '../../core/sets/generations.ts';
 import type { KnownReading, Reader } from '../../core/sets/positions.ts';
-import { hasRows, requireTableRows } from '../tables.ts';
+import { hasRows, requireTableRows } from '../shared/tables.ts';
 import { canton } from './canton.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 

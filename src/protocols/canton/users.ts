@@ -1,6 +1,6 @@
+import type { DatabaseUsers } from '../../core/aws/probe.ts';
 import type { QueryFacts } from '../../core/ports.ts';
-import type { DatabaseUsers } from '../../core/probe.ts';
-import { getRowsOfAllSchemas, hasTable } from '../tables.ts';
+import { getRowsOfAllSchemas, hasTable } from '../shared/tables.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
 
 const LEDGER_USERS = { table: 'lapi_users', columns: ['user_id'] };

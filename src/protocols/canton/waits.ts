@@ -1,6 +1,6 @@
 import type { FactRow } from '../../core/sets/facts.ts';
 import type { Wait } from '../protocol.ts';
-import { requireInteger, requireTableRows } from '../tables.ts';
+import { requireInteger, requireTableRows } from '../shared/tables.ts';
 import { readSequencedTimestamps } from './positions.ts';
 import { SEQUENCED_EVENT_QUERIES } from './synchronizers.ts';
 import { toLogicalSynchronizerId } from './upgrades.ts';

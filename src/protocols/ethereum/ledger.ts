@@ -1,6 +1,6 @@
-import type { ChainLedger } from '../ledger.ts';
+import type { ChainLedger } from '../contracts/ledger.ts';
+import { EthereumNode } from '../schema/chain-node.ts';
 import { buildTesseraNodeIfConfigured } from './payloads.ts';
-import { EthereumNode } from './schema.ts';
 
 export const ethereumLedger: ChainLedger = {
   name: 'ethereum',

@@ -1,6 +1,6 @@
 import { ComponentName, NodeName } from '../../core/names.ts';
-import type { SetNode } from '../node-schema.ts';
-import { type EthereumNode, PAYLOAD_NODE_SUFFIX } from './schema.ts';
+import { type EthereumNode, PAYLOAD_NODE_SUFFIX } from '../schema/chain-node.ts';
+import type { SetNode } from '../schema/node-schema.ts';
 
 /** Returns the node name under which a chain's Tessera database (its private payloads) is backed up. */
 export const toTesseraNodeName = (chain: string): string => `${chain}${PAYLOAD_NODE_SUFFIX}`;

@@ -1,13 +1,13 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import * as z from 'zod';
-import { tryParseJson } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import { buildCopyNotes, keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../core/sets/ledger-copies.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import { ignoreNodeError } from '../answers.ts';
-import type { LocalFetchPorts } from '../fetched.ts';
-import { readNodeFiles } from '../node-files.ts';
+import type { LocalFetchPorts } from '../contracts/fetched.ts';
+import { ignoreNodeError } from '../shared/answers.ts';
+import { readNodeFiles } from '../shared/node-files.ts';
 import {
   listNeededPlugins,
   readChannelsCopy,

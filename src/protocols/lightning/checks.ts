@@ -1,9 +1,9 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
-import { ignoreMissingFile } from '../../io/file-errors.ts';
-import type { NodeCheck } from '../ledger.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
+import { ignoreMissingFile } from '../../io/system/file-errors.ts';
+import type { NodeCheck } from '../contracts/ledger.ts';
 import { NodeInfo, readOrThrow } from './captures.ts';
 import { HsmSecretUnusable } from './errors.ts';
 import { PLUGIN_FILE, readOptions } from './options.ts';

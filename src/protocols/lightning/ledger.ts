@@ -1,6 +1,6 @@
 import { warnOfMissingCopies } from '../../core/sets/ledger-copies.ts';
-import type { SetLedger } from '../ledger.ts';
-import { warnOfUnreadFiles } from '../node-files.ts';
+import type { SetLedger } from '../contracts/ledger.ts';
+import { warnOfUnreadFiles } from '../shared/node-files.ts';
 import { listLightningComponents } from './captures.ts';
 import { databaseCheck, secretCheck, spoolCheck } from './checks.ts';
 import { lightning } from './lightning.ts';

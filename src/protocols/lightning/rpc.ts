@@ -2,9 +2,9 @@ import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
-import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
-import { tryParseJson } from '../../core/json.ts';
-import { getFileErrorCodeOrFallback } from '../../io/file-errors.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
+import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
 import { LightningRefuses, LightningSilent } from './errors.ts';
 import type { LightningNode } from './schema.ts';
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { defineSetNodeSchema, OptionalComponents } from '../node-schema.ts';
+import { defineSetNodeSchema, OptionalComponents } from '../schema/node-schema.ts';
 
 /**
  * Config of a Core Lightning node. Its database is replicated by `ledgerhold lightning`, and is not part of any set.

@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../core/json.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import type { Reading } from '../../core/sets/positions.ts';
-import { NodeFiles } from '../node-files.ts';
+import { NodeFiles } from '../shared/node-files.ts';
 
 /** `Artifact.content` of the stored settings. */
 export const SETTINGS_CONTENT = 'lightning-settings-json';

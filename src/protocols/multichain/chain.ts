@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { systemRetryTiming } from '../retry.ts';
+import { systemRetryTiming } from '../shared/retry.ts';
 import { Block } from './document.ts';
 import type { WalletRpc } from './rpc.ts';
 

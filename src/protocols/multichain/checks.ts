@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import type { CheckFinding } from '../../core/checks/results.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { NodeCheck } from '../ledger.ts';
+import { formatCount } from '../../core/text/format-count.ts';
+import type { NodeCheck } from '../contracts/ledger.ts';
 import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';

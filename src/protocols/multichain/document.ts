@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../core/json.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import type { Counter, Reading } from '../../core/sets/positions.ts';
-import { sha256 } from '../../io/digest.ts';
-import { NodeFiles } from '../node-files.ts';
-import { readUnlessDamaged } from '../readings.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { NodeFiles } from '../shared/node-files.ts';
+import { readUnlessDamaged } from '../shared/readings.ts';
 import { derivePrivateKeyAddress, deriveScriptAddress } from './addresses.ts';
 import { KeysDamaged } from './errors.ts';
 import { WalletInfo } from './wallet-lock.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Secret, ServiceUrl } from '../values.ts';
+import { Secret, ServiceUrl } from '../schema/values.ts';
 
 /** Config fields for connecting to a node's JSON-RPC. */
 export const endpointFields = {

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { StoppableService } from '../fetched.ts';
+import type { StoppableService } from '../contracts/fetched.ts';
 
 export const GateCommand = z.string().min(1);
 

@@ -1,4 +1,4 @@
-import type { Fetched } from '../fetched.ts';
+import type { Fetched } from '../contracts/fetched.ts';
 import { captureKeys } from './capture-keys.ts';
 import { parseKeysDocument } from './document.ts';
 import { getKeysAwsCaptureSource } from './on-aws.ts';

@@ -1,4 +1,4 @@
-import type { SetLedger } from '../ledger.ts';
+import type { SetLedger } from '../contracts/ledger.ts';
 import { walletCheck, walletFolderCheck } from './checks.ts';
 import { isUnencryptedRemoteUrl } from './endpoint.ts';
 import { standbyCheck, twinCheck } from './fence/check.ts';

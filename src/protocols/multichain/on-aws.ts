@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
-import type { LedgerOnAws } from '../ledger.ts';
+import type { CaptureSource } from '../../core/aws/capture-sources.ts';
+import type { LedgerOnAws } from '../contracts/ledger.ts';
 import { captureKeys } from './capture-keys.ts';
 import type { MultiChainNode } from './schema.ts';
 

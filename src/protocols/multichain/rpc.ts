@@ -1,17 +1,17 @@
 import type * as z from 'zod';
 import { ignoreError } from '../../core/errors.ts';
-import { MAX_NODE_RESPONSE_BYTES } from '../../core/input-limits.ts';
+import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/json-rpc.ts';
-import { ignoreNodeError } from '../answers.ts';
-import type { NodePorts } from '../fetched.ts';
-import { readNodeFiles } from '../node-files.ts';
-import { systemRetryTiming, withNetworkRetry } from '../retry.ts';
+import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/http/json-rpc.ts';
+import type { NodePorts } from '../contracts/fetched.ts';
+import { ignoreNodeError } from '../shared/answers.ts';
+import { readNodeFiles } from '../shared/node-files.ts';
+import { systemRetryTiming, withNetworkRetry } from '../shared/retry.ts';
 import { CONF_FILES, readOption } from './conf.ts';
 import { NodeStarting, NotMultiChain, WalletCallFailed, WalletLocked, WrongChainName } from './errors.ts';
 import type { MultiChainNode } from './schema.ts';
 
-/** A node's JSON-RPC. Rejects with an error of `errors.ts` or `src/io/json-rpc-errors.ts`, or what `http` fails with. */
+/** A node's JSON-RPC. Rejects with an error of `errors.ts` or `src/io/http/json-rpc-errors.ts`, or what `http` fails with. */
 export interface WalletRpc {
   /** Makes a read-only call, and retries while the node is busy or unreachable. */
   call<Schema extends z.ZodType>(method: string, params: readonly unknown[], schema: Schema): Promise<z.infer<Schema>>;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { defineSetNodeSchema, OptionalComponents } from '../node-schema.ts';
-import { Secret } from '../values.ts';
+import { defineSetNodeSchema, OptionalComponents } from '../schema/node-schema.ts';
+import { Secret } from '../schema/values.ts';
 import { endpointFields } from './endpoint.ts';
 import { standbyFields } from './fence/schema.ts';
 import { gateFields } from './gate.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { NodePorts } from '../fetched.ts';
-import type { Secret } from '../values.ts';
+import type { NodePorts } from '../contracts/fetched.ts';
+import type { Secret } from '../schema/values.ts';
 import { WalletCallFailed, WalletLocked } from './errors.ts';
 import type { WalletRpc } from './rpc.ts';
 

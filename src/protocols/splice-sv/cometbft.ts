@@ -1,7 +1,7 @@
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import type { Fetched, LocalFetchPorts } from '../fetched.ts';
-import { describeSnapshotCall, formatVolumeLocation, parseVolumeReading } from '../volumes.ts';
+import type { Fetched, LocalFetchPorts } from '../contracts/fetched.ts';
+import { describeSnapshotCall, formatVolumeLocation, parseVolumeReading } from '../schema/volumes.ts';
 import type { SvNode } from './schema.ts';
 
 /** Returns the component that snapshots CometBFT's volume, or none if the config has no `cometbft`. */

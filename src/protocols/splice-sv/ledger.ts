@@ -1,5 +1,5 @@
 import { createQuiesceStopStartControls } from '../canton/quiesce.ts';
-import type { NodeCheck, SetLedger } from '../ledger.ts';
+import type { NodeCheck, SetLedger } from '../contracts/ledger.ts';
 import { getIdentitiesApiUnlessKeptElsewhere } from '../splice/captures.ts';
 import { readinessCheck, scanCheck } from '../splice/checks.ts';
 import { spliceCommon } from '../splice/ledger.ts';

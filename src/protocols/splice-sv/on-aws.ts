@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { LedgerOnAws } from '../ledger.ts';
+import type { LedgerOnAws } from '../contracts/ledger.ts';
 import { addAppStatus } from '../splice/app-status.ts';
 import { captureSvIdentities } from './identities.ts';
 

@@ -3,9 +3,9 @@ import { IN_DUMP } from '../../core/sets/absent-identities.ts';
 import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { CantonNode } from '../canton/quiesce.ts';
-import { defineSetNodeSchema } from '../node-schema.ts';
+import { defineSetNodeSchema } from '../schema/node-schema.ts';
+import { Volume } from '../schema/volumes.ts';
 import { SpliceNode } from '../splice/schema.ts';
-import { Volume } from '../volumes.ts';
 
 const { participant, identities, scan } = SpliceNode.shape;
 const { quiesce } = CantonNode.shape;

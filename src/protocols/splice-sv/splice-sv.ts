@@ -2,8 +2,8 @@ import { ABSENT_CONTENT } from '../../core/sets/absent-identities.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
 import { canton } from '../canton/canton.ts';
 import type { Protocol } from '../protocol.ts';
+import { VOLUME_CONTENTS } from '../schema/volumes.ts';
 import { parseAbsenceReading } from '../splice/identities.ts';
-import { VOLUME_CONTENTS } from '../volumes.ts';
 import { parseSvIdentitiesReading, SV_IDENTITIES } from './identities.ts';
 import { spliceSvOrdering } from './ordering.ts';
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/json.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import type { Http } from '../../io/http.ts';
-import { ignoreNodeError } from '../answers.ts';
-import type { Calls } from '../fetched.ts';
+import type { Http } from '../../io/http/http.ts';
+import type { Calls } from '../contracts/fetched.ts';
+import { ignoreNodeError } from '../shared/answers.ts';
 
 /** What a validator app or an SV app reports without credentials. */
 export const AppStatus = z.object({

@@ -1,7 +1,7 @@
+import type { CaptureSource } from '../../core/aws/capture-sources.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
-import type { CaptureSource } from '../../core/snapshots/capture-sources.ts';
-import type { Calls, Fetched, FetchPorts, NodePorts } from '../fetched.ts';
-import { type Login, toAuthWithLazySecret } from '../login.ts';
+import type { Calls, Fetched, FetchPorts, NodePorts } from '../contracts/fetched.ts';
+import { type Login, toAuthWithLazySecret } from '../shared/login.ts';
 import { addAppStatus } from './app-status.ts';
 import { captureIdentities, fetchIdentities, getIdentitiesEndpoint, type IdentitiesApi } from './identities.ts';
 import { fetchScanFacts } from './scan.ts';

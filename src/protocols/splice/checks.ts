@@ -5,12 +5,12 @@ import {
   toSkippedFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { getBackupSynchronizers } from '../canton/synchronizers.ts';
 import { getSynchronizerSerial, toLogicalSynchronizerId } from '../canton/upgrades.ts';
-import type { NodeCheck } from '../ledger.ts';
+import type { NodeCheck } from '../contracts/ledger.ts';
 import { describeReadinessProblem, isAnswered, readAppStatus } from './app-status.ts';
 import { createIdentitiesComponent, getIdentitiesApiUnlessKeptElsewhere, listAllowedOrigins } from './captures.ts';
 import { fetchIdentities } from './identities.ts';

@@ -1,13 +1,13 @@
 import { LedgerholdError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/json.ts';
 import { toInstant } from '../../core/names.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import { AbsentIdentities, toIdentitiesReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
-import { sha256 } from '../../io/digest.ts';
-import type { Http, HttpResponse } from '../../io/http.ts';
-import { type Auth, createTokenProvider } from '../../io/oauth.ts';
-import { readUnlessDamaged } from '../readings.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import type { Http, HttpResponse } from '../../io/http/http.ts';
+import { type Auth, createTokenProvider } from '../../io/http/oauth.ts';
+import { readUnlessDamaged } from '../shared/readings.ts';
 import { fetchReadiness } from './app-status.ts';
 import {
   AppNotReady,

@@ -1,5 +1,5 @@
-import { getUnsafeAuthWarning } from '../../io/oauth.ts';
-import type { SetLedger } from '../ledger.ts';
+import { getUnsafeAuthWarning } from '../../io/http/oauth.ts';
+import type { SetLedger } from '../contracts/ledger.ts';
 import { listReadinessWarnings } from './app-status.ts';
 import { createIdentitiesComponent } from './captures.ts';
 import { identitiesCheck, readinessCheck, scanCheck } from './checks.ts';

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
-import type { Http } from '../../io/http.ts';
+import type { Http } from '../../io/http/http.ts';
 
 /**
  * Facts from Scan about the network at the time of a set. If one is missing, its value is `unavailable: ` and the

@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { IN_DUMP } from '../../core/sets/absent-identities.ts';
 import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
-import { Login } from '../login.ts';
-import { defineSetNodeSchema } from '../node-schema.ts';
-import { ServiceUrl } from '../values.ts';
+import { defineSetNodeSchema } from '../schema/node-schema.ts';
+import { ServiceUrl } from '../schema/values.ts';
+import { Login } from '../shared/login.ts';
 
 /** Address of the identities, or the place where they are kept. */
 type IdentitiesConfig =

@@ -13,7 +13,7 @@ import { RECORD_TIME_QUERY } from '../canton/relations.ts';
 import { appReader, ledgerReader } from '../canton/roles.ts';
 import { deduplicationWaits } from '../canton/waits.ts';
 import type { Protocol } from '../protocol.ts';
-import { VOLUME_CONTENTS } from '../volumes.ts';
+import { VOLUME_CONTENTS } from '../schema/volumes.ts';
 import { buildComposeEnvironment } from './compose.ts';
 import { parseAbsenceReading, parseIdentitiesReading } from './identities.ts';
 import { spliceOrdering } from './ordering.ts';

@@ -1,4 +1,4 @@
-import type { SetLedger } from '../ledger.ts';
+import type { SetLedger } from '../contracts/ledger.ts';
 import { tessera } from './tessera.ts';
 
 /** Tessera has no config entries: its nodes are derived from chain nodes in `src/protocols/ethereum/payloads.ts`. */

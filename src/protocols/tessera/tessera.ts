@@ -8,7 +8,7 @@ import {
   requireInteger,
   requireTableRows,
   WrongDatabase,
-} from '../tables.ts';
+} from '../shared/tables.ts';
 import { tesseraOrdering } from './ordering.ts';
 
 /**

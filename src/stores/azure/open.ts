@@ -1,7 +1,7 @@
 import type * as Identity from '@azure/identity';
 import type * as Sdk from '@azure/storage-blob';
-import { quoteShellArg } from '../../core/shell-quote.ts';
-import type { Thaw } from '../../core/thaw.ts';
+import type { Thaw } from '../../core/storage/thaw.ts';
+import { quoteShellArg } from '../../core/text/shell-quote.ts';
 import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';

@@ -1,13 +1,13 @@
-import { createObjectLockResolver } from '../../aws/object-lock.ts';
 import { type BucketAddress, createS3ClientAndVaultOptions } from '../../aws/open.ts';
 import { findBucketKey } from '../../aws/s3/bucket-key.ts';
 import { testCompatibilityIfNotAws } from '../../aws/s3/compatibility.ts';
 import { withCrc64Fallback } from '../../aws/s3/crc64.ts';
 import { createLockClock, createLockRenewer } from '../../aws/s3/locks.ts';
+import { createObjectLockResolver } from '../../aws/s3/object-lock.ts';
 import { createS3Janitor, createS3Vault } from '../../aws/s3/vault.ts';
 import { createS3Versions } from '../../aws/s3/versions.ts';
-import { normalizeServerUrl } from '../../core/normalize-url.ts';
-import { toLockPolicy } from '../../core/object-lock.ts';
+import { normalizeServerUrl } from '../../core/parsing/normalize-url.ts';
+import { toLockPolicy } from '../../core/storage/object-lock.ts';
 import { memoizeSuccesses } from '../../io/async/memoize.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import type { S3Settings } from './kind.ts';

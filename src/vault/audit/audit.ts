@@ -8,7 +8,7 @@ import {
   joinRanges,
   type Loss,
   listOpenLosses,
-} from '../../core/audit.ts';
+} from '../../core/audit/audit.ts';
 import { createFirstOccurrenceFilter } from '../../core/checks/results.ts';
 import { ignoreViolation } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
@@ -17,16 +17,16 @@ import { formatRetention } from '../../core/sets/retention-policy.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault, VaultVersions } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { mapNodes } from '../concurrency.ts';
-import { FORKS_PREFIX, getHoldsPrefix } from '../layout.ts';
-import { listFolderNames } from '../listing.ts';
-import { getManifestLog } from '../manifest-log.ts';
-import { parseKey } from '../parse-key.ts';
-import { withRequestLimit } from '../request-limit.ts';
+import { mapNodes } from '../access/concurrency.ts';
+import { listFolderNames } from '../access/listing.ts';
+import { withRequestLimit } from '../access/request-limit.ts';
+import { findVersions, getVersionTime, listKeyHistories } from '../access/versions.ts';
+import { FORKS_PREFIX, getHoldsPrefix } from '../layout/layout.ts';
+import { parseKey } from '../layout/parse-key.ts';
+import { getManifestLog } from '../logs/manifest-log.ts';
 import { readHoldStatements } from '../sets/hold-statements.ts';
 import { readPlainHolds } from '../sets/holds.ts';
 import { listUserHolds } from '../sets/user-holds.ts';
-import { findVersions, getVersionTime, listKeyHistories } from '../versions.ts';
 import { type ExpectedNode, type NodeLog, readExpectedNode } from './backups.ts';
 import { type JudgedNode, judgeNode } from './judge.ts';
 import { continueListing, keepEarliest, type Listing, MAX_LOSSES } from './listing.ts';

@@ -1,17 +1,17 @@
 /** Which backups a vault should have, and the files that they need. */
 
-import { type Audit, hasNumber } from '../../core/audit.ts';
+import { type Audit, hasNumber } from '../../core/audit/audit.ts';
 import type { ChainManifest } from '../../core/chain/chain.ts';
 import { ignoreError, ignoreViolation } from '../../core/errors.ts';
 import { coversSeq } from '../../core/sets/gap.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { ColdObject, type StoredObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { listCitedObjects } from '../copies/cited-objects.ts';
-import { type Document, readDocument, UnknownFormat } from '../documents.ts';
-import { readAcceptedGaps } from '../gaps.ts';
-import { getSignatureKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { getManifestLog } from '../manifest-log.ts';
+import { listCitedObjects } from '../files/cited-objects.ts';
+import { getSignatureKey, getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { type Document, readDocument, UnknownFormat } from '../logs/documents.ts';
+import { readAcceptedGaps } from '../logs/gaps.ts';
+import { getManifestLog } from '../logs/manifest-log.ts';
 import type { AuditRequest } from './request.ts';
 
 /** A node whose manifests are searched. */

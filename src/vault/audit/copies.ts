@@ -1,6 +1,6 @@
 /** Gathers the facts about the backups that have expired in the first vault, and lack files in the second. */
 
-import { hasNumber, type Loss } from '../../core/audit.ts';
+import { hasNumber, type Loss } from '../../core/audit/audit.ts';
 import { assessBackup } from '../../core/decision/condition.ts';
 import type { Backup } from '../../core/decision/facts.ts';
 import { findWantedCopies } from '../../core/decision/losses.ts';
@@ -22,7 +22,7 @@ import { ColdObject } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { listRecoveries } from '../history/backups.ts';
-import { isKeyOfKind } from '../parse-key.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
 import { describeBackup } from '../retention/describe.ts';
 import { readDataTime } from '../retention/receipts.ts';
 import { readRestoreLog } from '../sets/backup-guard.ts';

@@ -1,11 +1,11 @@
 /** Maps the decision's answers about the faults of a listing to the audit's losses. */
 
-import type { Loss } from '../../core/audit.ts';
-import { isColdFinding } from '../../core/cold.ts';
+import type { Loss } from '../../core/audit/audit.ts';
 import { decidePresence, type Presence, type PresenceFacts } from '../../core/decision/presence.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { getManifestLog } from '../manifest-log.ts';
-import { isKeyOfKind } from '../parse-key.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
+import { getManifestLog } from '../logs/manifest-log.ts';
 import { type BackupRow, takeInventory } from '../sets/inventory.ts';
 import { hasDataOutside } from '../sets/presence.ts';
 import type { ExpectedBackup, ExpectedNode } from './backups.ts';

@@ -1,11 +1,18 @@
 /** The complete listing of a vault. It keeps only what is expected and what is wrong, however many versions there are. */
 
-import { AUDITS_PREFIX, type AuditProgress, type Loss } from '../../core/audit.ts';
+import { AUDITS_PREFIX, type AuditProgress, type Loss } from '../../core/audit/audit.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { ColdObject, type KeyHistory } from '../../core/vault.ts';
-import { parseKeyNumber } from '../layout.ts';
-import { isKeyOfKind, parseKey } from '../parse-key.ts';
-import { findReplacement, getVersionTime, hashVersion, hasSameEtag, isPutBack, listKeyHistories } from '../versions.ts';
+import {
+  findReplacement,
+  getVersionTime,
+  hashVersion,
+  hasSameEtag,
+  isPutBack,
+  listKeyHistories,
+} from '../access/versions.ts';
+import { parseKeyNumber } from '../layout/layout.ts';
+import { isKeyOfKind, parseKey } from '../layout/parse-key.ts';
 import type { ExpectedFile, ExpectedNode } from './backups.ts';
 import { addToTally, isPermanentKey } from './logs.ts';
 import type { AuditRequest } from './request.ts';

@@ -1,9 +1,9 @@
 /** The records that Ledgerhold never deletes, and a compact memory of them that needs no versions. */
 
-import { hasNumber, joinRanges, type Loss, type Tally } from '../../core/audit.ts';
+import { hasNumber, joinRanges, type Loss, type Tally } from '../../core/audit/audit.ts';
 import type { StoredObject } from '../../core/vault.ts';
-import { isKeyOfKind, parseKey, RUN_KINDS } from '../parse-key.ts';
-import { isVaultKey } from '../uncited.ts';
+import { isVaultKey } from '../files/uncited.ts';
+import { isKeyOfKind, parseKey, RUN_KINDS } from '../layout/parse-key.ts';
 
 /** What a sweep or a command removes, and what only coordinates. */
 const DISPENSABLE_FOLDERS = ['begun', 'canary', 'forks', 'leases', 'lightning', 'plans', 'renewals', 'states'];

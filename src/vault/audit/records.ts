@@ -1,15 +1,22 @@
-import { AUDITS_PREFIX, type Audit, AuditRecord, type AuditRole, hasNumber, joinRanges } from '../../core/audit.ts';
+import {
+  AUDITS_PREFIX,
+  type Audit,
+  AuditRecord,
+  type AuditRole,
+  hasNumber,
+  joinRanges,
+} from '../../core/audit/audit.ts';
 import { MAX_SEQ, toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { getVaultId, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
-import { EvidenceBlocked } from '../evidence.ts';
-import { getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { listKeys, NEWEST_KEYS } from '../listing.ts';
-import { appendToLog } from '../numbered.ts';
-import { parseKey } from '../parse-key.ts';
-import { isSignedByTrustedKey, type Trust } from '../trust.ts';
+import { listKeys, NEWEST_KEYS } from '../access/listing.ts';
+import { getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { parseKey } from '../layout/parse-key.ts';
+import { readIfIntact } from '../logs/documents.ts';
+import { appendToLog } from '../logs/numbered.ts';
+import { isSignedByTrustedKey, type Trust } from '../logs/trust.ts';
+import { EvidenceBlocked } from '../records/evidence.ts';
 
 export interface AuditPlace {
   readonly vault: Vault;

@@ -1,19 +1,19 @@
 /** When a vault is audited, and what is recorded. */
 
-import { type AuditRecord, isFileLoss, type Loss, listOpenLosses } from '../../core/audit.ts';
+import { type AuditRecord, isFileLoss, type Loss, listOpenLosses } from '../../core/audit/audit.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
 import { toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { recordResults } from '../evidence.ts';
-import { readVaultFormat } from '../format.ts';
-import { FORMAT_KEY, getPublicKeyObjectKey } from '../layout.ts';
-import { readAcceptedUntil } from '../losses.ts';
-import { findHeadSeq, getManifestLog } from '../manifest-log.ts';
-import { findVersions, getVersionTime, hasSameEtag } from '../versions.ts';
+import { findVersions, getVersionTime, hasSameEtag } from '../access/versions.ts';
+import { FORMAT_KEY, getPublicKeyObjectKey } from '../layout/layout.ts';
+import { readVaultFormat } from '../logs/format.ts';
+import { findHeadSeq, getManifestLog } from '../logs/manifest-log.ts';
+import { recordResults } from '../records/evidence.ts';
 import { type AuditOptions, auditVault, parseNodeLog } from './audit.ts';
 import type { NodeLog } from './backups.ts';
+import { readAcceptedUntil } from './losses.ts';
 import { type AuditState, appendAuditRecord, readAuditRecord, readFormerAudit } from './records.ts';
 import type { AuditPorts } from './request.ts';
 

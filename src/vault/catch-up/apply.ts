@@ -6,7 +6,6 @@ import {
   type VaultPorts,
   VaultUnavailable,
 } from '../../core/vault.ts';
-import { hashObject } from '../copies/cited-objects.ts';
 import {
   CopiesDiffer,
   type CopyProgress,
@@ -15,7 +14,8 @@ import {
   sumSizes,
 } from '../copies/copy-object.ts';
 import { copySideBySide } from '../copies/copy-order.ts';
-import { FORKS_PREFIX, FORMAT_KEY } from '../layout.ts';
+import { hashObject } from '../files/cited-objects.ts';
+import { FORKS_PREFIX, FORMAT_KEY } from '../layout/layout.ts';
 import { CatchUpRefused } from './branches.ts';
 import type { ObjectToTake } from './check-objects.ts';
 import type { CatchUpPlan } from './plan.ts';

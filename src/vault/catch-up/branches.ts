@@ -4,16 +4,16 @@ import { defineError } from '../../core/errors.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { createSeqRange } from '../concurrency.ts';
-import { type Document, readDocument, readIfIntact } from '../documents.ts';
-import { findAcceptedGap } from '../gaps.ts';
-import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
-import { listFolderNames } from '../listing.ts';
-import { type ManifestLog, SETS } from '../manifest-log.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/crypto/signatures.ts';
+import { createSeqRange } from '../access/concurrency.ts';
+import { listFolderNames } from '../access/listing.ts';
+import { FORKS_PREFIX, getEndorsementKey, getPublicKeyObjectKey, getSignatureKey } from '../layout/layout.ts';
+import { type Document, readDocument, readIfIntact } from '../logs/documents.ts';
+import { findAcceptedGap } from '../logs/gaps.ts';
+import { type ManifestLog, SETS } from '../logs/manifest-log.ts';
+import { findNewestNumber, probeNewestNumber, toLog } from '../logs/numbered.ts';
+import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../logs/trust.ts';
 import { isAsSigned } from '../members/compare-logs.ts';
-import { findNewestNumber, probeNewestNumber, toLog } from '../numbered.ts';
-import { checkTrustedSignature, UNKNOWN_SIGNER_REMEDY } from '../trust.ts';
 
 /** Nothing was taken from this copy. */
 export const CatchUpRefused = defineError('CatchUpRefused', 'violation');

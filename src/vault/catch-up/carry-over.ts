@@ -3,14 +3,12 @@ import { serializeCanonicalJson, toCanonicalBytes } from '../../core/canonical.t
 import { formatSetId } from '../../core/names.ts';
 import { Hold } from '../../core/sets/hold.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
+import { findFolder } from '../../core/storage/vault-folders.ts';
 import type { Vault } from '../../core/vault.ts';
-import { findFolder } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import { hashObject, listCitedObjects } from '../copies/cited-objects.ts';
-import { type Document, putSigned } from '../documents.ts';
-import { recordResults } from '../evidence.ts';
-import { readVaultFormat } from '../format.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { listFolderNames } from '../access/listing.ts';
+import { hashObject, listCitedObjects } from '../files/cited-objects.ts';
 import {
   FORKS_PREFIX,
   getChainManifestKey,
@@ -19,14 +17,16 @@ import {
   getManifestKey,
   getManifestsPrefix,
   getTombstoneKey,
-} from '../layout.ts';
-import { listFolderNames } from '../listing.ts';
-import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
-import { appendRecord, readLog, toLog } from '../numbered.ts';
+} from '../layout/layout.ts';
+import { type Document, putSigned } from '../logs/documents.ts';
+import { readVaultFormat } from '../logs/format.ts';
+import { appendRecord, readLog, toLog } from '../logs/numbered.ts';
+import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
+import { recordResults } from '../records/evidence.ts';
+import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../records/node-records.ts';
 import { RetentionRefused } from '../retention/retain.ts';
-import { recordRollbacks } from '../rollbacks.ts';
 import { listActiveHolds, placeRetentionHold } from '../sets/holds.ts';
-import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { recordRollbacks } from '../sets/rollbacks.ts';
 import { copyWithinVault } from './apply.ts';
 import { CatchUpRefused } from './branches.ts';
 

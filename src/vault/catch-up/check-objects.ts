@@ -1,11 +1,11 @@
-import { type ColdKey, isDocument } from '../../core/thaw.ts';
+import { type ColdKey, isDocument } from '../../core/storage/thaw.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { tapStream } from '../artifact.ts';
-import { hashObject } from '../copies/cited-objects.ts';
 import { type CopyProgress, sumSizes } from '../copies/copy-object.ts';
 import { createTransferLimit } from '../copies/copy-order.ts';
 import { MAX_KEPT_BYTES, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';
+import { hashObject } from '../files/cited-objects.ts';
+import { tapStream } from '../transfer/artifact.ts';
 import type { Copy } from './branches.ts';
 import type { Repair } from './repairs.ts';
 import type { Histories } from './versions.ts';

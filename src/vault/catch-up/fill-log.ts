@@ -3,9 +3,9 @@ import { defineError } from '../../core/errors.ts';
 import { Instant, Sha256 } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
-import { type Document, readIfIntact } from '../documents.ts';
-import { listNumberedKeys } from '../listing.ts';
-import { appendRecord, toLog } from '../numbered.ts';
+import { listNumberedKeys } from '../access/listing.ts';
+import { type Document, readIfIntact } from '../logs/documents.ts';
+import { appendRecord, toLog } from '../logs/numbered.ts';
 
 /** Every release may write below `canary/`, and no copy, lock or audit covers that folder. */
 export const FILL_PREFIX = 'canary/fill/';

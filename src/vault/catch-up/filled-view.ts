@@ -1,10 +1,10 @@
+import { findFolder } from '../../core/storage/vault-folders.ts';
 import { KeyTaken, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
-import { findFolder } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { forwardVault } from '../access/forward.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
-import { forwardVault } from '../forward.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
 import { compareLog, getNodeLogs } from '../members/compare-logs.ts';
-import { isKeyOfKind } from '../parse-key.ts';
 
 /**
  * Shows a vault together with what a fill from `copy` would add. Writes go to `vault`, under keys that are free in

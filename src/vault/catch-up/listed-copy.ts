@@ -1,8 +1,8 @@
 import type { Vault } from '../../core/vault.ts';
+import { forwardVault } from '../access/forward.ts';
+import { readSmallObject } from '../access/get-small.ts';
+import { findFirstIndex } from '../access/listing.ts';
 import { createReadOnce, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';
-import { forwardVault } from '../forward.ts';
-import { readSmallObject } from '../get-small.ts';
-import { findFirstIndex } from '../listing.ts';
 
 /** Lists a copy once, and reads each of its small objects once. An object that has arrived since is found by its key. */
 export async function viewListedCopy(copy: Vault): Promise<Vault> {

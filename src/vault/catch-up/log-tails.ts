@@ -1,9 +1,9 @@
 import type { Vault } from '../../core/vault.ts';
+import { listFolderNames } from '../access/listing.ts';
 import { type CopyContext, copyObjects } from '../copies/copy-object.ts';
-import { FORMAT_KEY, getRestoresPrefix } from '../layout.ts';
-import { listFolderNames } from '../listing.ts';
+import { FORMAT_KEY, getRestoresPrefix } from '../layout/layout.ts';
+import { type NumberedKeys, toLog } from '../logs/numbered.ts';
 import { compareLog, getNodeLogs } from '../members/compare-logs.ts';
-import { type NumberedKeys, toLog } from '../numbered.ts';
 
 const createCopyContext = (to: Vault, from: Vault, signal: AbortSignal): CopyContext => ({
   from,

@@ -1,6 +1,6 @@
 import type { Destination } from '../../core/members/delivery.ts';
 import { NoSuchKey, type Vault } from '../../core/vault.ts';
-import { readSmallObject } from '../get-small.ts';
+import { readSmallObject } from '../access/get-small.ts';
 
 /**
  * Reads a member's store as a vault. Members allow no listing, so every listing is empty, and `stat` is only for

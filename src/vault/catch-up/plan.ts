@@ -3,18 +3,18 @@ import { Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
+import { forwardVault } from '../access/forward.ts';
+import { listKeys } from '../access/listing.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
-import { type Document, readDocument } from '../documents.ts';
-import { readVaultFormat } from '../format.ts';
-import { forwardVault } from '../forward.ts';
-import { FORMAT_KEY, getChainPrefix, getTombstoneKey, getTombstonesPrefix } from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import { HISTORY, type ManifestLog, SETS } from '../manifest-log.ts';
-import { isKeyOfKind, parseKey, RETENTION_KINDS } from '../parse-key.ts';
-import { resolveTrustedKeys } from '../trust.ts';
+import { type CitedObject, listCitedObjects } from '../files/cited-objects.ts';
+import { FORMAT_KEY, getChainPrefix, getTombstoneKey, getTombstonesPrefix } from '../layout/layout.ts';
+import { isKeyOfKind, parseKey, RETENTION_KINDS } from '../layout/parse-key.ts';
+import { type Document, readDocument } from '../logs/documents.ts';
+import { readVaultFormat } from '../logs/format.ts';
+import { HISTORY, type ManifestLog, SETS } from '../logs/manifest-log.ts';
+import { resolveTrustedKeys } from '../logs/trust.ts';
+import { SIGNER_UNTRUSTED } from '../logs/verify-log.ts';
 import { verifyVault } from '../verify/verify.ts';
-import { SIGNER_UNTRUSTED } from '../verify-log.ts';
 import {
   type AnyManifest,
   assertSignedByTrustedKey,

@@ -1,10 +1,9 @@
 import { Rollback } from '../../core/sets/rollback.ts';
+import { findFolder, listFolders } from '../../core/storage/vault-folders.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
-import { findFolder, listFolders } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { filterConcurrent } from '../concurrency.ts';
+import { filterConcurrent } from '../access/concurrency.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
-import { readDocument } from '../documents.ts';
 import {
   getFolder,
   getGenesisPrefix,
@@ -12,9 +11,10 @@ import {
   getTombstoneKey,
   getTombstonesPrefix,
   parseKeyNumber,
-} from '../layout.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
-import { isKeyOfKind, RETENTION_KINDS } from '../parse-key.ts';
+} from '../layout/layout.ts';
+import { isKeyOfKind, RETENTION_KINDS } from '../layout/parse-key.ts';
+import { readDocument } from '../logs/documents.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { type Branches, CatchUpRefused, type Copy, hasSameBytes } from './branches.ts';
 
 /** What must change in the vault besides its backups. */

@@ -2,10 +2,10 @@ import { tryOrUndefined } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { ObjectVersion } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { createSeqRange } from '../concurrency.ts';
-import { NotADocument, parseCanonicalDocument } from '../documents.ts';
-import { parseKeyNumber } from '../layout.ts';
-import { HISTORY, type ManifestLog, SETS } from '../manifest-log.ts';
+import { createSeqRange } from '../access/concurrency.ts';
+import { parseKeyNumber } from '../layout/layout.ts';
+import { NotADocument, parseCanonicalDocument } from '../logs/documents.ts';
+import { HISTORY, type ManifestLog, SETS } from '../logs/manifest-log.ts';
 import type { AnyManifest, LeftOutBackup } from './branches.ts';
 import type { RecordContext } from './recover-records.ts';
 

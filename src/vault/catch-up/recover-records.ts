@@ -1,9 +1,9 @@
+import { findFolder } from '../../core/storage/vault-folders.ts';
 import type { ObjectVersion } from '../../core/vault.ts';
-import { findFolder } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { FORMAT_KEY, isGenesisKey } from '../layout.ts';
-import { isKeyOfKind, parseKey } from '../parse-key.ts';
-import type { Trust } from '../trust.ts';
+import { FORMAT_KEY, isGenesisKey } from '../layout/layout.ts';
+import { isKeyOfKind, parseKey } from '../layout/parse-key.ts';
+import type { Trust } from '../logs/trust.ts';
 import type { VersionChoice } from './versions.ts';
 
 export interface RecordContext {

@@ -1,5 +1,5 @@
-import { isObject, tryParseJson } from '../../core/json.ts';
-import { isDocument } from '../../core/thaw.ts';
+import { isObject, tryParseJson } from '../../core/parsing/json.ts';
+import { isDocument } from '../../core/storage/thaw.ts';
 import {
   ColdObject,
   NoSuchKey,
@@ -9,16 +9,16 @@ import {
   VaultUnavailable,
 } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { sha256 } from '../../io/digest.ts';
-import { isServerOutage } from '../../io/outages.ts';
-import { verifySignature } from '../../io/signatures.ts';
-import { viewVaultReadOnly } from '../as-of.ts';
-import { hashObject } from '../copies/cited-objects.ts';
-import { readSmallObject } from '../get-small.ts';
-import { FORKS_PREFIX, getSignatureKey } from '../layout.ts';
-import { findFirstIndex } from '../listing.ts';
-import type { Trust } from '../trust.ts';
-import { listKeyHistories } from '../versions.ts';
+import { isServerOutage } from '../../io/async/outages.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { verifySignature } from '../../io/crypto/signatures.ts';
+import { viewVaultReadOnly } from '../access/as-of.ts';
+import { readSmallObject } from '../access/get-small.ts';
+import { findFirstIndex } from '../access/listing.ts';
+import { listKeyHistories } from '../access/versions.ts';
+import { hashObject } from '../files/cited-objects.ts';
+import { FORKS_PREFIX, getSignatureKey } from '../layout/layout.ts';
+import type { Trust } from '../logs/trust.ts';
 
 /** Each key's versions, newest first. The keys are in ascending order. */
 export type Histories = ReadonlyMap<string, readonly ObjectVersion[]>;

@@ -1,6 +1,6 @@
 import type { Result } from '../../core/evidence/record.ts';
-import { FILE_CODES, type Finding } from '../../core/proof.ts';
-import { getChainPrefix } from '../layout.ts';
+import { FILE_CODES, type Finding } from '../../core/verify/proof.ts';
+import { getChainPrefix } from '../layout/layout.ts';
 import type { HistoryReport } from './verify-history.ts';
 
 /** What a verification has found in a chain's blocks, or in their seals, from block `from` to the last. */

@@ -2,10 +2,10 @@ import type { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { HISTORY, readSealedManifestWithSignature } from '../manifest-log.ts';
-import { listVaultSubfolderNames, NoSuchSet } from '../manifests.ts';
-import { listDocumentNumbers } from '../numbered.ts';
+import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
+import { HISTORY, readSealedManifestWithSignature } from '../logs/manifest-log.ts';
+import { listVaultSubfolderNames, NoSuchSet } from '../logs/manifests.ts';
+import { listDocumentNumbers } from '../logs/numbered.ts';
 
 /** A chain's history as of one manifest. */
 export interface ChainSet {

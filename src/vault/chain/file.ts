@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import type { ChainRecord, FileCompression } from '../../core/chain/chain.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault, WrittenObject } from '../../core/vault.ts';
-import { ArtifactDamaged } from '../artifact.ts';
-import { createDecompressor } from '../compression.ts';
-import { getChainFileKey } from '../layout.ts';
+import { getChainFileKey } from '../layout/layout.ts';
+import { ArtifactDamaged } from '../transfer/artifact.ts';
+import { createDecompressor } from '../transfer/compression.ts';
 
 /** The remedy points to copies of the file: a chain has only one history, so no other set can replace it. */
 export const createDamagedChainFileError = (key: string, why: string, options?: ErrorOptions) =>

@@ -15,7 +15,7 @@ import type { Vault } from '../../core/vault.ts';
 import { agreeWithBacklog } from '../../protocols/ethereum/nodes/backlog.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { findSplit } from '../../protocols/ethereum/nodes/split.ts';
-import type { Document } from '../documents.ts';
+import type { Document } from '../logs/documents.ts';
 import { readHistory } from './history.ts';
 import { findReplacedFinalBlocks, findStoredBlockHash } from './replaced-blocks.ts';
 import { type ChainState, readChainState } from './state.ts';

@@ -1,18 +1,18 @@
 import * as z from 'zod';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/input-limits.ts';
 import { Instant, MAX_SEQ, NetworkName, NodeName, Seq, Sha256 } from '../../core/names.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/parsing/input-limits.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
+import { createViolation, type Finding } from '../../core/verify/proof.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { STORAGE_ARG } from '../../protocols/ethereum/restore/storage.ts';
-import { type Document, putSigned, readDocument, readIfIntact } from '../documents.ts';
-import { getGenesisKey, getGenesisPrefix, isGenesisKey } from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
-import { readOrAddFinding, type VerifyContext, verifyDocumentSignature } from '../verify-log.ts';
+import { listKeys } from '../access/listing.ts';
+import { getGenesisKey, getGenesisPrefix, isGenesisKey } from '../layout/layout.ts';
+import { type Document, putSigned, readDocument, readIfIntact } from '../logs/documents.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys, type SigningPorts } from '../logs/trust.ts';
+import { readOrAddFinding, type VerifyContext, verifyDocumentSignature } from '../logs/verify-log.ts';
 
 /** No manifest cites it, because earlier releases refuse a manifest with a field that they do not know. */
 const StoredGenesis = z.strictObject({

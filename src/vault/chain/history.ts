@@ -1,9 +1,9 @@
 import { ChainAgreement, type ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type Document, readDocument } from '../documents.ts';
-import { type Attempt, getAgreementKey, getChainManifestKey } from '../layout.ts';
-import { HISTORY, readSealedManifest } from '../manifest-log.ts';
+import { type Attempt, getAgreementKey, getChainManifestKey } from '../layout/layout.ts';
+import { type Document, readDocument } from '../logs/documents.ts';
+import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';
 
 export interface HistoryEntry {
   readonly record: Document<ChainRecord>;

@@ -6,13 +6,13 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { type Sha256, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { fetchNodeIds, fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
-import { putSigned } from '../documents.ts';
-import { getLedgerRecordKey } from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import { readIfTrusted, resolveTrustedKeys, type SigningPorts } from '../trust.ts';
+import { listKeys } from '../access/listing.ts';
+import { getLedgerRecordKey } from '../layout/layout.ts';
+import { putSigned } from '../logs/documents.ts';
+import { readIfTrusted, resolveTrustedKeys, type SigningPorts } from '../logs/trust.ts';
 import type { SealEvidencePorts } from './seal-evidence.ts';
 
 type IdentityRecord = NodeIds | StoredNodeFile;

@@ -1,9 +1,9 @@
 import { HistoryDamaged } from '../../core/chain/chain.ts';
 import type { Vault, WrittenObject } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
-import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout.ts';
-import { HISTORY, readSealedManifest } from '../manifest-log.ts';
-import { isChainKey } from '../uncited.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { isChainKey } from '../files/uncited.ts';
+import { getChainFileKey, getChainPrefix, getRecordKey, getSignatureKey } from '../layout/layout.ts';
+import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';
 import { readCitedRecord } from './history.ts';
 
 /**

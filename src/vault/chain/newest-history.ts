@@ -1,9 +1,9 @@
 import { ChainManifest, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
 import { getCatchUpSlot } from '../../core/chain/settings.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { Document } from '../documents.ts';
-import { getChainManifestsPrefix } from '../layout.ts';
-import { readLogNewestFirst, toLog } from '../numbered.ts';
+import { getChainManifestsPrefix } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import { readLogNewestFirst, toLog } from '../logs/numbered.ts';
 
 /** Yields a chain's manifests, newest first. Skips damaged ones, and does not verify signatures or links. */
 export const readChainManifestsNewestFirst = (vault: Vault, node: string): AsyncIterable<Document<ChainManifest>> =>

@@ -9,8 +9,8 @@ import {
   toReplacement,
 } from '../../core/chain/observations.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putDocumentIfAbsent, readDocument } from '../documents.ts';
-import { getChainRunsPrefix } from '../layout.ts';
+import { getChainRunsPrefix } from '../layout/layout.ts';
+import { putDocumentIfAbsent, readDocument } from '../logs/documents.ts';
 import { findNewestChainManifest, readChainManifestsNewestFirst } from './newest-history.ts';
 
 type Attempt = Pick<ChainObservations, 'network' | 'node' | 'slot' | 'fence'>;

@@ -1,15 +1,15 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { ForeignVault } from '../../core/foreign-vault.ts';
-import { createUnknownFinding, type Finding } from '../../core/proof.ts';
-import type { Seal, SeenLog } from '../../core/seen.ts';
+import { ForeignVault } from '../../core/storage/foreign-vault.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createUnknownFinding, type Finding } from '../../core/verify/proof.ts';
+import type { Seal, SeenLog } from '../../core/verify/seen.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { createSeqRange } from '../concurrency.ts';
-import type { Document } from '../documents.ts';
-import { findHeadSeq, HISTORY } from '../manifest-log.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
-import type { Trust } from '../trust.ts';
-import { verifyManifestLink, verifyManifestOrigin } from '../verify-log.ts';
+import { createSeqRange } from '../access/concurrency.ts';
+import type { Document } from '../logs/documents.ts';
+import { findHeadSeq, HISTORY } from '../logs/manifest-log.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
+import type { Trust } from '../logs/trust.ts';
+import { verifyManifestLink, verifyManifestOrigin } from '../logs/verify-log.ts';
 
 /**
  * Reads the histories in another copy, such as an export, to compare them with ours. Reads only manifests and

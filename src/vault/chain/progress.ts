@@ -4,9 +4,9 @@ import type { Lease } from '../../core/sets/manifest.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
-import { NotADocument } from '../documents.ts';
-import { getLeasesPrefix, getRecordsPrefix, parseKeyNumber } from '../layout.ts';
-import { readLease } from '../leases.ts';
+import { getLeasesPrefix, getRecordsPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { NotADocument } from '../logs/documents.ts';
+import { readLease } from '../records/leases.ts';
 import { readAgreement } from './history.ts';
 
 /**

@@ -2,9 +2,9 @@ import type { ChainManifest } from '../../core/chain/chain.ts';
 import type { Result } from '../../core/evidence/record.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { SealRules } from '../../protocols/ethereum/export-range.ts';
-import { readEvidenceWithKeys, recordResults } from '../evidence.ts';
-import { getChainPrefix } from '../layout.ts';
-import { resolveTrustedKeys, type SigningPorts } from '../trust.ts';
+import { getChainPrefix } from '../layout/layout.ts';
+import { resolveTrustedKeys, type SigningPorts } from '../logs/trust.ts';
+import { readEvidenceWithKeys, recordResults } from '../records/evidence.ts';
 import { readValidatorState, replayHistory } from './validator-states.ts';
 
 export interface SealEvidencePorts extends SigningPorts {

@@ -11,10 +11,10 @@ import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { Seq, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
-import { type Document, putSigned } from '../documents.ts';
-import { getChainFileKey, getChainManifestKey } from '../layout.ts';
-import { HISTORY, readSealedManifest } from '../manifest-log.ts';
-import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
+import { getChainFileKey, getChainManifestKey } from '../layout/layout.ts';
+import { type Document, putSigned } from '../logs/documents.ts';
+import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../logs/trust.ts';
 import { storeGenesisIfChanged } from './genesis.ts';
 import { FIRST_SUMMARIZED_RUN, putChainSummary } from './state.ts';
 

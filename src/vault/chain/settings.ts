@@ -1,9 +1,9 @@
 import { type ChainSettings, type CurrentSettings, StoredSettings } from '../../core/chain/settings.ts';
 import { type NetworkName, NodeName, toInstant } from '../../core/names.ts';
 import type { Vault, VaultPorts } from '../../core/vault.ts';
-import { type Document, NotADocument, readDocument } from '../documents.ts';
-import { getSettingsKey, getSettingsPrefix } from '../layout.ts';
-import { appendToLog, findNewestNumber, readLogNewestFirst, toLog } from '../numbered.ts';
+import { getSettingsKey, getSettingsPrefix } from '../layout/layout.ts';
+import { type Document, NotADocument, readDocument } from '../logs/documents.ts';
+import { appendToLog, findNewestNumber, readLogNewestFirst, toLog } from '../logs/numbered.ts';
 
 /** The newest version of a chain's settings. Undefined if nobody has set any. Rejects with `NotADocument`. */
 export async function readNewestStoredSettings(

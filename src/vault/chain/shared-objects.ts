@@ -2,11 +2,11 @@ import type { ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
 import type { DeliverableIndex, DeliverableObject, ManifestUnit } from '../../core/members/verify-receipts.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 as computeSha256 } from '../../io/digest.ts';
-import type { Document } from '../documents.ts';
-import { FORMAT_KEY, getChainFileKey, getGenesisPrefix, getSignatureKey, isGenesisKey } from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
+import { sha256 as computeSha256 } from '../../io/crypto/digest.ts';
+import { listKeys } from '../access/listing.ts';
+import { FORMAT_KEY, getChainFileKey, getGenesisPrefix, getSignatureKey, isGenesisKey } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
 
 /** Lists the objects that a manifest adds, according to the manifest and its readable records. */
 export function buildManifestObjectList(

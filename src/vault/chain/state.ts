@@ -5,8 +5,7 @@ import { Seq, Sha256 } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { ColdObject, type StoredObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import { type Document, putSigned, readIfIntact } from '../documents.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import {
   getChainManifestKey,
   getChainManifestsPrefix,
@@ -14,9 +13,10 @@ import {
   getRecordsPrefix,
   parseBlockRange,
   parseKeyNumber,
-} from '../layout.ts';
-import { HISTORY, readSealedManifest } from '../manifest-log.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys } from '../trust.ts';
+} from '../layout/layout.ts';
+import { type Document, putSigned, readIfIntact } from '../logs/documents.ts';
+import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys } from '../logs/trust.ts';
 import { readCitedRecord, readHistory } from './history.ts';
 
 /** A chain's history, added up. */

@@ -2,7 +2,7 @@ import { ChainRecord } from '../../core/chain/chain.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import { KeyTaken, type Vault } from '../../core/vault.ts';
-import { noEncryption } from '../../io/no-encryption.ts';
+import { noEncryption } from '../../io/crypto/no-encryption.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
@@ -10,8 +10,8 @@ import {
   verifyBlockStream,
   verifyRangeFile,
 } from '../../protocols/ethereum/export-range.ts';
-import { storeArtifact } from '../artifact.ts';
-import { getChainFileKey } from '../layout.ts';
+import { getChainFileKey } from '../layout/layout.ts';
+import { storeArtifact } from '../transfer/artifact.ts';
 import { openChainFile } from './file.ts';
 import type { FileSeals } from './validator-states.ts';
 

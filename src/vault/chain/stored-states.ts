@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { StoredState } from '../../core/chain/stored-state.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { type Document, readIfIntact } from '../documents.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys } from '../trust.ts';
+import { type Document, readIfIntact } from '../logs/documents.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys } from '../logs/trust.ts';
 
 /** Outside `chain/`, which members get. */
 const getStatesPrefix = (node: string): string => `states/${node}/`;

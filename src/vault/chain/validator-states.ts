@@ -3,7 +3,7 @@ import type { ChainRecord } from '../../core/chain/chain.ts';
 import { StoredValidatorState, type ValidatorState } from '../../core/chain/validator-state.ts';
 import { ignoreViolation } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
 import {
   type ExpectedRange,
@@ -11,9 +11,9 @@ import {
   type SealRules,
   verifyRangeFile,
 } from '../../protocols/ethereum/export-range.ts';
-import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { putDocumentIfAbsent, readIfIntact } from '../documents.ts';
-import { getValidatorStateKey } from '../layout.ts';
+import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
+import { getValidatorStateKey } from '../layout/layout.ts';
+import { putDocumentIfAbsent, readIfIntact } from '../logs/documents.ts';
 import { openChainFile } from './file.ts';
 import { getCanonicalRecords, readHistory } from './history.ts';
 

@@ -6,12 +6,12 @@ import {
   type EndEvidence,
   hasBftBlocks,
 } from '../../core/chain/chain.ts';
-import { isColdFinding } from '../../core/cold.ts';
 import { formatSetId } from '../../core/names.ts';
-import { createNote, createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readDocument } from '../documents.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import { createNote, createViolation, type Finding } from '../../core/verify/proof.ts';
+import { readDocument } from '../logs/documents.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 
 /** The result of verifying a manifest's agreement. `agreement` is undefined if it is missing or has changed. */
 export interface VerifiedAgreement {

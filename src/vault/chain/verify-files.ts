@@ -1,14 +1,14 @@
 import type { ChainRecord } from '../../core/chain/chain.ts';
-import { createColdFinding } from '../../core/cold.ts';
 import type { VerifiedBlocks, VerifiedChain } from '../../core/members/copy-checkpoint.ts';
-import { createNote, type Finding } from '../../core/proof.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
+import { createColdFinding } from '../../core/verify/cold.ts';
+import { createNote, type Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { resolveTier } from '../cold.ts';
-import type { Document } from '../documents.ts';
-import { getChainFileKey, getChainPrefix } from '../layout.ts';
-import { isKeyOfKind } from '../parse-key.ts';
-import { type BytesOptions, verifySize, verifyStoredSha256 } from '../verify-files.ts';
+import { resolveTier } from '../access/cold.ts';
+import { type BytesOptions, verifySize, verifyStoredSha256 } from '../files/verify-files.ts';
+import { getChainFileKey, getChainPrefix } from '../layout/layout.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
+import type { Document } from '../logs/documents.ts';
 
 export interface BlocksRequest {
   readonly node: string;

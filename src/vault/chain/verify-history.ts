@@ -1,19 +1,19 @@
 import { type BlockRef, type ChainAgreement, type ChainManifest, ChainRecord } from '../../core/chain/chain.ts';
-import type { KnownLog } from '../../core/checkpoint.ts';
-import { isColdFinding } from '../../core/cold.ts';
-import type { Json } from '../../core/json.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { Seq } from '../../core/names.ts';
-import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
-import type { Seal } from '../../core/seen.ts';
-import type { ChainReport } from '../../core/verify-report.ts';
+import type { Json } from '../../core/parsing/json.ts';
+import type { KnownLog } from '../../core/verify/checkpoint.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
+import type { Seal } from '../../core/verify/seen.ts';
+import type { ChainReport } from '../../core/verify/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type Document, readDocument } from '../documents.ts';
-import { getChainPrefix, getRecordKey } from '../layout.ts';
-import { HISTORY } from '../manifest-log.ts';
-import { listDocumentNumbers } from '../numbered.ts';
-import type { EvidenceReader } from '../trust.ts';
-import { noteStrayChainObjects } from '../uncited.ts';
+import { noteStrayChainObjects } from '../files/uncited.ts';
+import { getChainPrefix, getRecordKey } from '../layout/layout.ts';
+import { type Document, readDocument } from '../logs/documents.ts';
+import { HISTORY } from '../logs/manifest-log.ts';
+import { listDocumentNumbers } from '../logs/numbered.ts';
+import type { EvidenceReader } from '../logs/trust.ts';
 import {
   type CheckpointBaseline,
   mapSlotsToSeqs,
@@ -22,7 +22,7 @@ import {
   type VerifyContext,
   verifyManifestLink,
   verifyManifestOrigin,
-} from '../verify-log.ts';
+} from '../logs/verify-log.ts';
 import { verifyGenesisVersions } from './genesis.ts';
 import { buildManifestObjectList, fillObjectSizes } from './shared-objects.ts';
 import {

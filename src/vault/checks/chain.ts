@@ -1,30 +1,30 @@
 import { type ChainManifest, ChainRecord, HistoryDamaged, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
-import { isColdFinding } from '../../core/cold.ts';
 import { formatSetId } from '../../core/names.ts';
-import { createViolation, type Finding } from '../../core/proof.ts';
 import { listChainFaults } from '../../core/restore/faults.ts';
 import { ChainDamaged } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import { createViolation, type Finding } from '../../core/verify/proof.ts';
+import { toColdFindings } from '../access/cold.ts';
 import { readHistory } from '../chain/history.ts';
 import { readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
 import { findChainStandstill } from '../chain/standstill.ts';
 import { type ChainState, readChainState } from '../chain/state.ts';
 import { verifyAgreement } from '../chain/verify-evidence.ts';
-import { toColdFindings } from '../cold.ts';
-import { readDocument } from '../documents.ts';
+import { verifySize } from '../files/verify-files.ts';
 import {
   getChainFileKey,
   getChainManifestKey,
   getChainManifestsPrefix,
   getChainPrefix,
   getRecordsPrefix,
-} from '../layout.ts';
-import { findNewestNumber, toLog } from '../numbered.ts';
-import { isSignedByTrustedKey } from '../trust.ts';
-import { verifySize } from '../verify-files.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+} from '../layout/layout.ts';
+import { readDocument } from '../logs/documents.ts';
+import { findNewestNumber, toLog } from '../logs/numbered.ts';
+import { isSignedByTrustedKey } from '../logs/trust.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import type { InspectorPorts, NodeBackups, VaultCheckPorts } from './ports.ts';
 
 /** The name of a chain's only component in metrics. */

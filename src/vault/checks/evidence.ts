@@ -1,9 +1,9 @@
+import type { Recovery } from '../../core/checks/findings.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { findLastGoodRestore } from '../../core/evidence/queries.ts';
 import { type Damage, type Evidence, SNAPSHOT_MISSING, type TaskFailure } from '../../core/evidence/record.ts';
-import type { Recovery } from '../../core/findings.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import { formatSetId } from '../../core/names.ts';
 import { isLossAccepted } from '../../core/sets/accepted-loss.ts';

@@ -1,7 +1,7 @@
+import type { Recovery } from '../../core/checks/findings.ts';
 import { advise, DEPLOY } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import type { Recovery } from '../../core/findings.ts';
 import {
   findOwnGeneration,
   type Generation,
@@ -14,7 +14,7 @@ import { listStillGenerations, selectRelatedCaptures } from '../../core/sets/led
 import { getReadingIfKnown, type KnownReading } from '../../core/sets/positions.ts';
 import { getObservedReading, type ObservedCapture } from '../../core/sets/probed.ts';
 import { waitAtMost } from '../../io/async/time-limit.ts';
-import { mapNodes } from '../concurrency.ts';
+import { mapNodes } from '../access/concurrency.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { CheckedNode, InspectorPorts, NodeBackups, NodeSchedule } from './ports.ts';
 import type { Candidates } from './sets.ts';

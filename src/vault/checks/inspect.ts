@@ -1,6 +1,6 @@
+import type { Recovery } from '../../core/checks/findings.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import type { Recovery } from '../../core/findings.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { findArchivedNode } from '../../core/sets/archive.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
@@ -10,16 +10,15 @@ import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
+import { mapNodes } from '../access/concurrency.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
-import { mapNodes } from '../concurrency.ts';
 import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
-import { readEvidence } from '../evidence.ts';
+import { listKeyFingerprints, resolveTrustedKeys } from '../logs/trust.ts';
 import { type ReadCoverage, readCoverage } from '../read-back/coverage.ts';
-import { readRecordedSchedule } from '../schedules.ts';
+import { readEvidence } from '../records/evidence.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
 import type { SetStatus } from '../sets/status.ts';
-import { listKeyFingerprints, resolveTrustedKeys } from '../trust.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill } from './confirmations.ts';
 import { countAnswersAfterRecovery } from './counterparties.ts';
@@ -37,6 +36,7 @@ import type {
   VaultCheckPorts,
 } from './ports.ts';
 import { readNextRun } from './schedule.ts';
+import { readRecordedSchedule } from './schedules.ts';
 import { type Candidates, getOldestTime, type JudgedSet, openCandidates, toUsableBackup } from './sets.ts';
 
 /** Reads what the checks need of each node, and each thing once. Make a new one for each pass over the checks. */

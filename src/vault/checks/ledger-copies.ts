@@ -1,3 +1,4 @@
+import type { Recovery } from '../../core/checks/findings.ts';
 import {
   type CheckFinding,
   toFailFinding,
@@ -5,7 +6,6 @@ import {
   toSkippedFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import type { Recovery } from '../../core/findings.ts';
 import type { CopyDrillRecord } from '../../core/sets/drill.ts';
 import {
   formatCopyRemedy,

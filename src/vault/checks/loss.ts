@@ -1,20 +1,20 @@
-import { type Audit, type AuditRecord, type AuditRole, type Loss, listOpenLosses } from '../../core/audit.ts';
+import { type Audit, type AuditRecord, type AuditRole, type Loss, listOpenLosses } from '../../core/audit/audit.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { toFailFinding, toSkippedFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { formatIsoSeconds, formatSetId } from '../../core/names.ts';
-import { quoteShellArg } from '../../core/shell-quote.ts';
+import { quoteShellArg } from '../../core/text/shell-quote.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { findTimeBefore } from '../access/versions.ts';
 import { parseNodeLog } from '../audit/audit.ts';
 import type { NodeLog } from '../audit/backups.ts';
+import type { KnownBackup } from '../audit/losses.ts';
 import { readAuditRecord } from '../audit/records.ts';
 import type { AuditPorts } from '../audit/request.ts';
 import { auditNow, hasNewestChanged } from '../audit/schedule.ts';
-import type { KnownBackup } from '../losses.ts';
-import { parseKey } from '../parse-key.ts';
-import { findTimeBefore } from '../versions.ts';
+import { parseKey } from '../layout/parse-key.ts';
 
 export const LOSS_CHECK: CheckInfo = {
   id: 'lost-backups',

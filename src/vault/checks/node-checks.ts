@@ -9,7 +9,6 @@ import {
   toUnknownFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
-import type { Finding } from '../../core/proof.ts';
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import { describeOpenRun } from '../../core/restore/open-step.ts';
 import { describeRollback } from '../../core/sets/rollback.ts';
@@ -17,10 +16,11 @@ import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { findObservedSplit, findRecentFinalBlockReplacement } from '../chain/observations.ts';
-import { readOpenRollbacks } from '../rollbacks.ts';
 import { buildBackupGuardFromRestoreLog } from '../sets/backup-guard.ts';
 import { findLastFailure } from '../sets/newest-attempt.ts';
+import { readOpenRollbacks } from '../sets/rollbacks.ts';
 import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
 import { identitiesCheck } from './identities.ts';

@@ -1,5 +1,4 @@
 import type { Setting } from '../../core/checks/remedy.ts';
-import type { Finding } from '../../core/proof.ts';
 import type { Fault } from '../../core/restore/faults.ts';
 import type { ChooseSetOptions } from '../../core/restore/objections.ts';
 import type { RdsLocation } from '../../core/restore/other-region.ts';
@@ -10,13 +9,14 @@ import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import type { Standstill } from '../chain/standstill.ts';
 import type { ListedChainState } from '../chain/state.ts';
-import type { StoredEvidence } from '../evidence.ts';
+import type { Trust } from '../logs/trust.ts';
+import type { StoredEvidence } from '../records/evidence.ts';
 import type { StoredDrill } from '../sets/drills.ts';
 import type { SetStatus } from '../sets/status.ts';
-import type { Trust } from '../trust.ts';
 
 /** What the caller knows about a node. Without a config it knows only the name and the kind. */
 export interface CheckedNode {

@@ -1,9 +1,9 @@
 import { advise, DEPLOY, type Remedy, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { formatBytes } from '../../core/format-bytes.ts';
 import { adviseBudget, toBudgetSetting } from '../../core/read-back/advice.ts';
 import { describeOverdue, type VaultReads } from '../../core/read-back/figures.ts';
 import type { ReadRegister } from '../../core/read-back/register.ts';
+import { formatBytes } from '../../core/text/format-bytes.ts';
 import { isUnvisited } from '../read-back/coverage.ts';
 import type { VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';

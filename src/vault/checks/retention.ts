@@ -1,11 +1,11 @@
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { VaultRole } from '../../core/evidence/record.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import { readNotes } from '../../core/sets/notes.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
 import { LONGEST_WAIT_MS } from '../../core/sets/retention-state.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { readNewGaps } from '../history/new-gaps.ts';
 import { listPolicyWaits, openRetentionLog, type RetentionLog } from '../policy/state.ts';
 import type { VaultCheck } from './inspect.ts';

@@ -1,7 +1,7 @@
 import { ALARMS } from '../../core/alarms/alarms.ts';
+import type { Recovery } from '../../core/checks/findings.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
-import type { Recovery } from '../../core/findings.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { findLastCronStart } from '../../core/time/cron.ts';

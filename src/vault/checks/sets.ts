@@ -6,7 +6,7 @@ import type { ObservedCapture } from '../../core/sets/probed.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { listUncopiedComponents } from '../copies/usable-copy.ts';
-import { findNewestSetSeq } from '../manifests.ts';
+import { findNewestSetSeq } from '../logs/manifests.ts';
 import { type Backup, type Catalogue, openCatalogue } from '../sets/catalogue.ts';
 import { compareWithConfig } from '../sets/config-facts.ts';
 import { listKeptSeqs } from '../sets/kept.ts';

@@ -1,15 +1,15 @@
 import type { AlarmName } from '../../core/alarms/alarms.ts';
+import { isUnderWay, type Maintenance } from '../../core/alarms/maintenance.ts';
 import { type Delay, findAlarmDeadline, getExpectedEnd } from '../../core/checks/deadline.ts';
 import { type CheckFinding, type CheckInfo, type CheckResult, getAlarm } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
-import { isUnderWay, type Maintenance } from '../../core/maintenance.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
-import { readMaintenance } from '../maintenance.ts';
+import type { EvidenceReader, Trust } from '../logs/trust.ts';
+import { readMaintenance } from '../records/maintenance.ts';
 import { findFirstAttemptTime } from '../sets/newest-attempt.ts';
-import type { EvidenceReader, Trust } from '../trust.ts';
 import type { Inspector } from './inspect.ts';
 import { type LossClock, readLossClock } from './loss-clock.ts';
 import type { CheckedNode, ConfiguredSchedule } from './ports.ts';

@@ -1,10 +1,10 @@
+import type { BackupCopy } from '../../core/copies/copy-retention.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
-import type { BackupCopy } from '../../core/snapshots/copy-retention.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readLatestLease } from '../leases.ts';
-import { findSlotManifest, SETS } from '../manifest-log.ts';
-import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
+import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
+import { findSlotManifest, SETS } from '../logs/manifest-log.ts';
+import { readLatestLease } from '../records/leases.ts';
 
 /** The files of one backup that a second vault still has. */
 export interface CopiedFiles extends BackupCopy {

@@ -1,9 +1,9 @@
 import { COPY_DRILLS_PREFIX } from '../../core/drills/copies.ts';
 import { CopyDrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readIfIntact } from '../documents.ts';
-import { listKeys } from '../listing.ts';
-import { appendRecord, toLog } from '../numbered.ts';
+import { listKeys } from '../access/listing.ts';
+import { readIfIntact } from '../logs/documents.ts';
+import { appendRecord, toLog } from '../logs/numbered.ts';
 
 const getCopyDrillLog = (node: string) => toLog(`${COPY_DRILLS_PREFIX}${node}/`);
 

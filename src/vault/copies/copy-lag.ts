@@ -1,13 +1,13 @@
 import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
+import { FILE_COPY_LAG_SECONDS, MAX_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
 import { listSnapshotReferences } from '../../core/kinds/rds.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { FILE_COPY_LAG_SECONDS, MAX_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import { MAX_STALL_SECONDS } from '../../core/snapshots/rds.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getAttemptPrefix, getSnapshotCopyKey, getTombstoneKey } from '../layout.ts';
-import { listKeys } from '../listing.ts';
+import { listKeys } from '../access/listing.ts';
+import { getAttemptPrefix, getSnapshotCopyKey, getTombstoneKey } from '../layout/layout.ts';
 import { readManifestsNewestFirst } from '../sets/newest.ts';
 import { readLastCopyProgress } from './seen-progress.ts';
 

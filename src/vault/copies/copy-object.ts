@@ -1,14 +1,14 @@
 import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { Hold } from '../../core/sets/hold.ts';
-import type { ColdKey } from '../../core/thaw.ts';
+import type { ColdKey } from '../../core/storage/thaw.ts';
 import { ColdObject, KeyTaken, NoSuchKey, ObjectTooLarge, type Vault } from '../../core/vault.ts';
-import { sha256 as computeSha256 } from '../../io/digest.ts';
-import { tapSha256 } from '../../io/hash-stream.ts';
-import { tapStream } from '../artifact.ts';
-import { isListedAlike } from '../cold.ts';
-import { type Document, readIfIntact } from '../documents.ts';
-import { FORMAT_KEY, getSignatureKey } from '../layout.ts';
-import { hashObject } from './cited-objects.ts';
+import { sha256 as computeSha256 } from '../../io/crypto/digest.ts';
+import { tapSha256 } from '../../io/crypto/hash-stream.ts';
+import { isListedAlike } from '../access/cold.ts';
+import { hashObject } from '../files/cited-objects.ts';
+import { FORMAT_KEY, getSignatureKey } from '../layout/layout.ts';
+import { type Document, readIfIntact } from '../logs/documents.ts';
+import { tapStream } from '../transfer/artifact.ts';
 import { copySideBySide } from './copy-order.ts';
 
 /** Some objects of the first vault are damaged. Everything else was copied. */

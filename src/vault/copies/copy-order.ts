@@ -1,8 +1,8 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import { findFolder } from '../../core/vault-folders.ts';
+import { findFolder } from '../../core/storage/vault-folders.ts';
 import { mapAbortable } from '../../io/async/map-concurrent.ts';
-import { getFolder } from '../layout.ts';
-import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
+import { getFolder } from '../layout/layout.ts';
+import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
 
 /** Enough to hide the latency of a distant bucket. */
 export const OBJECTS_AT_ONCE = 16;

@@ -4,12 +4,12 @@ import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import { ColdObject, type StoredObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { verifySignature } from '../../io/signatures.ts';
-import { type Document, readIfIntact } from '../documents.ts';
-import { getLeasesPrefix, getPublicKeyObjectKey, getSignatureKey } from '../layout.ts';
+import { verifySignature } from '../../io/crypto/signatures.ts';
+import { type CitedObject, hashObject } from '../files/cited-objects.ts';
+import { getLeasesPrefix, getPublicKeyObjectKey, getSignatureKey } from '../layout/layout.ts';
+import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
+import { type Document, readIfIntact } from '../logs/documents.ts';
 import { isAsSigned, type LogComparison } from '../members/compare-logs.ts';
-import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
-import { type CitedObject, hashObject } from './cited-objects.ts';
 import {
   CopiesDiffer,
   type CopyContext,

@@ -1,4 +1,3 @@
-import type { Journal } from '../../core/ports.ts';
 import {
   assertCopyMatchesOrder,
   assertCopyProgresses,
@@ -13,11 +12,12 @@ import {
   type SnapshotCopier,
   SnapshotNotCopied,
   type UncopiedSnapshot,
-} from '../../core/snapshots/copies.ts';
+} from '../../core/copies/copies.ts';
+import type { Journal } from '../../core/ports.ts';
 import type { SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
 import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
-import { NotADocument, UnknownFormat } from '../documents.ts';
+import { NotADocument, UnknownFormat } from '../logs/documents.ts';
 import { type PendingCopy, readPendingCopy, writeSnapshotCopyRecord } from './pending-copy.ts';
 import { getCopyProgressName, trackStallSeconds } from './seen-progress.ts';
 

@@ -1,12 +1,13 @@
 import { LedgerholdError } from '../../core/errors.ts';
+import { listFolders } from '../../core/storage/vault-folders.ts';
 import { type StoredObject, type Vault, type VaultJanitor, VaultUnavailable } from '../../core/vault.ts';
-import { listFolders } from '../../core/vault-folders.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { withoutOutageWaits } from '../../io/outages.ts';
-import { toColdError } from '../cold.ts';
-import { readFormatBytes } from '../format.ts';
-import { FORKS_PREFIX, FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout.ts';
-import { listFolderNames } from '../listing.ts';
+import { withoutOutageWaits } from '../../io/async/outages.ts';
+import { toColdError } from '../access/cold.ts';
+import { listFolderNames } from '../access/listing.ts';
+import { FORKS_PREFIX, FORMAT_KEY, getChainPrefix, getLeasesPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { readFormatBytes } from '../logs/format.ts';
+import { findNewestNumber, toLog } from '../logs/numbered.ts';
 import {
   compareLog,
   getNodeLogs,
@@ -15,7 +16,6 @@ import {
   listMemberLogs,
   VaultOutdated,
 } from '../members/compare-logs.ts';
-import { findNewestNumber, toLog } from '../numbered.ts';
 import { copyChainBackups, copySetBackups } from './copy-backups.ts';
 import {
   CopiesDiffer,

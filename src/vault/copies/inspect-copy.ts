@@ -1,16 +1,17 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
+import { FILE_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
 import { ignoreError, ignoreViolation, type LedgerholdError } from '../../core/errors.ts';
 import { hasKind } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
-import { FILE_COPY_LAG_SECONDS } from '../../core/snapshots/copies.ts';
 import { ColdObject, type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { withBorrowedDocuments } from '../cold.ts';
-import { readFormatBytes } from '../format.ts';
-import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
-import { getManifestLog, readSealedManifest } from '../manifest-log.ts';
+import { withBorrowedDocuments } from '../access/cold.ts';
+import { type CitedObject, hashObject, listCitedObjects } from '../files/cited-objects.ts';
+import { FORMAT_KEY, getTombstoneKey } from '../layout/layout.ts';
+import { readFormatBytes } from '../logs/format.ts';
+import { getManifestLog, readSealedManifest } from '../logs/manifest-log.ts';
 import {
   compareLog,
   getNodeLogs,
@@ -18,7 +19,6 @@ import {
   type LogComparison,
   VaultOutdated,
 } from '../members/compare-logs.ts';
-import { type CitedObject, hashObject, listCitedObjects } from './cited-objects.ts';
 import { findCopyDeadline, findCopyLag } from './copy-lag.ts';
 import { CopiesDiffer, CopyDamaged } from './copy-object.ts';
 

@@ -1,5 +1,4 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import { formatSetId } from '../../core/names.ts';
 import {
   buildSnapshotCopyOrder,
   type CopyOrder,
@@ -8,13 +7,14 @@ import {
   SnapshotCopy,
   SnapshotNotCopied,
   type UncopiedSnapshot,
-} from '../../core/snapshots/copies.ts';
+} from '../../core/copies/copies.ts';
+import { formatSetId } from '../../core/names.ts';
 import { isSnapshotReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getSnapshotCopyKey } from '../layout.ts';
-import { readSealedManifest, SETS } from '../manifest-log.ts';
-import { readTombstone } from '../manifests.ts';
+import { getSnapshotCopyKey } from '../layout/layout.ts';
+import { readSealedManifest, SETS } from '../logs/manifest-log.ts';
+import { readTombstone } from '../logs/manifests.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
 
 /** A snapshot to copy, with what its set says about it. */

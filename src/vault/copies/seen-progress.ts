@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putDocumentIfAbsent, readDocument, readIfIntact } from '../documents.ts';
-import { type Attempt, getLeasesPrefix } from '../layout.ts';
-import { listKeys } from '../listing.ts';
+import { listKeys } from '../access/listing.ts';
+import { type Attempt, getLeasesPrefix } from '../layout/layout.ts';
+import { putDocumentIfAbsent, readDocument, readIfIntact } from '../logs/documents.ts';
 
 /** When a capture was first seen at a percentage. Stored with the leases, because it is not evidence for a set. */
 export const SeenProgress = z.strictObject({ format: z.literal('ledgerhold/seen/1'), at: Instant });

@@ -1,18 +1,18 @@
-import { buildSnapshotCopyId } from '../../core/deployed-names.ts';
+import { buildSnapshotCopyId } from '../../core/aws/deployed-names.ts';
+import { buildSnapshotCopyOrder, SnapshotCopy } from '../../core/copies/copies.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { listSnapshotReferences } from '../../core/kinds/rds.ts';
 import { formatSetId } from '../../core/names.ts';
 import { isInAccountAndRegion, type RdsLocation } from '../../core/restore/other-region.ts';
-import { buildSnapshotCopyOrder, SnapshotCopy } from '../../core/snapshots/copies.ts';
 import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { SnapshotReference } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { ArtifactDamaged } from '../artifact.ts';
-import { readDocument } from '../documents.ts';
-import { getSnapshotCopyKey } from '../layout.ts';
-import type { StoredManifest } from '../manifests.ts';
+import { getSnapshotCopyKey } from '../layout/layout.ts';
+import { readDocument } from '../logs/documents.ts';
+import type { StoredManifest } from '../logs/manifests.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { ArtifactDamaged } from '../transfer/artifact.ts';
 
 /** A component's snapshot, or its copy, that can be restored in a given account and Region. */
 export interface UsableSnapshot {

@@ -4,9 +4,9 @@ import { assessHistory } from '../../core/history/gaps.ts';
 import { type History, listLinks } from '../../core/history/stretches.ts';
 import { Instant, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readIfIntact } from '../documents.ts';
-import { getTombstonesPrefix } from '../layout.ts';
-import { listKeys } from '../listing.ts';
+import { listKeys } from '../access/listing.ts';
+import { getTombstonesPrefix } from '../layout/layout.ts';
+import { readIfIntact } from '../logs/documents.ts';
 
 /** Says when retention first saw a gap in a node's history. It is not signed, because it only causes a notification. */
 const SeenGap = z.strictObject({ format: z.literal('ledgerhold/history-gap/1'), at: Instant, text: z.string() });

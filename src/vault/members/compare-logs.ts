@@ -1,21 +1,21 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
 import { defineError } from '../../core/errors.ts';
-import { tryParseJson } from '../../core/json.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
+import { parseKnownFields } from '../../core/parsing/unknown-fields.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
-import { parseKnownFields } from '../../core/unknown-fields.ts';
+import { listFolders } from '../../core/storage/vault-folders.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
-import { listFolders } from '../../core/vault-folders.ts';
-import { sha256 } from '../../io/digest.ts';
-import { isListedAlike } from '../cold.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { isListedAlike } from '../access/cold.ts';
 import {
   getChainManifestsPrefix,
   getLightningKey,
   getLightningPrefix,
   getManifestsPrefix,
   getSignatureKey,
-} from '../layout.ts';
-import { findNewestNumber, type NumberedKeys, recallNewestNumber, toLog } from '../numbered.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+} from '../layout/layout.ts';
+import { findNewestNumber, type NumberedKeys, recallNewestNumber, toLog } from '../logs/numbered.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readMemberVersions } from './members.ts';
 
 /** Another copy has records that this vault lacks, as after the vault came back from an older image. */

@@ -1,4 +1,3 @@
-import { type DeliveryTotals } from '../../core/delivery-totals.ts';
 import { type Destination, isSubscribedToChain, toMemberFault } from '../../core/members/delivery.ts';
 import {
   isDeliveryDue,
@@ -7,9 +6,10 @@ import {
   MemberActRefused,
   type MemberFault,
 } from '../../core/members/members.ts';
+import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getChainManifestKey } from '../layout.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
+import { getChainManifestKey } from '../layout/layout.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { VaultOutdated } from './compare-logs.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type DeliverySessionPorts, MemberDeliverySession } from './delivery-session.ts';

@@ -4,16 +4,22 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { Cursor, Deliverable } from '../../core/members/delivery.ts';
 import type { Sha256 } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
-import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/crypto/signatures.ts';
 import { readStoredGenesis } from '../chain/genesis.ts';
-import { readDocument } from '../documents.ts';
-import { readFormatBytes } from '../format.ts';
-import { InvalidKey } from '../keys.ts';
-import { FORMAT_KEY, getChainFileKey, getPublicKeyObjectKey, getSignatureKey, parseEndorsementKey } from '../layout.ts';
-import { HISTORY, readSealedManifest, readSealedManifestWithSignature } from '../manifest-log.ts';
-import { findFirstNumber } from '../numbered.ts';
-import { isChainKey } from '../uncited.ts';
+import { isChainKey } from '../files/uncited.ts';
+import { InvalidKey } from '../layout/keys.ts';
+import {
+  FORMAT_KEY,
+  getChainFileKey,
+  getPublicKeyObjectKey,
+  getSignatureKey,
+  parseEndorsementKey,
+} from '../layout/layout.ts';
+import { readDocument } from '../logs/documents.ts';
+import { readFormatBytes } from '../logs/format.ts';
+import { HISTORY, readSealedManifest, readSealedManifestWithSignature } from '../logs/manifest-log.ts';
+import { findFirstNumber } from '../logs/numbered.ts';
 
 /**
  * Everything that one manifest adds. The manifest comes last: without it, the rest is not part of the member's history.

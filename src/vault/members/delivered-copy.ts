@@ -1,5 +1,5 @@
 import type { Vault } from '../../core/vault.ts';
-import { hasObjects } from '../listing.ts';
+import { hasObjects } from '../access/listing.ts';
 
 /**
  * Whether a vault has nothing but what members receive. Every run leaves a lease, and none is delivered. A backup into

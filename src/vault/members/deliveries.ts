@@ -1,4 +1,3 @@
-import { type DeliveryTotals } from '../../core/delivery-totals.ts';
 import {
   addDeliveryTotals,
   type Cursor,
@@ -12,12 +11,13 @@ import {
 import type { Member } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
+import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import type { Document } from '../documents.ts';
-import { FORMAT_KEY, getDeliveryReceiptKey, isGenesisKey } from '../layout.ts';
-import { appendToLog } from '../numbered.ts';
-import type { SigningPorts } from '../trust.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { FORMAT_KEY, getDeliveryReceiptKey, isGenesisKey } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import { appendToLog } from '../logs/numbered.ts';
+import type { SigningPorts } from '../logs/trust.ts';
 import {
   assertCitesPrevious,
   createMissingDocumentError,

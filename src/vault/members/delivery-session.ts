@@ -1,5 +1,3 @@
-import { type DeliveryTotals } from '../../core/delivery-totals.ts';
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/input-limits.ts';
 import {
   type Cursor,
   createChangedObjectError,
@@ -18,10 +16,12 @@ import {
 } from '../../core/members/delivery.ts';
 import type { Member, MemberFault } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/parsing/input-limits.ts';
 import { ColdObject } from '../../core/vault.ts';
-import { computeStreamSha256 } from '../../io/digest.ts';
-import { tapSha256 } from '../../io/hash-stream.ts';
-import type { SigningPorts } from '../trust.ts';
+import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
+import { computeStreamSha256 } from '../../io/crypto/digest.ts';
+import { tapSha256 } from '../../io/crypto/hash-stream.ts';
+import type { SigningPorts } from '../logs/trust.ts';
 import { type DeliveryUnit, isDamageError } from './deliverables.ts';
 import { appendReceipt, type DeliveredState } from './deliveries.ts';
 import { readMember } from './members.ts';

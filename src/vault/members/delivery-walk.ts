@@ -2,18 +2,18 @@ import pLimit, { type LimitFunction } from 'p-limit';
 import { createForeignHistoryFault, createUnreadableHistoryFault } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
-import { assertThawed } from '../cold.ts';
+import { assertThawed } from '../access/cold.ts';
+import { listKeys } from '../access/listing.ts';
 import {
   type DestinationMarker,
   getChainManifestKey,
   getChainPrefix,
   getDestinationMarkerKey,
   parseBlockRange,
-} from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import { HISTORY, readSealedManifest } from '../manifest-log.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
-import { isKeyOfKind } from '../parse-key.ts';
+} from '../layout/layout.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
+import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { VaultOutdated } from './compare-logs.ts';
 import {
   assertManifestUnchanged,

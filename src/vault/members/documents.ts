@@ -4,11 +4,11 @@ import type { Member } from '../../core/members/members.ts';
 import { ReadBack } from '../../core/members/read-back.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { verifySignature } from '../../io/signatures.ts';
-import { type Document, NotADocument, readDocument } from '../documents.ts';
-import { getDeliveriesPrefix, getNumberedKey, getReadBacksPrefix, getSignatureKey } from '../layout.ts';
-import { findNewestNumber, type PutRecord, toLog } from '../numbered.ts';
-import { readStoredPublicKey, type SigningPorts, storeSignerPublicKey } from '../trust.ts';
+import { verifySignature } from '../../io/crypto/signatures.ts';
+import { getDeliveriesPrefix, getNumberedKey, getReadBacksPrefix, getSignatureKey } from '../layout/layout.ts';
+import { type Document, NotADocument, readDocument } from '../logs/documents.ts';
+import { findNewestNumber, type PutRecord, toLog } from '../logs/numbered.ts';
+import { readStoredPublicKey, type SigningPorts, storeSignerPublicKey } from '../logs/trust.ts';
 
 /** Fields of both receipts and proofs. They are numbered from 1, and each cites the one before it. */
 export interface MemberDocument {

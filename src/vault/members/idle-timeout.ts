@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Destination, MemberUnavailable } from '../../core/members/delivery.ts';
-import { withAbortSignal } from '../blocks.ts';
+import { withAbortSignal } from '../transfer/blocks.ts';
 
 /** A clock in milliseconds, with any starting point. */
 export interface Timer {

@@ -7,11 +7,11 @@ import { DAY_MS } from '../../core/time/day.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
-import { getMemberKey, getMembersPrefix } from '../layout.ts';
-import { listNumberedKeys } from '../listing.ts';
-import { appendToLog } from '../numbered.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { listNumberedKeys } from '../access/listing.ts';
+import { getMemberKey, getMembersPrefix } from '../layout/layout.ts';
+import { type Document, NotADocument, readDocument, UnknownFormat } from '../logs/documents.ts';
+import { appendToLog } from '../logs/numbered.ts';
 
 /** A member whose newest version cannot be read. */
 export interface UnreadableMember {

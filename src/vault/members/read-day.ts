@@ -10,7 +10,7 @@ import type { Member } from '../../core/members/members.ts';
 import { getReadBackDayIndex, READ_BACK_DAYS, type ReadBackPosition } from '../../core/members/read-back.ts';
 import { toInstant } from '../../core/names.ts';
 import { ColdObject } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import { readCurrentRegistrationReceipts } from './deliveries.ts';
 import type { DeliveryPorts } from './delivery-walk.ts';
 import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';

@@ -1,14 +1,14 @@
 import type { ChainManifest } from '../../core/chain/chain.ts';
-import { type DeliveryTotals } from '../../core/delivery-totals.ts';
 import type { ChainLag } from '../../core/members/api.ts';
 import { type DeliveryPosition, getFullyDeliveredPosition, isSubscribedToChain } from '../../core/members/delivery.ts';
 import type { Member } from '../../core/members/members.ts';
 import { allowsReadBack, type ReadBack } from '../../core/members/read-back.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
+import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import type { Document } from '../documents.ts';
-import { HISTORY, readHeadManifest, readSealedManifest } from '../manifest-log.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
+import type { Document } from '../logs/documents.ts';
+import { HISTORY, readHeadManifest, readSealedManifest } from '../logs/manifest-log.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { isDamageError } from './deliverables.ts';
 import { readDeliveredState, readDeliveryReceiptsNewestFirst } from './deliveries.ts';
 import type { UnreadableMember } from './members.ts';

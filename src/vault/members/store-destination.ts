@@ -6,7 +6,7 @@ import {
 } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { KeyTaken, type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { computeStreamSha256 } from '../../io/digest.ts';
+import { computeStreamSha256 } from '../../io/crypto/digest.ts';
 
 const CANARY = 'canary/store.txt';
 

@@ -1,5 +1,3 @@
-import { createColdFinding } from '../../core/cold.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import {
@@ -9,6 +7,10 @@ import {
   verifyDeliveryReceipt,
   verifyReadBackFollowsPrevious,
 } from '../../core/members/verify-receipts.ts';
+import { isDocument } from '../../core/storage/thaw.ts';
+import { formatCount } from '../../core/text/format-count.ts';
+import type { Vault } from '../../core/vault.ts';
+import { createColdFinding } from '../../core/verify/cold.ts';
 import {
   createCappedFindingCollector,
   createNote,
@@ -17,17 +19,15 @@ import {
   type Finding,
   type FindingCollector,
   getWorstFindingStatus,
-} from '../../core/proof.ts';
-import { isDocument } from '../../core/thaw.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { MemberReport } from '../../core/verify-report.ts';
+} from '../../core/verify/proof.ts';
+import type { MemberReport } from '../../core/verify/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
+import { toColdFindings } from '../access/cold.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
-import { toColdFindings } from '../cold.ts';
-import type { Document } from '../documents.ts';
-import { FORMAT_KEY, getDeliveryReceiptKey, getDestinationMarkerKey, getReadBackKey } from '../layout.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
+import { FORMAT_KEY, getDeliveryReceiptKey, getDestinationMarkerKey, getReadBackKey } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
 import { hashDestinationUrl } from './deliveries.ts';
 import { findNewestDocumentSeq, PROOFS, RECEIPTS } from './documents.ts';
 import { type MemberVerifyContext, verifyMemberDocuments } from './verify-documents.ts';

@@ -1,9 +1,9 @@
-import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { Document } from '../documents.ts';
-import { getNumberedKey, parseKeyNumber } from '../layout.ts';
-import type { EvidenceReader } from '../trust.ts';
-import { readLogEntry, verifyDocumentSignature } from '../verify-log.ts';
+import { createViolation, type Finding } from '../../core/verify/proof.ts';
+import { getNumberedKey, parseKeyNumber } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import type { EvidenceReader } from '../logs/trust.ts';
+import { readLogEntry, verifyDocumentSignature } from '../logs/verify-log.ts';
 import type { DocumentKind, MemberDocument } from './documents.ts';
 
 /** A year has thousands of small documents. This hides the latency of a bucket, and needs little memory. */

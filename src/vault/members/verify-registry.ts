@@ -6,12 +6,12 @@ import { getStoreUrl, type MemberDestination } from '../../core/members/destinat
 import { Member } from '../../core/members/members.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import { getMemberPrefix } from '../../core/names.ts';
-import { createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
-import type { Document } from '../documents.ts';
-import { getMemberKey, getMembersPrefix } from '../layout.ts';
-import { toLog } from '../numbered.ts';
-import type { EvidenceReader } from '../trust.ts';
-import { readLogEntries } from '../verify-log.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
+import { getMemberKey, getMembersPrefix } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import { toLog } from '../logs/numbered.ts';
+import type { EvidenceReader } from '../logs/trust.ts';
+import { readLogEntries } from '../logs/verify-log.ts';
 import { computeSelfDigest } from './members.ts';
 
 /** The versions of one member, by number, and what is wrong with them. */

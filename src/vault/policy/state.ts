@@ -12,7 +12,7 @@ import {
   type VaultState,
   WEEK_MS,
 } from '../../core/sets/retention-state.ts';
-import { openTaskState, type StatePlace, type TaskState } from '../task-state.ts';
+import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 
 export type RetentionLog = TaskState<RetentionState>;
 

@@ -1,6 +1,6 @@
+import { type ReadFigures } from '../../core/checks/findings.ts';
 import { listDamage } from '../../core/evidence/queries.ts';
 import type { Evidence, VaultRole } from '../../core/evidence/record.ts';
-import { type ReadFigures } from '../../core/findings.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import { computeReadFigures, toOffFigures, type VaultReads } from '../../core/read-back/figures.ts';
 import {
@@ -14,10 +14,10 @@ import {
 } from '../../core/read-back/register.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
+import type { Trust } from '../logs/trust.ts';
+import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { listKeptSeqs } from '../sets/kept.ts';
-import { openTaskState, type StatePlace, type TaskState } from '../task-state.ts';
-import type { Trust } from '../trust.ts';
 
 /** Its state is null until the read-back has run for the node. */
 export const openReadRegister = (

@@ -2,7 +2,7 @@ import { VaultRole } from '../../core/evidence/record.ts';
 import { forecastBackups, type ReadLoad } from '../../core/read-back/forecast.ts';
 import { type DueRead, LONG_KEPT_DAYS } from '../../core/read-back/queue.ts';
 import type { TrackedBackup } from '../../core/read-back/register.ts';
-import { createSeqRange } from '../concurrency.ts';
+import { createSeqRange } from '../access/concurrency.ts';
 import { openRetentionLog } from '../policy/state.ts';
 import { hasCopy, listEndedDamage } from '../sets/stored.ts';
 import { attempt, type Pass } from './pass.ts';

@@ -4,10 +4,10 @@ import { VaultRole } from '../../core/evidence/record.ts';
 import { Instant, Sha256, toInstant } from '../../core/names.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import type { VaultPorts } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
-import type { CitedObject } from '../copies/cited-objects.ts';
-import type { EvidenceWriter } from '../evidence.ts';
-import { openTaskState, type TaskState } from '../task-state.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import type { CitedObject } from '../files/cited-objects.ts';
+import type { EvidenceWriter } from '../records/evidence.ts';
+import { openTaskState, type TaskState } from '../records/task-state.ts';
 
 /** The read of a larger backup stores its position after this many bytes, so that the next run continues there. */
 export const BYTES_PER_CHECKPOINT = 10e9;

@@ -10,9 +10,9 @@ import { DAY_MS } from '../../core/time/day.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import { ColdObject } from '../../core/vault.ts';
 import { readChainState } from '../chain/state.ts';
-import { readIfIntact } from '../documents.ts';
-import { getChainManifestKey } from '../layout.ts';
-import { readManifestIfIntact } from '../manifests.ts';
+import { getChainManifestKey } from '../layout/layout.ts';
+import { readIfIntact } from '../logs/documents.ts';
+import { readManifestIfIntact } from '../logs/manifests.ts';
 import { readPlainHolds } from '../sets/holds.ts';
 import type { SurveySource, Surveys } from './survey.ts';
 

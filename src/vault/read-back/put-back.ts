@@ -1,6 +1,6 @@
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
-import { type CitedObject, hashObject } from '../copies/cited-objects.ts';
 import { copyObjectOrMarkDamaged } from '../copies/copy-object.ts';
+import { type CitedObject, hashObject } from '../files/cited-objects.ts';
 
 /** A vault to repair. Without a janitor, only missing files can be put back. */
 export interface RepairedVault {

@@ -3,10 +3,10 @@ import { getBytesReadToday, isRepositoryReadDue } from '../../core/evidence/due.
 import { chooseLane, createReadQueue, NO_TURNS, PATIENT_DAYS, type ReadQueue } from '../../core/read-back/queue.ts';
 import { countWaitingDays, formatUtcDay } from '../../core/read-back/register.ts';
 import { isLossAccepted } from '../../core/sets/accepted-loss.ts';
-import { readEvidence, recordResults } from '../evidence.ts';
-import { readVaultFormat } from '../format.ts';
-import { getPublicKeyObjectKey } from '../layout.ts';
+import { getPublicKeyObjectKey } from '../layout/layout.ts';
+import { readVaultFormat } from '../logs/format.ts';
 import { compareLog, getNodeLogs, isBehindOrForked } from '../members/compare-logs.ts';
+import { readEvidence, recordResults } from '../records/evidence.ts';
 import { readAcceptedLosses } from '../sets/accepted-losses.ts';
 import { openReadRegister } from './coverage.ts';
 import { addExpiry, type DueReads, type DueUnit, listDueFiles, listDueSets } from './due-reads.ts';

@@ -1,9 +1,9 @@
 import { ignoreError } from '../../core/errors.ts';
 import type { Result, VaultRole } from '../../core/evidence/record.ts';
 import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
-import { type CitedObject, hashObject } from '../copies/cited-objects.ts';
-import { readEvidence } from '../evidence.ts';
-import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
+import { type CitedObject, hashObject } from '../files/cited-objects.ts';
+import { FORMAT_KEY, getTombstoneKey } from '../layout/layout.ts';
+import { readEvidence } from '../records/evidence.ts';
 import { hasCopyExpired } from '../sets/stored.ts';
 import { BYTES_PER_CHECKPOINT, hashLargeBackup } from './large.ts';
 import { attempt, type Pass } from './pass.ts';

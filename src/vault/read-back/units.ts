@@ -3,18 +3,18 @@ import { isReadDue, isRereadDue, mayHaveForgottenRead } from '../../core/evidenc
 import { getReadAt, listDamage } from '../../core/evidence/queries.ts';
 import type { Evidence, Extent, VaultRole } from '../../core/evidence/record.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
-import type { Finding } from '../../core/proof.ts';
 import type { TrackedBackup } from '../../core/read-back/register.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
-import { createSeqRange, mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { type CitedObject, listCitedObjects } from '../copies/cited-objects.ts';
-import { readDocument, readIfIntact } from '../documents.ts';
-import { getSignatureKey, parseBlockRange } from '../layout.ts';
-import { findHeadSeq, HISTORY, type ManifestLog, SETS } from '../manifest-log.ts';
-import { checkTrustedSignature, type Trust } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import type { Finding } from '../../core/verify/proof.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { createSeqRange, mapLazilyInGrowingBatches } from '../access/concurrency.ts';
+import { type CitedObject, listCitedObjects } from '../files/cited-objects.ts';
+import { getSignatureKey, parseBlockRange } from '../layout/layout.ts';
+import { readDocument, readIfIntact } from '../logs/documents.ts';
+import { findHeadSeq, HISTORY, type ManifestLog, SETS } from '../logs/manifest-log.ts';
+import { checkTrustedSignature, type Trust } from '../logs/trust.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 
 /** What is read and recorded as a whole: a backup, or one file of a chain with its documents. */
 export interface ReadUnit {

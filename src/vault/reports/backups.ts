@@ -1,27 +1,27 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
 import { formatSetId, Instant } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
-import type { RecoveryPoint } from '../../core/report/loss.ts';
-import type { FormatTime, Period } from '../../core/report/period.ts';
-import { type Basis, buildRow, type Citation, type ReportPolicy, type RowParts } from '../../core/report/report.ts';
+import type { RecoveryPoint } from '../../core/reports/loss.ts';
+import type { FormatTime, Period } from '../../core/reports/period.ts';
+import { type Basis, buildRow, type Citation, type ReportPolicy, type RowParts } from '../../core/reports/report.ts';
 import type { Fact } from '../../core/restore/faults.ts';
-import type { SeenLog } from '../../core/seen.ts';
 import { getStateTime, listStillGenerations, selectRelatedCaptures } from '../../core/sets/ledger-time.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { SetReport, Status } from '../../core/verify-report.ts';
+import type { Finding } from '../../core/verify/proof.ts';
+import type { SeenLog } from '../../core/verify/seen.ts';
+import type { SetReport, Status } from '../../core/verify/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
+import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { readRecoveryPoint } from '../chain/observations.ts';
-import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { readIfCited } from '../documents.ts';
-import { getChainManifestKey, getManifestKey } from '../layout.ts';
+import { getChainManifestKey, getManifestKey } from '../layout/layout.ts';
+import { readIfCited } from '../logs/documents.ts';
+import type { Trust } from '../logs/trust.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { type BackupRow, type Inventory, takeInventory } from '../sets/inventory.ts';
-import type { Trust } from '../trust.ts';
 import type { VerifyReport } from '../verify/verify.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 /** One backup of a node or run of a chain, with the result of its verification. */
 export interface ReportedBackup extends RecoveryPoint, Citation {

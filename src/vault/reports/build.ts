@@ -1,6 +1,5 @@
-import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { toInstant } from '../../core/names.ts';
-import { createTimeFormatter, type Period } from '../../core/report/period.ts';
+import { createTimeFormatter, type Period } from '../../core/reports/period.ts';
 import {
   buildControl,
   type Control,
@@ -8,12 +7,13 @@ import {
   type Report,
   type ReportPolicy,
   truncateText,
-} from '../../core/report/report.ts';
+} from '../../core/reports/report.ts';
+import { assertStoreOfNetwork } from '../../core/storage/foreign-vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { createHistoryReader } from '../history/read.ts';
+import { resolveTrustedKeys, toFingerprint } from '../logs/trust.ts';
 import { takeInventory } from '../sets/inventory.ts';
 import type { OutsideListings } from '../sets/outside.ts';
-import { resolveTrustedKeys, toFingerprint } from '../trust.ts';
 import { listFoundDamage } from '../verify/recorded-damage.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
 import { type ReportedNode, type ReportFacts, readNodeBackups } from './backups.ts';

@@ -1,16 +1,16 @@
 import { ignoreError } from '../../core/errors.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { getKindOfId, listData } from '../../core/kinds/kinds.ts';
-import { buildControl, type Control, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, type RowParts } from '../../core/reports/report.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { findEbsVolume } from '../../core/sets/volumes-ebs.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { ArtifactDamaged, readChunkList } from '../artifact.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readSnapshotReference } from '../sets/snapshot-reference.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { ArtifactDamaged, readChunkList } from '../transfer/artifact.ts';
 import {
   buildNodeRows,
   citeEnds,

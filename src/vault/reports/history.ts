@@ -1,12 +1,12 @@
-import { formatCount } from '../../core/format-count.ts';
 import { BOUNDARY_WORDS, formatSpan } from '../../core/history/describe.ts';
 import { assessHistory } from '../../core/history/gaps.ts';
 import { getHistoryUnit } from '../../core/history/range.ts';
 import type { History } from '../../core/history/stretches.ts';
-import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, OPTIONAL_CONTROLS, type RowParts } from '../../core/reports/report.ts';
 import { formatPeriod } from '../../core/sets/retention-policy.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { type createHistoryReader, hasHistory } from '../history/read.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { buildNodeRows, citeEnds, findPolicyNode, type ReportedNode, type ReportFacts } from './backups.ts';
 
 const HEADING = {

@@ -1,12 +1,12 @@
 import { formatSetId } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
-import { buildRow, type Row, type RowParts } from '../../core/report/report.ts';
+import { buildRow, type Row, type RowParts } from '../../core/reports/report.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readHoldStatements, type StoredStatement } from '../sets/hold-statements.ts';
 import type { BackupRow } from '../sets/inventory.ts';
 import { getReason } from '../sets/outside.ts';
 import { listUserHolds } from '../sets/user-holds.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import { isIntact, listKeptRows, type ReportedNode, type ReportFacts, takeInventoryOfCopies } from './backups.ts';
 
 /** A row for each backup that is on hold now, or was held or released since the period began. */

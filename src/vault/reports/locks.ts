@@ -1,5 +1,4 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { formatSetId } from '../../core/names.ts';
 import {
   buildControl,
@@ -7,14 +6,15 @@ import {
   OPTIONAL_CONTROLS,
   type ReportPolicy,
   type RowParts,
-} from '../../core/report/report.ts';
+} from '../../core/reports/report.ts';
 import { getIfChecked } from '../../core/restore/faults.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { StoredLock } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
-import { getChainManifestKey } from '../layout.ts';
-import { readBackupLock } from '../locks.ts';
+import { readBackupLock } from '../files/locks.ts';
+import { getChainManifestKey } from '../layout/layout.ts';
+import { readIfIntact } from '../logs/documents.ts';
 import { type BackupRow, withLocks } from '../sets/inventory.ts';
 import {
   buildNodeRows,

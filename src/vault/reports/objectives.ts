@@ -1,11 +1,11 @@
 import { getMaxLossSeconds } from '../../core/alarms/alarms.ts';
 import { type ChainSettings, getChainIntervalSeconds, StoredSettings } from '../../core/chain/settings.ts';
-import type { Objective } from '../../core/report/loss.ts';
-import type { ReportPolicy } from '../../core/report/report.ts';
-import { readDocument } from '../documents.ts';
-import { getSettingsPrefix } from '../layout.ts';
-import { listNumberedKeys } from '../listing.ts';
-import { readScheduleRecords, toDatedSchedule } from '../schedules.ts';
+import type { Objective } from '../../core/reports/loss.ts';
+import type { ReportPolicy } from '../../core/reports/report.ts';
+import { listNumberedKeys } from '../access/listing.ts';
+import { readScheduleRecords, toDatedSchedule } from '../checks/schedules.ts';
+import { getSettingsPrefix } from '../layout/layout.ts';
+import { readDocument } from '../logs/documents.ts';
 import type { ReportedBackup, ReportedNode, ReportFacts } from './backups.ts';
 
 const toChainMaxLoss = (settings: ChainSettings): number | null =>

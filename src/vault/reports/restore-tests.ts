@@ -1,13 +1,13 @@
-import { formatCount } from '../../core/format-count.ts';
-import { buildControl, type Control, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, type RowParts } from '../../core/reports/report.ts';
 import { DrillRecord, findDecidingStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
-import type { Document } from '../documents.ts';
-import { getDrillsPrefix } from '../layout.ts';
-import { readLog } from '../numbered.ts';
-import { verifyDocumentSignature } from '../verify-log.ts';
+import { getDrillsPrefix } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import { readLog } from '../logs/numbered.ts';
+import { verifyDocumentSignature } from '../logs/verify-log.ts';
 import { buildNodeRows, listProblems, type ReportedNode, type ReportFacts } from './backups.ts';
 
 export async function assessRestoreTests(facts: ReportFacts): Promise<Control> {

@@ -1,15 +1,15 @@
-import { isColdFinding } from '../../core/cold.ts';
-import { formatCount } from '../../core/format-count.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
-import { buildControl, type Control, type RowParts } from '../../core/report/report.ts';
+import { buildControl, type Control, type RowParts } from '../../core/reports/report.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import { verifyHistory } from '../chain/verify-history.ts';
 import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { verifyStoredSets } from '../sets/status.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 import {
   buildNodeRows,
   citeEnds,

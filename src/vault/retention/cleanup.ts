@@ -1,10 +1,10 @@
 import type { KeptSet } from '../../core/decision/decide.ts';
 import type { Leftover } from '../../core/sets/leftovers.ts';
 import { DAY_MS } from '../../core/time/day.ts';
-import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import type { StoredManifest } from '../manifests.ts';
-import { isKeyOfKind } from '../parse-key.ts';
+import { listKeys } from '../access/listing.ts';
+import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
+import type { StoredManifest } from '../logs/manifests.ts';
 import {
   type AttemptContents,
   type ExternalSnapshot,

@@ -8,13 +8,13 @@ import {
   listDamage,
   listFailuresOnBase,
 } from '../../core/evidence/queries.ts';
-import { getRecipients } from '../../core/evidence/recipients.ts';
 import { type Evidence, SNAPSHOT_MISSING } from '../../core/evidence/record.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import { listRecordedFaults } from '../../core/restore/faults.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { getRecipients } from '../../core/sets/recipients.ts';
 import { describeLedger, type ReadRecord } from '../history/backups.ts';
 
 type AssessedBackup = BackupAnswers & { readonly manifest: Manifest };

@@ -1,8 +1,6 @@
-import { isColdFinding } from '../../core/cold.ts';
 import { findTimeForHolds, sortNewestFirst } from '../../core/decision/clock.ts';
 import type { Backup, NodeFacts, UnlistedData } from '../../core/decision/facts.ts';
 import { isDamaged, isInOrder } from '../../core/decision/view.ts';
-import type { Finding } from '../../core/proof.ts';
 import { getIfChecked, listFaults } from '../../core/restore/faults.ts';
 import { GAP_ACCEPTED } from '../../core/sets/gap.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
@@ -13,11 +11,13 @@ import { type VolumeListing, wasLocationListed } from '../../core/sets/volumes.t
 import type { ManagedSnapshot } from '../../core/snapshots/janitor.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { withBorrowedDocuments } from '../cold.ts';
+import { withBorrowedDocuments } from '../access/cold.ts';
 import { listRecoveries } from '../history/backups.ts';
-import { readGivenUpIdentities } from '../rollbacks.ts';
 import type { BackupRow, Inventory, InventoryRequest } from '../sets/inventory.ts';
+import { readGivenUpIdentities } from '../sets/rollbacks.ts';
 import { loadCitedReceipts } from '../sets/verify-set.ts';
 import type { LiveSet } from './candidates.ts';
 import { describeBackup } from './describe.ts';

@@ -11,7 +11,7 @@ import { EndReceipt } from '../../core/sets/receipts.ts';
 import { keepsAll, type PeriodNames, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfCited } from '../documents.ts';
+import { readIfCited } from '../logs/documents.ts';
 
 interface PeriodRequest {
   readonly vault: Vault;

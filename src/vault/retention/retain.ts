@@ -3,25 +3,27 @@
  * writes nothing, so a preview is the same call.
  */
 
-import { COLD, isColdFinding } from '../../core/cold.ts';
 import { type Decision, decideBackups, type KeptSet } from '../../core/decision/decide.ts';
 import type { NodeFacts } from '../../core/decision/facts.ts';
 import type { RetainedHistory } from '../../core/decision/history.ts';
 import { describeKeepReason, type KeepReason } from '../../core/decision/keep-reasons.ts';
 import { defineError } from '../../core/errors.ts';
-import { assertStoreOfNetwork } from '../../core/foreign-vault.ts';
 import { findBase } from '../../core/kinds/kinds.ts';
 import { coversSeq, formatGap, GAP_ACCEPTED } from '../../core/sets/gap.ts';
 import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { listWithRetained } from '../../core/sets/volumes.ts';
 import { isSnapshotAvailable } from '../../core/snapshots/janitor.ts';
+import { assertStoreOfNetwork } from '../../core/storage/foreign-vault.ts';
 import type { Vault } from '../../core/vault.ts';
-import { UnknownFormat } from '../documents.ts';
-import { listGaps } from '../gaps.ts';
+import { COLD, isColdFinding } from '../../core/verify/cold.ts';
 import { recordNewGaps } from '../history/new-gaps.ts';
-import { parseKeyNumber } from '../layout.ts';
-import { readTombstone } from '../manifests.ts';
+import { parseKeyNumber } from '../layout/layout.ts';
+import { UnknownFormat } from '../logs/documents.ts';
+import { listGaps } from '../logs/gaps.ts';
+import { readTombstone } from '../logs/manifests.ts';
+import { resolveTrustedKeys, type Trust } from '../logs/trust.ts';
+import { SIGNER_UNTRUSTED } from '../logs/verify-log.ts';
 import { acceptLoss } from '../sets/accepted-losses.ts';
 import { type ExpirePorts, expireSet, sweepLeftovers } from '../sets/expire.ts';
 import { readActiveHolds } from '../sets/holds.ts';
@@ -29,8 +31,6 @@ import { type BackupRow, type Inventory, takeInventory, withHolds } from '../set
 import { putRetentionSummary } from '../sets/put-summary.ts';
 import { openRemovalLog, recordRemovals } from '../sets/removals.ts';
 import { deleteUnreferencedChunks } from '../sets/sweep-chunks.ts';
-import { resolveTrustedKeys, type Trust } from '../trust.ts';
-import { SIGNER_UNTRUSTED } from '../verify-log.ts';
 import { type LiveSet, toLiveSet } from './candidates.ts';
 import { type Cleanup, isSummaryStale, planCleanup } from './cleanup.ts';
 import { findChosenByRestore, type GatheredSet, gatherFacts, type RetentionRequest } from './gather.ts';

@@ -5,11 +5,11 @@ import { isInAccountAndRegion, type RdsLocation } from '../../core/restore/other
 import { listSetKmsKeys, replaceEncryptionKeys } from '../../core/rotation/node-keys.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { mapNodes } from '../concurrency.ts';
+import { mapNodes } from '../access/concurrency.ts';
 import { listUncopiedComponents, readSnapshotCopyRecord } from '../copies/usable-copy.ts';
-import { listVaultSubfolderNames, readManifestIfIntact, type StoredManifest } from '../manifests.ts';
+import { listVaultSubfolderNames, readManifestIfIntact, type StoredManifest } from '../logs/manifests.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { listOpenSeqsAndTombstones } from '../sets/kept.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 /** The sets that retention keeps, oldest first for each node, as `<node>/<seq>`. */
 export interface RetainedSets {

@@ -2,10 +2,10 @@ import { Slot } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import type { Vault } from '../../core/vault.ts';
-import { putSigned } from '../documents.ts';
-import { initOrAssertVaultNetwork } from '../format.ts';
-import { getLedgerRecordKey } from '../layout.ts';
-import { readIfTrusted, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { getLedgerRecordKey } from '../layout/layout.ts';
+import { putSigned } from '../logs/documents.ts';
+import { initOrAssertVaultNetwork } from '../logs/format.ts';
+import { readIfTrusted, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 
 type SlotRef = Pick<SeenKeys, 'node' | 'slot'>;
 

@@ -14,8 +14,8 @@ import {
 } from '../../core/sets/absent-identities.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { Vault, VaultPorts } from '../../core/vault.ts';
-import { type Document, NotADocument, readDocument, UnknownFormat } from '../documents.ts';
-import { listManifestSeqsNewestFirst, readManifest } from '../manifests.ts';
+import { type Document, NotADocument, readDocument, UnknownFormat } from '../logs/documents.ts';
+import { listManifestSeqsNewestFirst, readManifest } from '../logs/manifests.ts';
 
 /** Why a capture has no node identities: an error, or the location where the operator keeps them instead. */
 type AbsenceReason = LedgerholdError | { readonly keptElsewhere: string };

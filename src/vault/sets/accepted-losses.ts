@@ -7,12 +7,12 @@ import { ACCEPTED_LOSSES_PREFIX, AcceptedLoss, isLossAccepted } from '../../core
 import { type Manifest, Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import { putSigned, readIfIntact } from '../documents.ts';
-import { getTombstoneKey } from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import { isKeyOfKind } from '../parse-key.ts';
-import { readIfTrusted, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { listKeys } from '../access/listing.ts';
+import { getTombstoneKey } from '../layout/layout.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
+import { putSigned, readIfIntact } from '../logs/documents.ts';
+import { readIfTrusted, type SigningPorts, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 
 /** Accepts the defects that a backup has now. */
 export async function acceptLoss(

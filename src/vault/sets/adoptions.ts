@@ -3,8 +3,8 @@ import { toInstant } from '../../core/names.ts';
 import type { BackupGuard } from '../../core/restore/backup-guard.ts';
 import { listComponentRestores, type RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
-import { getAdoptionKey, getAdoptionsPrefix } from '../layout.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { getAdoptionKey, getAdoptionsPrefix } from '../layout/layout.ts';
 
 /** The `plan` of the `ended` entry by which an operator says that a node has its data. */
 export const ADOPTION_PLAN = sha256(toCanonicalBytes('adoptions'));

@@ -2,8 +2,8 @@ import { type BackupGuard, deriveBackupRestrictions } from '../../core/restore/b
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
-import { getRestoreKey, getRestoresPrefix, parseKeyNumber } from '../layout.ts';
+import { getRestoreKey, getRestoresPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { readIfIntact } from '../logs/documents.ts';
 import { findAdoptionPause } from './adoptions.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 

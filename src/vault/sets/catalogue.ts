@@ -1,7 +1,6 @@
 import { NO_EVIDENCE } from '../../core/evidence/record.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId } from '../../core/names.ts';
-import { createUnknownFinding, type Finding } from '../../core/proof.ts';
 import type { BackupFacts, NotChecked } from '../../core/restore/faults.ts';
 import type { Candidate } from '../../core/restore/objections.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
@@ -9,13 +8,14 @@ import { explainUnacceptedSource, getSourceIds } from '../../core/restore/source
 import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createUnknownFinding, type Finding } from '../../core/verify/proof.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
-import type { StoredEvidence } from '../evidence.ts';
-import { getRollbacksPrefix } from '../layout.ts';
-import { readOpenRollbacks } from '../rollbacks.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { getRollbacksPrefix } from '../layout/layout.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
+import type { StoredEvidence } from '../records/evidence.ts';
 import { readRestoreLog } from './backup-guard.ts';
 import { explainDiscarded, omitUnusedRestores, readTimelines } from './discarded.ts';
+import { readOpenRollbacks } from './rollbacks.ts';
 import type { SetStatus } from './status.ts';
 
 /** A backup whose documents were verified, and whose files were listed. */

@@ -4,9 +4,9 @@ import { listLackingComponents } from '../../core/sets/generations.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { StartReceipt } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readIfIntact } from '../documents.ts';
-import { readOpenReplacements } from '../rollbacks.ts';
+import { readIfIntact } from '../logs/documents.ts';
 import { buildBackupGuardFromRestoreLog } from './backup-guard.ts';
+import { readOpenReplacements } from './rollbacks.ts';
 import type { SetStatus } from './status.ts';
 
 /** By component, in the form that receipts record. */

@@ -5,7 +5,7 @@ import { hasStartedNode } from '../../core/restore/step-states.ts';
 import { buildTimeline, type Timeline } from '../../core/restore/timeline.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readManifestIfIntact } from '../manifests.ts';
+import { readManifestIfIntact } from '../logs/manifests.ts';
 import { readRestoreLog } from './backup-guard.ts';
 
 /** The histories of a node's components that were ever restored, by name. */

@@ -2,10 +2,10 @@ import { toRestoreResults } from '../../core/evidence/drill-results.ts';
 import type { Signer } from '../../core/ports.ts';
 import { type CopyDrillRecord, DrillRecord } from '../../core/sets/drill.ts';
 import type { Vault } from '../../core/vault.ts';
-import { recordResults } from '../evidence.ts';
-import { getDrillKey, getDrillsPrefix } from '../layout.ts';
-import { appendRecord, findNewestNumber, toLog } from '../numbered.ts';
-import { readIfTrusted, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { getDrillKey, getDrillsPrefix } from '../layout/layout.ts';
+import { appendRecord, findNewestNumber, toLog } from '../logs/numbered.ts';
+import { readIfTrusted, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
+import { recordResults } from '../records/evidence.ts';
 
 /** Signs a drill's record, stores it after the newest one, and adds its outcome to the evidence. Resolves to its key. */
 export async function recordDrill(

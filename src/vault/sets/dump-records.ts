@@ -1,9 +1,9 @@
 import type * as z from 'zod';
+import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/aws/dump-task.ts';
 import { toInstant } from '../../core/names.ts';
-import { DumpHeartbeat, type DumpRef, DumpResult, DumpTaskRivalled } from '../../core/sets/dump-task.ts';
 import type { Vault } from '../../core/vault.ts';
-import { NotADocument, putDocumentIfAbsent, readDocument } from '../documents.ts';
-import { getHeartbeatKey, getTaskPrefix, getTaskResultKey, parseKeyNumber } from '../layout.ts';
+import { getHeartbeatKey, getTaskPrefix, getTaskResultKey, parseKeyNumber } from '../layout/layout.ts';
+import { NotADocument, putDocumentIfAbsent, readDocument } from '../logs/documents.ts';
 
 /** Writes heartbeat `heartbeatNumber`. Rejects with `DumpTaskRivalled` if another task has written it. */
 export async function writeHeartbeat(

@@ -5,13 +5,13 @@ import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volum
 import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { putSigned } from '../documents.ts';
-import { getAttemptPrefix, getTombstoneKey } from '../layout.ts';
-import { readLatestLease } from '../leases.ts';
-import type { StoredSet } from '../manifests.ts';
-import { isKeyOfKind, parseAttempt } from '../parse-key.ts';
-import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { getAttemptPrefix, getTombstoneKey } from '../layout/layout.ts';
+import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
+import { putSigned } from '../logs/documents.ts';
+import type { StoredSet } from '../logs/manifests.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../logs/trust.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
+import { readLatestLease } from '../records/leases.ts';
 
 export interface ExpirePorts extends SigningPorts {
   readonly janitor: VaultJanitor;

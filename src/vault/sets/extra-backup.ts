@@ -8,13 +8,13 @@ import { isLeaseValid } from '../../core/sets/slot.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../documents.ts';
-import { type LeasePorts, readLease } from '../leases.ts';
-import { readOpenRollbacks } from '../rollbacks.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { readIfIntact } from '../logs/documents.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
+import { type LeasePorts, readLease } from '../records/leases.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from './backup-guard.ts';
 import { describeMoves, readSourceAddressesFromReceipts } from './config-facts.ts';
 import { readManifestsNewestFirst } from './newest.ts';
+import { readOpenRollbacks } from './rollbacks.ts';
 import { listNewestLeaseKeys } from './slots.ts';
 
 /** The components that a run would capture now, and the addresses of those that can be compared. */

@@ -1,19 +1,19 @@
 /** Compares backups' files with a listing, for the readers that need no evidence, holds or data outside the vault. */
 
-import { isColdFinding } from '../../core/cold.ts';
 import { type FilesLeft, findFilesLeft } from '../../core/decision/presence.ts';
 import { ignoreError } from '../../core/errors.ts';
-import type { Finding } from '../../core/proof.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
-import { readManifestIfIntact, type StoredSet } from '../manifests.ts';
-import { isKeyOfKind } from '../parse-key.ts';
-import { listArtifactsWithTheirChunks, verifySize } from '../verify-files.ts';
-import type { LogEntry } from '../verify-log.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import type { Finding } from '../../core/verify/proof.ts';
+import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
+import { listArtifactsWithTheirChunks, verifySize } from '../files/verify-files.ts';
+import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
+import { readManifestIfIntact, type StoredSet } from '../logs/manifests.ts';
+import type { LogEntry } from '../logs/verify-log.ts';
 import { listOpenSeqs } from './kept.ts';
 import { listObjects, listSetObjects, type SetObjects } from './open-log.ts';
 import { readRetentionSummary } from './summary.ts';

@@ -5,11 +5,11 @@ import { ACCEPTED_LOSSES_PREFIX } from '../../core/sets/accepted-loss.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
-import { putSigned, readIfIntact } from '../documents.ts';
-import { getLeasesPrefix, getSignatureKey } from '../layout.ts';
-import { readHeadManifest, SETS } from '../manifest-log.ts';
-import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../trust.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { getLeasesPrefix, getSignatureKey } from '../layout/layout.ts';
+import { putSigned, readIfIntact } from '../logs/documents.ts';
+import { readHeadManifest, SETS } from '../logs/manifest-log.ts';
+import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 
 /** Asks the retention on AWS, which alone may delete there, to remove backups of a retired node. */
 const ForgetRequest = z.object({

@@ -1,10 +1,10 @@
 import { GIVEN_UP_PREFIX, type Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { readTombstone } from '../manifests.ts';
-import { isKeyOfKind } from '../parse-key.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { isKeyOfKind } from '../layout/parse-key.ts';
+import { readTombstone } from '../logs/manifests.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 
 /** Whether `prune --damaged` gave the backup up. */
 export const isGivenUp = ({ reasons }: Tombstone): boolean =>

@@ -2,13 +2,13 @@ import { toCanonicalBytes } from '../../core/canonical.ts';
 import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import type { KeyHistory, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import { NotADocument, putSigned, readDocument, readIfIntact } from '../documents.ts';
-import { forwardVault } from '../forward.ts';
-import { readSmallObject } from '../get-small.ts';
-import { getSignatureKey } from '../layout.ts';
-import { isSignedByTrustedKey, type SigningPorts, type Trust } from '../trust.ts';
-import { getVersionTime, hashVersion, listKeyHistories } from '../versions.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { forwardVault } from '../access/forward.ts';
+import { readSmallObject } from '../access/get-small.ts';
+import { getVersionTime, hashVersion, listKeyHistories } from '../access/versions.ts';
+import { getSignatureKey } from '../layout/layout.ts';
+import { NotADocument, putSigned, readDocument, readIfIntact } from '../logs/documents.ts';
+import { isSignedByTrustedKey, type SigningPorts, type Trust } from '../logs/trust.ts';
 
 const toId = (digest: string): string => digest.slice(0, 16);
 

@@ -5,12 +5,12 @@ import { getRollbackKind } from '../../core/sets/rollback.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import type { Vault, VaultPorts } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { createSeqRange, filterConcurrent } from '../concurrency.ts';
-import { NotADocument, readDocument } from '../documents.ts';
-import { getHoldKey, getHoldsPrefix } from '../layout.ts';
-import { appendRecord, toLog } from '../numbered.ts';
-import { readOpenRollbacks } from '../rollbacks.ts';
+import { createSeqRange, filterConcurrent } from '../access/concurrency.ts';
+import { getHoldKey, getHoldsPrefix } from '../layout/layout.ts';
+import { NotADocument, readDocument } from '../logs/documents.ts';
+import { appendRecord, toLog } from '../logs/numbered.ts';
 import { hasRecoveryHoldEnded } from './recovery-hold.ts';
+import { readOpenRollbacks } from './rollbacks.ts';
 
 interface HoldRequest {
   readonly node: string;

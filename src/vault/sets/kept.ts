@@ -1,14 +1,14 @@
 import { ignoreError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
-import type { Finding } from '../../core/proof.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { filterConcurrent, mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout.ts';
-import { listManifestSeqs, readManifestIfIntact, readTombstone, type StoredSet } from '../manifests.ts';
-import type { Trust } from '../trust.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { filterConcurrent, mapLazilyInGrowingBatches } from '../access/concurrency.ts';
+import { getTombstoneKey, getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { listManifestSeqs, readManifestIfIntact, readTombstone, type StoredSet } from '../logs/manifests.ts';
+import type { Trust } from '../logs/trust.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import { readRetentionSummary } from './summary.ts';
 
 /** Numbers of the backups that a summary does not show as expired, ascending. Without a summary: of all backups. */

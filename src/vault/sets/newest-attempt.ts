@@ -3,9 +3,9 @@ import type { Lease } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import { toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getLeasesPrefix, parseKeyNumber } from '../layout.ts';
-import { readLease } from '../leases.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { getLeasesPrefix, parseKeyNumber } from '../layout/layout.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
+import { readLease } from '../records/leases.ts';
 
 /** The newest attempt at a due slot or a later one. */
 export interface NewestAttempt {

@@ -1,10 +1,10 @@
-import type { Finding } from '../../core/proof.ts';
 import { getSetBytes } from '../../core/sets/chunks.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { getManifestKey } from '../layout.ts';
-import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../manifests.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import type { Finding } from '../../core/verify/proof.ts';
+import { getManifestKey } from '../layout/layout.ts';
+import { listManifestSeqsNewestFirst, readManifest, type StoredManifest } from '../logs/manifests.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 
 /** Lazily yields a node's manifests, newest first. Adds damaged ones to `damaged`. Verifies no signature or link. */
 export async function* readManifestsNewestFirst(

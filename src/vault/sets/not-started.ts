@@ -8,7 +8,7 @@ import { EndReceipt } from '../../core/sets/receipts.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type QueriedDatabase, selectWaitingComponents } from '../../protocols/canton/successors.ts';
-import { readIfIntact } from '../documents.ts';
+import { readIfIntact } from '../logs/documents.ts';
 import { readSourceAddressesFromReceipts } from './config-facts.ts';
 import { readManifestsNewestFirst } from './newest.ts';
 

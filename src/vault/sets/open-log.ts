@@ -2,9 +2,8 @@ import { ignoreError } from '../../core/errors.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getAttemptPrefix, getChunksPrefix, getLeaseKey } from '../layout.ts';
-import { readLease } from '../leases.ts';
-import { readManifestIfIntact } from '../manifests.ts';
+import { getAttemptPrefix, getChunksPrefix, getLeaseKey } from '../layout/layout.ts';
+import { readManifestIfIntact } from '../logs/manifests.ts';
 import {
   findTombstonesAfter,
   type LogEntry,
@@ -15,7 +14,8 @@ import {
   verifyManifestLink,
   verifyManifestLog,
   withoutAcceptedGaps,
-} from '../verify-log.ts';
+} from '../logs/verify-log.ts';
+import { readLease } from '../records/leases.ts';
 import { listOpenSeqs } from './kept.ts';
 import { EXPIRED_PER_SUMMARY } from './summary.ts';
 

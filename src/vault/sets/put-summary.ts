@@ -4,11 +4,11 @@ import { EndReceipt } from '../../core/sets/receipts.ts';
 import { continuesPositions, RetentionSummary } from '../../core/sets/summary.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
-import { mapLazilyInGrowingBatches } from '../concurrency.ts';
-import { putSigned, readIfCited } from '../documents.ts';
-import { getManifestsPrefix, getTombstonesPrefix } from '../layout.ts';
-import { readManifestIfIntact, type StoredManifest } from '../manifests.ts';
-import { storeSignerPublicKey } from '../trust.ts';
+import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
+import { getManifestsPrefix, getTombstonesPrefix } from '../layout/layout.ts';
+import { putSigned, readIfCited } from '../logs/documents.ts';
+import { readManifestIfIntact, type StoredManifest } from '../logs/manifests.ts';
+import { storeSignerPublicKey } from '../logs/trust.ts';
 import { readHoldsToCarry } from './holds.ts';
 import { computeVaultDigest, EXPIRED_PER_SUMMARY, getSummaryKey } from './summary.ts';
 

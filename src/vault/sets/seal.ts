@@ -1,7 +1,5 @@
 import { defineError, ignoreError } from '../../core/errors.ts';
-import { buildRecipientsChangeFact } from '../../core/evidence/recipients.ts';
 import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
-import { verifyCaptureOrder } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { EXTRA_FACT, IdentityUnread, isExtraBackup, NodeNotContinued } from '../../core/sets/extra-backup.ts';
 import { NOT_STARTED_FACT } from '../../core/sets/generations.ts';
@@ -22,22 +20,24 @@ import {
   getProbeFailures,
   PROBE_NOTE,
 } from '../../core/sets/probed.ts';
+import { buildRecipientsChangeFact } from '../../core/sets/recipients.ts';
 import { OWN_RETENTION_FACT } from '../../core/sets/retention-policy.ts';
 import { formatPositionDrop, Rollback } from '../../core/sets/rollback.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { sortIntoWaves } from '../../core/sets/waves.ts';
 import { type Vault, type VaultPorts, VaultUnavailable } from '../../core/vault.ts';
+import { verifyCaptureOrder } from '../../core/verify/proof.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { NotADocument, parseCanonicalDocument } from '../documents.ts';
-import { forwardVault } from '../forward.ts';
-import { getManifestKey, getReceiptKey } from '../layout.ts';
-import { findSlotManifest, readHeadManifest, SETS } from '../manifest-log.ts';
-import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../manifests.ts';
-import { appendToLog } from '../numbered.ts';
-import { recordRollbacks } from '../rollbacks.ts';
-import { readNewestTakeover } from '../takeovers.ts';
-import { type SigningPorts, storeSignerPublicKey } from '../trust.ts';
+import { forwardVault } from '../access/forward.ts';
+import { getManifestKey, getReceiptKey } from '../layout/layout.ts';
+import { NotADocument, parseCanonicalDocument } from '../logs/documents.ts';
+import { findSlotManifest, readHeadManifest, SETS } from '../logs/manifest-log.ts';
+import { readReceipts, type StoredManifest, type StoredReceipts, toRecordedPosition } from '../logs/manifests.ts';
+import { appendToLog } from '../logs/numbered.ts';
+import { type SigningPorts, storeSignerPublicKey } from '../logs/trust.ts';
+import { readNewestTakeover } from '../records/takeovers.ts';
 import { readManifestsNewestFirst } from './newest.ts';
+import { recordRollbacks } from './rollbacks.ts';
 
 /** The captures started further apart than the config allows. */
 export const StaleSet = defineError('StaleSet', 'violation');

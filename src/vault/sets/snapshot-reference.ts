@@ -1,8 +1,8 @@
 import type { Artifact } from '../../core/sets/receipts.ts';
 import { SnapshotReference } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
-import { ArtifactDamaged } from '../artifact.ts';
-import { readDocument } from '../documents.ts';
+import { readDocument } from '../logs/documents.ts';
+import { ArtifactDamaged } from '../transfer/artifact.ts';
 
 /** Reads a set's reference to a snapshot. Rejects with `ArtifactDamaged`, `NotADocument` or `UnknownFormat`. */
 export async function readSnapshotReference(

@@ -1,22 +1,28 @@
-import { isColdFinding } from '../../core/cold.ts';
+import { buildSnapshotId } from '../../core/aws/deployed-names.ts';
 import { decidePresence } from '../../core/decision/presence.ts';
-import { buildSnapshotId } from '../../core/deployed-names.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
-import type { Finding } from '../../core/proof.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { readVaultFormat } from '../format.ts';
-import { findAcceptedGap } from '../gaps.ts';
-import { FORMAT_KEY, getManifestKey } from '../layout.ts';
-import type { StoredManifest } from '../manifests.ts';
-import type { Trust } from '../trust.ts';
-import { type LogEntry, readLogEntry, readOrAddFinding, type VerifyContext, verifyLogEntry } from '../verify-log.ts';
+import { FORMAT_KEY, getManifestKey } from '../layout/layout.ts';
+import { readVaultFormat } from '../logs/format.ts';
+import { findAcceptedGap } from '../logs/gaps.ts';
+import type { StoredManifest } from '../logs/manifests.ts';
+import type { Trust } from '../logs/trust.ts';
+import {
+  type LogEntry,
+  readLogEntry,
+  readOrAddFinding,
+  type VerifyContext,
+  verifyLogEntry,
+} from '../logs/verify-log.ts';
 import { type FileListing, listOwnFiles, mayHaveUnreadTombstone, openFileListing } from './files.ts';
 import { verifyOpenLog } from './open-log.ts';
 import { describeTombstone } from './presence.ts';

@@ -6,9 +6,9 @@ import type { Result } from '../../core/evidence/record.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { ColdObject } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { filterConcurrent } from '../concurrency.ts';
-import { FORMAT_KEY, getTombstoneKey } from '../layout.ts';
-import { readManifestIfIntact } from '../manifests.ts';
+import { filterConcurrent } from '../access/concurrency.ts';
+import { FORMAT_KEY, getTombstoneKey } from '../layout/layout.ts';
+import { readManifestIfIntact } from '../logs/manifests.ts';
 import { listArtifacts, listStoredBackups } from './files.ts';
 import { type CopyReader, createCopyReader, hasDataOutside, type VaultPair } from './presence.ts';
 

@@ -3,11 +3,11 @@ import { MAX_SEQ, type Sha256 } from '../../core/names.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
-import { readIfIntact } from '../documents.ts';
-import { getManifestKey, getTombstonesPrefix } from '../layout.ts';
-import { NEWEST_KEYS } from '../listing.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys, type Trust } from '../trust.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { NEWEST_KEYS } from '../access/listing.ts';
+import { getManifestKey, getTombstonesPrefix } from '../layout/layout.ts';
+import { readIfIntact } from '../logs/documents.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys, type Trust } from '../logs/trust.ts';
 
 /** Retention writes a new summary when this many more backups have expired. */
 export const EXPIRED_PER_SUMMARY = 32;

@@ -2,11 +2,11 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { classifyLeftoverRuns } from '../../core/sets/leftovers.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
-import { readChunkList } from '../artifact.ts';
-import { getAttemptPrefix, getChunksPrefix } from '../layout.ts';
-import { readLatestLease } from '../leases.ts';
-import { readAllSetsOrThrow } from '../manifests.ts';
-import { parseAttempt } from '../parse-key.ts';
+import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
+import { parseAttempt } from '../layout/parse-key.ts';
+import { readAllSetsOrThrow } from '../logs/manifests.ts';
+import { readLatestLease } from '../records/leases.ts';
+import { readChunkList } from '../transfer/artifact.ts';
 import { listOpenSeqs } from './kept.ts';
 
 /**

@@ -1,18 +1,9 @@
 import { isSameJson } from '../../core/canonical.ts';
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { COLD } from '../../core/cold.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import { formatSetId } from '../../core/names.ts';
-import {
-  createNote,
-  createUnknownFinding,
-  createViolation,
-  type Finding,
-  type ReceiptPair,
-  verifyCaptureOrder,
-} from '../../core/proof.ts';
 import { describeAbsentIdentities, findIdentitiesAbsence } from '../../core/sets/absent-identities.ts';
 import { isChunked } from '../../core/sets/chunks.ts';
 import { type ChainCoverage, parseChainCoverageNotes } from '../../core/sets/following.ts';
@@ -30,12 +21,21 @@ import type { Artifact } from '../../core/sets/receipts.ts';
 import { findSharedSnapshot, sortIntoWaves, type WavePlan } from '../../core/sets/waves.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
+import { COLD } from '../../core/verify/cold.ts';
+import {
+  createNote,
+  createUnknownFinding,
+  createViolation,
+  type Finding,
+  type ReceiptPair,
+  verifyCaptureOrder,
+} from '../../core/verify/proof.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { readDocument } from '../documents.ts';
-import { getAttemptPrefix, getChainManifestKey, getReceiptKey } from '../layout.ts';
-import { readReceipts, type StoredManifest, toRecordedPosition } from '../manifests.ts';
-import { readOrAddFinding } from '../verify-log.ts';
+import { getAttemptPrefix, getChainManifestKey, getReceiptKey } from '../layout/layout.ts';
+import { readDocument } from '../logs/documents.ts';
+import { readReceipts, type StoredManifest, toRecordedPosition } from '../logs/manifests.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 
 type Receipts = ReadonlyMap<string, ReceiptPair>;
 

@@ -1,6 +1,6 @@
 import { getErrorMessage } from '../../core/errors.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
-import { awaitEachAnswer, trackOutage } from '../../io/outages.ts';
+import { awaitEachAnswer, trackOutage } from '../../io/async/outages.ts';
 import { type BodyPosition, locateBody, type RangeSource, type Span } from './range-source.ts';
 import { startStallTimer } from './stall-timer.ts';
 

@@ -1,4 +1,4 @@
-import { withAbortSignal } from '../blocks.ts';
+import { withAbortSignal } from './blocks.ts';
 
 const createTimeoutError = (seconds: number): Error =>
   Object.assign(new Error(`no answer within ${seconds} s`), { code: 'ETIMEDOUT' });

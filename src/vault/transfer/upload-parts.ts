@@ -1,4 +1,4 @@
-import { splitIntoBlocks } from '../blocks.ts';
+import { splitIntoBlocks } from './blocks.ts';
 import { TRANSFER_MEMORY, type TransferMemory } from './memory.ts';
 
 /** At 70 MB/s for each connection, six are faster than a dump. */

@@ -1,8 +1,8 @@
 import { isSameJson } from '../../core/canonical.ts';
-import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '../../core/checkpoint.ts';
 import type { Clock } from '../../core/ports.ts';
 import { DAY_MS } from '../../core/time/day.ts';
-import { resolveTrustedKeys } from '../trust.ts';
+import { ALWAYS_VERIFIED_MANIFESTS, CHECKPOINT_DAYS, Checkpoint } from '../../core/verify/checkpoint.ts';
+import { resolveTrustedKeys } from '../logs/trust.ts';
 import { computeListingDigest, createCachedDocumentListing, type Listing } from './listing.ts';
 import { buildMemberCheckpoints } from './members-since.ts';
 import { withReadCache } from './read-cache.ts';

@@ -1,4 +1,3 @@
-import { formatCount } from '../../core/format-count.ts';
 import {
   CheckpointMismatch,
   COPY_CHECKPOINT_FORMAT,
@@ -7,14 +6,15 @@ import {
   type VerifiedObject,
 } from '../../core/members/copy-checkpoint.ts';
 import { Sha256, toInstant } from '../../core/names.ts';
-import { FILE_CODES, getWorstFindingStatus } from '../../core/proof.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { getVaultId, type StoredObject, type Vault } from '../../core/vault.ts';
-import { sha256 } from '../../io/digest.ts';
+import { FILE_CODES, getWorstFindingStatus } from '../../core/verify/proof.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { forwardVault } from '../access/forward.ts';
+import { hasObjects } from '../access/listing.ts';
 import type { HistoryReport } from '../chain/verify-history.ts';
-import { forwardVault } from '../forward.ts';
-import { getChainPrefix } from '../layout.ts';
-import { hasObjects } from '../listing.ts';
-import { resolveTrustedKeys } from '../trust.ts';
+import { getChainPrefix } from '../layout/layout.ts';
+import { resolveTrustedKeys } from '../logs/trust.ts';
 import { createCachedDocumentListing } from './listing.ts';
 import { type Recheck, recheckObjects } from './recheck.ts';
 import { type VerifyOptions, type VerifyReport, verifyVault, withVaultFindings } from './verify.ts';

@@ -1,9 +1,7 @@
-import { isColdFinding } from '../../core/cold.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { ByteFilter } from '../../core/ports.ts';
-import { createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import {
   type ComponentReading,
@@ -12,16 +10,18 @@ import {
   type Reading,
 } from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
-import { readAllBytes } from '../../io/chunks.ts';
+import { isColdFinding } from '../../core/verify/cold.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
 import { summarizeDump } from '../../io/postgres/dumps/reader.ts';
 import { DumpDamaged, UnsupportedDump } from '../../io/postgres/errors.ts';
+import { readAllBytes } from '../../io/streams/chunks.ts';
 import type { ContentReader, Protocol } from '../../protocols/protocol.ts';
-import { openDecodedArtifactStream, tapStream } from '../artifact.ts';
-import { toColdFindings } from '../cold.ts';
-import { type StoredManifest, toRecordedPosition } from '../manifests.ts';
+import { toColdFindings } from '../access/cold.ts';
+import { type BytesOptions, listArtifactsWithTheirChunks, verifyStoredSha256 } from '../files/verify-files.ts';
+import { type StoredManifest, toRecordedPosition } from '../logs/manifests.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import { type SetVerification, toVerdictFindings } from '../sets/verify-set.ts';
-import { type BytesOptions, listArtifactsWithTheirChunks, verifyStoredSha256 } from '../verify-files.ts';
+import { openDecodedArtifactStream, tapStream } from '../transfer/artifact.ts';
 
 interface ContentOptions extends BytesOptions {
   /** Decrypts artifacts. Absent if nothing is encrypted. */

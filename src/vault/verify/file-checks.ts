@@ -1,13 +1,13 @@
-import { getRecipients } from '../../core/evidence/recipients.ts';
 import type { Result, VaultRole } from '../../core/evidence/record.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { getRecipients } from '../../core/sets/recipients.ts';
 import type { FileCheck, Vault } from '../../core/vault.ts';
-import { mapNodes } from '../concurrency.ts';
-import { getAttemptPrefix } from '../layout.ts';
-import { isKeyOfKind, RUN_KINDS } from '../parse-key.ts';
+import { mapNodes } from '../access/concurrency.ts';
+import { readChunksOrAddFinding } from '../files/verify-files.ts';
+import { getAttemptPrefix } from '../layout/layout.ts';
+import { isKeyOfKind, RUN_KINDS } from '../layout/parse-key.ts';
 import { readUndeletedSets } from '../sets/files.ts';
 import { readKeptSetsNewestFirst } from '../sets/kept.ts';
-import { readChunksOrAddFinding } from '../verify-files.ts';
 
 const CHAIN_FILE = /^chain\/[^/]+\/[^/]+-block-(\d+)-(\d+)(?:-\d+)?\.rlp[^/]*$/;
 

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { Checkpoint } from '../../core/checkpoint.ts';
 import { Sha256, toInstant } from '../../core/names.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
+import type { Checkpoint } from '../../core/verify/checkpoint.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { forwardVault } from '../forward.ts';
+import { forwardVault } from '../access/forward.ts';
+import { findFirstIndex } from '../access/listing.ts';
 import {
   getChainManifestsPrefix,
   getChainPrefix,
@@ -11,9 +12,8 @@ import {
   getManifestsPrefix,
   getReadBacksPrefix,
   getTombstonesPrefix,
-} from '../layout.ts';
-import { findFirstIndex } from '../listing.ts';
-import { listVaultSubfolderNames } from '../manifests.ts';
+} from '../layout/layout.ts';
+import { listVaultSubfolderNames } from '../logs/manifests.ts';
 
 /** A one-time listing of all documents that a full verification reads. */
 export interface Listing {

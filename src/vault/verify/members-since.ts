@@ -1,4 +1,3 @@
-import type { KnownMember } from '../../core/checkpoint.ts';
 import { type DeliveryReceipt, READ_BACK_FAULTS } from '../../core/members/delivery.ts';
 import type { ReadBack } from '../../core/members/read-back.ts';
 import {
@@ -10,13 +9,15 @@ import {
   verifyReadBackFollowsPrevious,
 } from '../../core/members/verify-receipts.ts';
 import { Seq, Sha256 } from '../../core/names.ts';
-import { createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { MemberReport } from '../../core/verify-report.ts';
+import type { KnownMember } from '../../core/verify/checkpoint.ts';
+import { createViolation, type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
+import type { MemberReport } from '../../core/verify/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { buildDeliverableObjectIndex } from '../chain/shared-objects.ts';
-import type { Document } from '../documents.ts';
-import { getReadBackKey } from '../layout.ts';
+import { getReadBackKey } from '../layout/layout.ts';
+import type { Document } from '../logs/documents.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 import {
   assertCitesPrevious,
   type DocumentKind,
@@ -29,7 +30,6 @@ import {
 } from '../members/documents.ts';
 import type { DeliveriesContext, MemberHeads } from '../members/verify-deliveries.ts';
 import { verifyDestinationMatchesRegistration, verifyMemberVersions } from '../members/verify-registry.ts';
-import { readOrAddFinding } from '../verify-log.ts';
 
 /** Builds the checkpoint entries from which a later verification of these members can resume. */
 export async function buildMemberCheckpoints(

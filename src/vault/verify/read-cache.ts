@@ -1,6 +1,6 @@
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { memoizeSuccesses } from '../../io/async/memoize.ts';
-import { forwardVault } from '../forward.ts';
+import { forwardVault } from '../access/forward.ts';
 
 /**
  * Wraps a vault so that each small object is read, and the public keys are listed, only once. For short-lived

@@ -1,8 +1,8 @@
 import { selectObjectsToRecheck, type VerifiedObject } from '../../core/members/copy-checkpoint.ts';
-import type { Finding } from '../../core/proof.ts';
 import type { StoredObject } from '../../core/vault.ts';
+import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type BytesOptions, verifySize, verifyStoredSha256 } from '../verify-files.ts';
+import { type BytesOptions, verifySize, verifyStoredSha256 } from '../files/verify-files.ts';
 
 export interface Recheck {
   readonly unread: readonly VerifiedObject[];

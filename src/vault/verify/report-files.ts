@@ -1,18 +1,18 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { Signer } from '../../core/ports.ts';
-import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
-import { formatReportHtml } from '../../core/report/html.ts';
-import { type Report, ReportDocument } from '../../core/report/report.ts';
+import { formatReportHtml } from '../../core/reports/html.ts';
+import { type Report, ReportDocument } from '../../core/reports/report.ts';
 import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
+import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import { matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../../io/signatures.ts';
-import { toColdFindings } from '../cold.ts';
-import { parseCanonicalDocument } from '../documents.ts';
-import { REPORTS_PREFIX } from '../layout.ts';
-import { listKeys } from '../listing.ts';
-import type { EvidenceReader } from '../trust.ts';
-import { readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { matchesKeyFingerprint, toCanonicalPem, verifySignature } from '../../io/crypto/signatures.ts';
+import { toColdFindings } from '../access/cold.ts';
+import { listKeys } from '../access/listing.ts';
+import { REPORTS_PREFIX } from '../layout/layout.ts';
+import { parseCanonicalDocument } from '../logs/documents.ts';
+import type { EvidenceReader } from '../logs/trust.ts';
+import { readOrAddFinding, SIGNER_UNTRUSTED } from '../logs/verify-log.ts';
 
 /** In the order in which they are written: a report counts once its JSON exists. */
 export const REPORT_EXTENSIONS = ['html', 'sig', 'json'] as const;

@@ -1,17 +1,17 @@
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import { formatSetId } from '../../core/names.ts';
-import { type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
-import type { SetReport } from '../../core/verify-report.ts';
+import { type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
+import type { SetReport } from '../../core/verify/verify-report.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
-import { NoSuchSet, readManifest, type StoredManifest } from '../manifests.ts';
+import { listArtifactsWithTheirChunks } from '../files/verify-files.ts';
+import { NoSuchSet, readManifest, type StoredManifest } from '../logs/manifests.ts';
+import { resolveTrustedKeys } from '../logs/trust.ts';
 import { type SetStatus, verifyStoredSets } from '../sets/status.ts';
 import { verifySnapshotReference } from '../sets/verify-reference.ts';
 import type { SetVerification } from '../sets/verify-set.ts';
-import { resolveTrustedKeys } from '../trust.ts';
-import { listArtifactsWithTheirChunks } from '../verify-files.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** A set whose documents have been verified. The bytes of its artifacts are checked when they are read. */

@@ -1,8 +1,8 @@
-import { createViolation, type Finding } from '../../core/proof.ts';
 import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
-import { ArtifactDamaged, openDecodedArtifactStream } from '../artifact.ts';
-import { toColdFindings } from '../cold.ts';
-import { type BytesOptions, verifyStoredSha256 } from '../verify-files.ts';
+import { createViolation, type Finding } from '../../core/verify/proof.ts';
+import { toColdFindings } from '../access/cold.ts';
+import { type BytesOptions, verifyStoredSha256 } from '../files/verify-files.ts';
+import { ArtifactDamaged, openDecodedArtifactStream } from '../transfer/artifact.ts';
 
 /** Whether an encoding can be undone without an identity. */
 const isCompression = (encoding: Encoding): boolean => encoding === 'gzip' || encoding === 'zstd';

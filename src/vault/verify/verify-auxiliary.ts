@@ -1,18 +1,18 @@
 import type * as z from 'zod';
-import { createColdFinding } from '../../core/cold.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { formatSetId } from '../../core/names.ts';
-import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/proof.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
+import { createColdFinding } from '../../core/verify/cold.ts';
+import { createNote, createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { sha256 } from '../../io/digest.ts';
-import { matchesKeyFingerprint, verifySignature } from '../../io/signatures.ts';
-import { toColdFindings } from '../cold.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
+import { matchesKeyFingerprint, verifySignature } from '../../io/crypto/signatures.ts';
+import { toColdFindings } from '../access/cold.ts';
+import { forwardVault } from '../access/forward.ts';
+import { listKeys } from '../access/listing.ts';
 import { SeenProgress } from '../copies/seen-progress.ts';
-import { type Document, readDocument } from '../documents.ts';
-import { forwardVault } from '../forward.ts';
 import {
   getChainManifestKey,
   getDrillsPrefix,
@@ -21,20 +21,20 @@ import {
   getPublicKeyObjectKey,
   parseEndorsementKey,
   parseKeyNumber,
-} from '../layout.ts';
-import { readLease } from '../leases.ts';
-import { listKeys } from '../listing.ts';
-import { findSlotManifest, getManifestLog } from '../manifest-log.ts';
-import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../node-records.ts';
-import { readLog, toLog } from '../numbered.ts';
+} from '../layout/layout.ts';
+import { type Document, readDocument } from '../logs/documents.ts';
+import { findSlotManifest, getManifestLog } from '../logs/manifest-log.ts';
+import { readLog, toLog } from '../logs/numbered.ts';
 import {
   checkTrustedSignature,
   type EvidenceReader,
   type Trust,
   toFingerprint,
   UNKNOWN_SIGNER_REMEDY,
-} from '../trust.ts';
-import { readLogEntries, readOrAddFinding, SIGNER_UNTRUSTED } from '../verify-log.ts';
+} from '../logs/trust.ts';
+import { readLogEntries, readOrAddFinding, SIGNER_UNTRUSTED } from '../logs/verify-log.ts';
+import { readLease } from '../records/leases.ts';
+import { NODE_RECORD_SCHEMAS, type NodeRecord } from '../records/node-records.ts';
 
 /** Checks that every public key matches its name, every signer's key exists, and trusted endorsements are valid. */
 export async function verifyPublicKeys(vault: Vault, trust: Trust, signers: ReadonlySet<string>): Promise<Finding[]> {

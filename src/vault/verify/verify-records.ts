@@ -1,18 +1,18 @@
 import pLimit from 'p-limit';
 import * as z from 'zod';
 import type { Sha256 } from '../../core/names.ts';
-import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/proof.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
+import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getIdentityRecordName, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
-import { type Document, readDocument } from '../documents.ts';
-import { ledgersPrefix } from '../layout.ts';
+import { type BytesOptions, listObjectSizes, verifySize } from '../files/verify-files.ts';
+import { ledgersPrefix } from '../layout/layout.ts';
+import { type Document, readDocument } from '../logs/documents.ts';
+import type { EvidenceReader } from '../logs/trust.ts';
+import { readOrAddFinding, verifyDocumentSignature } from '../logs/verify-log.ts';
 import { getHoldStatementName } from '../sets/hold-statements.ts';
-import type { EvidenceReader } from '../trust.ts';
-import { type BytesOptions, listObjectSizes, verifySize } from '../verify-files.ts';
-import { readOrAddFinding, verifyDocumentSignature } from '../verify-log.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
 /** The verified fields of a record from `LedgerRecords`. A record with an artifact is signed. */

@@ -1,45 +1,36 @@
 import pLimit, { type LimitFunction } from 'p-limit';
-import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/checkpoint.ts';
-import { createColdFinding } from '../../core/cold.ts';
 import { type CopyFacts, decidePresence, type FilesLeft } from '../../core/decision/presence.ts';
 import { getKindOfArtifact } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import type { VerifiedChain } from '../../core/members/copy-checkpoint.ts';
 import type { ManifestUnit } from '../../core/members/verify-receipts.ts';
 import { formatSetId, type NetworkName, NodeName, Seq } from '../../core/names.ts';
+import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
+import type { Vault } from '../../core/vault.ts';
+import { ALWAYS_VERIFIED_MANIFESTS, type Checkpoint, type KnownLog } from '../../core/verify/checkpoint.ts';
+import { createColdFinding } from '../../core/verify/cold.ts';
 import {
   createNote,
   createUnknownFinding,
   createViolation,
   type Finding,
   getWorstFindingStatus,
-} from '../../core/proof.ts';
-import type { SeenLog } from '../../core/seen.ts';
-import type { Manifest, Tombstone } from '../../core/sets/manifest.ts';
-import type { Vault } from '../../core/vault.ts';
-import type { Limit, MemberReport, SetReport, Status } from '../../core/verify-report.ts';
+} from '../../core/verify/proof.ts';
+import type { SeenLog } from '../../core/verify/seen.ts';
+import type { Limit, MemberReport, SetReport, Status } from '../../core/verify/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
+import { mapNodes } from '../access/concurrency.ts';
+import { hasObjects } from '../access/listing.ts';
+import { withRequestLimit } from '../access/request-limit.ts';
 import type { ChainFileOptions } from '../chain/verify-files.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
-import { mapNodes } from '../concurrency.ts';
-import { readStoredConfigs } from '../configs.ts';
-import { findNewerFormatMarkers, readVaultFormat } from '../format.ts';
-import { withoutAcceptedLosses } from '../gaps.ts';
-import { FORMAT_KEY } from '../layout.ts';
-import { hasObjects } from '../listing.ts';
-import { listVaultSubfolderNames, type StoredManifest } from '../manifests.ts';
-import {
-  listMemberHeads,
-  verifyMemberDeliveries,
-  verifyRegistryOfUndeliveredMembers,
-} from '../members/verify-deliveries.ts';
-import { withRequestLimit } from '../request-limit.ts';
-import { type FileListing, mayHaveUnreadTombstone, openFileListing } from '../sets/files.ts';
-import { verifySnapshotReference } from '../sets/verify-reference.ts';
-import { type SetVerification, verifyBackupContents, verifyReceiptContents } from '../sets/verify-set.ts';
-import { type EvidenceReader, resolveTrustedKeys } from '../trust.ts';
-import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../uncited.ts';
+import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../files/uncited.ts';
+import { FORMAT_KEY } from '../layout/layout.ts';
+import { findNewerFormatMarkers, readVaultFormat } from '../logs/format.ts';
+import { withoutAcceptedLosses } from '../logs/gaps.ts';
+import { listVaultSubfolderNames, type StoredManifest } from '../logs/manifests.ts';
+import { type EvidenceReader, resolveTrustedKeys } from '../logs/trust.ts';
 import {
   type CheckpointBaseline,
   type LogEntry,
@@ -47,7 +38,16 @@ import {
   type VerifiedLog,
   type VerifyContext,
   verifyManifestLog,
-} from '../verify-log.ts';
+} from '../logs/verify-log.ts';
+import {
+  listMemberHeads,
+  verifyMemberDeliveries,
+  verifyRegistryOfUndeliveredMembers,
+} from '../members/verify-deliveries.ts';
+import { readStoredConfigs } from '../records/configs.ts';
+import { type FileListing, mayHaveUnreadTombstone, openFileListing } from '../sets/files.ts';
+import { verifySnapshotReference } from '../sets/verify-reference.ts';
+import { type SetVerification, verifyBackupContents, verifyReceiptContents } from '../sets/verify-set.ts';
 import { listSkippedChecks, listUnverifiableClaims, type Unread } from './limits.ts';
 import { verifyMembersSinceCheckpoint } from './members-since.ts';
 import { verifyStoredReports } from './report-files.ts';

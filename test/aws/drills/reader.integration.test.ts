@@ -5,7 +5,7 @@ import { createRestoredDatabaseReader } from '../../../src/aws/drills/reader.ts'
 import { buildIsolatedRestoreTarget, DRILL_PREFIX } from '../../../src/core/drills/copies.ts';
 import { ComponentName } from '../../../src/core/names.ts';
 import type { RdsTarget } from '../../../src/core/restore/rds.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';

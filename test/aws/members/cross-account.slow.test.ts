@@ -14,7 +14,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { type Destination, MemberRefused } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { readMember, readMembers, updateMember } from '../../../src/vault/members/members.ts';

@@ -12,7 +12,7 @@ import {
   type Stored,
 } from '../../../src/core/members/delivery.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { computeCrc64Base64 } from '../../fakes/aws/crc64-nvme.ts';
 import type { Fault } from '../../fakes/aws/faulty-s3.ts';
 import { type Operation, OWNER } from '../../fakes/aws/s3-memory.ts';

@@ -5,7 +5,7 @@ import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { encodeCrc32AsBase64 } from '../../../src/aws/s3/multipart.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { readAllBytes } from '../../../src/io/chunks.ts';
+import { readAllBytes } from '../../../src/io/streams/chunks.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 
 const MIB = 2 ** 20;

@@ -12,12 +12,12 @@ import {
   type StoreBytes,
 } from '../../../src/aws/sets/lambda-captures.ts';
 import { createRdsClient } from '../../../src/aws/snapshots/client.ts';
-import { KmsUnavailable } from '../../../src/core/kms.ts';
+import { CaptureSources } from '../../../src/core/aws/capture-sources.ts';
+import { KmsUnavailable } from '../../../src/core/aws/kms.ts';
 import { ComponentName, Fence, Instant, NetworkName, NodeName, Slot } from '../../../src/core/names.ts';
 import type { CaptureOrder, Encryption } from '../../../src/core/ports.ts';
-import { CaptureSources } from '../../../src/core/snapshots/capture-sources.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 
 let folder: string;

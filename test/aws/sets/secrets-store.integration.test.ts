@@ -3,9 +3,9 @@ import { gunzipSync } from 'node:zlib';
 import { PutSecretValueCommand } from '@aws-sdk/client-secrets-manager';
 import { describe, expect, test } from '@jest/globals';
 import { CANDIDATE, promoteSecretVersion, storeCandidateSecretVersion } from '../../../src/aws/sets/secrets-store.ts';
-import { getIdentitiesSecretName } from '../../../src/core/deployed-names.ts';
+import { getIdentitiesSecretName } from '../../../src/core/aws/deployed-names.ts';
 import { PLACEHOLDER } from '../../../src/core/sets/identities-secret.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { createFakeSecretsManager } from '../../fakes/aws/secrets-manager.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 

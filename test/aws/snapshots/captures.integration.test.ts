@@ -3,15 +3,15 @@ import { createRdsSource, createRdsTracker } from '../../../src/aws/snapshots/ca
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
 import type { RdsDeps, RdsSource } from '../../../src/aws/snapshots/source.ts';
+import { buildSnapshotId } from '../../../src/core/aws/deployed-names.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { Fence, NetworkName, NodeName, Sha256, Slot } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { EndReceipt, PredecessorNotEnded } from '../../../src/core/sets/receipts.ts';
 import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
 import { buildSnapshotTags, SnapshotReference } from '../../../src/core/snapshots/snapshots.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { readDocument } from '../../../src/vault/documents.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { readDocument } from '../../../src/vault/logs/documents.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { holdStatus, holdStatusThen } from '../../fakes/snapshots/state.ts';

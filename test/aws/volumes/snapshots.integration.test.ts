@@ -6,7 +6,7 @@ import { startEbsSnapshots } from '../../../src/aws/volumes/snapshots.ts';
 import { listSetKmsKeys } from '../../../src/core/rotation/node-keys.ts';
 import type { PendingSnapshot } from '../../../src/core/sets/volumes.ts';
 import { findEbsVolume } from '../../../src/core/sets/volumes-ebs.ts';
-import { parseVolumeReading } from '../../../src/protocols/volumes.ts';
+import { parseVolumeReading } from '../../../src/protocols/schema/volumes.ts';
 import { createFakeEc2 } from '../../fakes/volumes/ec2.ts';
 
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/11111111-1111-1111-1111-111111111111';

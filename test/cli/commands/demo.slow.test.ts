@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findAnvilBinary } from '../../../src/cli/demo/network/anvil.ts';
-import type { Assessment } from '../../../src/core/findings.ts';
+import type { Assessment } from '../../../src/core/checks/findings.ts';
 import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
 import { requireToolFolder } from '../../../src/io/postgres/tool-folder.ts';
 import { findGeth } from '../../support/chain/geth.ts';

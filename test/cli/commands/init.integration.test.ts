@@ -11,7 +11,7 @@ import { checkPasswordCommandsUnderUnit } from '../../../src/features/checks/pas
 import { PROTOCOLS_WITH_EXAMPLE } from '../../../src/features/setup/create-config.ts';
 import { writeServiceUnit } from '../../../src/features/setup/service-unit.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
-import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { createKeyFileSigner } from '../../../src/local/keys/key-file-signer.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { runCli } from '../../support/cli/cli.ts';

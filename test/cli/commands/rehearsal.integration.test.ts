@@ -6,9 +6,9 @@ import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts'
 import { askForNewPage, describeLiveSchedulers } from '../../../src/features/restore/run/new-machine.ts';
 import type { RunResult } from '../../../src/features/restore/run/run.ts';
 import { assertNewestSignerKnown } from '../../../src/features/restore/shared/unknown-signer.ts';
-import { formatRecoveryPage } from '../../../src/features/shared/recovery-page.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { formatRecoveryPage } from '../../../src/features/shared/advice/recovery-page.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import { createKeyFileSigner } from '../../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { generateKeys, type Keys, runToyBackup } from '../../support/sets/toy-sets.ts';

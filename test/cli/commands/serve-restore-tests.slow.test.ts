@@ -6,8 +6,8 @@ import { testFreshBackup } from '../../../src/features/restore/drill/keyless-tes
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { readEvidence } from '../../../src/vault/evidence.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { readEvidence } from '../../../src/vault/records/evidence.ts';
 import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import * as z from 'zod';
 import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { createScreen, type Screen } from '../../../src/cli/render/screen.ts';
-import { MANUAL_FOLDER } from '../../../src/features/shared/package-root.ts';
+import { MANUAL_FOLDER } from '../../../src/features/shared/system/package-root.ts';
 import { UsageError } from '../../../src/features/shared/usage-error.ts';
 import { assertAdviceNamesStack } from '../../support/cli/stack-advice.ts';
 

@@ -4,10 +4,10 @@ import { computeRate, createLineBasedProgressView, formatProgress } from '../../
 import { renderLeftoverRows } from '../../../src/cli/render/restore/leftover-databases.ts';
 import { createCaptureProgress } from '../../../src/cli/render/sets/capture-progress.ts';
 import { formatTakeOver } from '../../../src/cli/render/setup.ts';
-import { formatBytes } from '../../../src/core/format-bytes.ts';
+import { formatBytes } from '../../../src/core/text/format-bytes.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { Interrupted } from '../../../src/features/shared/errors/interrupted.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../src/features/shared/format.ts';
-import { Interrupted } from '../../../src/features/shared/interrupted.ts';
 
 test('each database left behind by a restore gets one line, with the command that removes it', () => {
   const left = {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
+import { parseAllowedMachine } from '../../../src/core/aws/allowed-asl.ts';
 import { type ChainLoad, estimateChainCosts, listChainRunStates } from '../../../src/core/cost/chain-cost.ts';
 import { getRegionPrices } from '../../../src/core/cost/prices.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';

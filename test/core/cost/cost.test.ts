@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { parseAllowedMachine } from '../../../src/core/allowed-asl.ts';
+import { parseAllowedMachine } from '../../../src/core/aws/allowed-asl.ts';
 import { countPolls, estimateMonthlyCost, type Load, type NodeLoad } from '../../../src/core/cost/cost.ts';
 import { getRegionPrices, PRICES, Prices } from '../../../src/core/cost/prices.ts';
 import { type BackupShape, countVaultRequests, listStatesEnteredByBackup } from '../../../src/core/cost/run-calls.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { AllowedMachine } from '../../../src/core/allowed-asl.ts';
+import type { AllowedMachine } from '../../../src/core/aws/allowed-asl.ts';
 import { countPolls } from '../../../src/core/cost/cost.ts';
 import {
   listStatesEnteredByBackup,

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { behavesLikeABackupKind } from '../../conformance/behaves-like-a-backup-kind.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';

@@ -1,9 +1,9 @@
-import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
+import { buildSnapshotId } from '../../../src/core/aws/deployed-names.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import type { ManagedSnapshot } from '../../../src/core/snapshots/janitor.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
 import { readBackNode } from '../../../src/vault/read-back/read-back.ts';
 import type { RetentionRequest } from '../../../src/vault/retention/retain.ts';
 import { findMissingRdsSnapshots } from '../../../src/vault/sets/status.ts';

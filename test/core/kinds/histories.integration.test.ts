@@ -9,12 +9,12 @@ import { writeSettings } from '../../../src/features/lightning/plugin/settings.t
 import type { Write } from '../../../src/features/lightning/ports.ts';
 import { readReplicaCopy, testReplica } from '../../../src/features/lightning/use-cases/replica-copy.ts';
 import { readSoundHistory } from '../../../src/features/restore/ledgers/chain/valid-history.ts';
-import { ignoreNodeError } from '../../../src/protocols/answers.ts';
 import { lightning } from '../../../src/protocols/lightning/lightning.ts';
+import { ignoreNodeError } from '../../../src/protocols/shared/answers.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import type { CheckedNode } from '../../../src/vault/checks/ports.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { readBackNode } from '../../../src/vault/read-back/read-back.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { behavesLikeAHistory, type Sabotage } from '../../conformance/behaves-like-a-backup-kind.ts';
 import { startReplica } from '../../fakes/lightning/replica.ts';
 import { toyWrites } from '../../features/lightning/log/toy-writes.ts';

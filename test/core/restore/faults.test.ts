@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
+import { judgeCopy, judgeRead } from '../../../src/core/checks/confirmations.ts';
 import { addResults } from '../../../src/core/evidence/add-results.ts';
-import { judgeCopy, judgeRead } from '../../../src/core/evidence/confirmations.ts';
 import { NO_EVIDENCE, type Result } from '../../../src/core/evidence/record.ts';
 import { getKindOfId } from '../../../src/core/kinds/kinds.ts';
 import { ComponentName, toInstant } from '../../../src/core/names.ts';

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import type { BackupCopy } from '../../../src/core/copies/copy-retention.ts';
 import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
 import { selectCopiesByPolicy } from '../../../src/core/decision/periods.ts';
 import { countMaxSets, countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
@@ -10,9 +11,8 @@ import {
   parseRetention,
   type RetentionPolicy,
 } from '../../../src/core/sets/retention-policy.ts';
-import type { BackupCopy } from '../../../src/core/snapshots/copy-retention.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
-import { Retention } from '../../../src/protocols/retention.ts';
+import { Retention } from '../../../src/protocols/schema/retention.ts';
 import { decideRetention, type RetainableSet, type RetentionGuards } from '../../support/decision/policy.ts';
 import * as released from '../../support/released-retention.ts';
 

@@ -6,7 +6,7 @@ import { OrderViolated } from '../../../src/core/sets/positions.ts';
 import { importDumps, NewerSetThere } from '../../../src/features/backup/import/import-dumps.ts';
 import { SetBackupJson, toSetBackupJson } from '../../../src/features/backup/sets/json.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { renderPlainDump } from '../../support/sets/canton-dumps.ts';

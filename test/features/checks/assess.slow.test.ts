@@ -1,6 +1,6 @@
 import { cp, mkdir, rm } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/findings.ts';
+import { Assessment } from '../../../src/core/checks/findings.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
 import { planBackups } from '../../../src/features/status/plan/plan.ts';

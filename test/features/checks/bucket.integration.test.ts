@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { fetchBucketProtectionSettings, inspectLifecycle } from '../../../src/aws/bucket-state.ts';
+import { fetchBucketProtectionSettings, inspectLifecycle } from '../../../src/aws/s3/bucket-state.ts';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
 import { catchErrorAsFinding } from '../../../src/core/checks/results.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { checkChainClient } from '../../../src/features/checks/chain-client.ts';
 import { listStorageHazards } from '../../../src/protocols/ethereum/restore/storage-hazards.ts';
-import { EthereumNode } from '../../../src/protocols/ethereum/schema.ts';
+import { EthereumNode } from '../../../src/protocols/schema/chain-node.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 
 async function check(client: string, version: string, config: object) {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { Assessment } from '../../../src/core/checks/findings.ts';
 import type { CheckInfo, Need } from '../../../src/core/checks/results.ts';
-import { Assessment } from '../../../src/core/findings.ts';
 import { ALL_CHECKS } from '../../../src/features/checks/registry.ts';
 import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
 import type { ViewData } from '../../../src/features/console/contract.ts';

@@ -12,12 +12,12 @@ import { judgeTaskDisk, judgeTest } from '../../../src/features/checks/schedule-
 import { runDoctor } from '../../../src/features/doctor/doctor.ts';
 import { toDoctorJson } from '../../../src/features/doctor/json.ts';
 import { createContext } from '../../../src/features/shared/context.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { getCopyProgressName, trackStallSeconds } from '../../../src/vault/copies/seen-progress.ts';
-import { putDocumentIfAbsent } from '../../../src/vault/documents.ts';
-import { FORMAT_KEY, getManifestKey } from '../../../src/vault/layout.ts';
+import { FORMAT_KEY, getManifestKey } from '../../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent } from '../../../src/vault/logs/documents.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
 import { buildToyRun, createToySteps } from '../../support/sets/toy-sets.ts';

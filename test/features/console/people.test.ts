@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { ConsoleConfig } from '../../../src/config/console.ts';
+import { ConsoleConfig } from '../../../src/config/sections/console.ts';
 import { toPerson } from '../../../src/features/console/people.ts';
 
 const ROLES = { viewers: ['auditors'], operators: ['admins'] };

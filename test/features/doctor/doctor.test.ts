@@ -2,8 +2,8 @@ import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { runDoctor, runPreDeployChecks } from '../../../src/features/doctor/doctor.ts';
 import { DoctorJson, toDoctorJson } from '../../../src/features/doctor/json.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 

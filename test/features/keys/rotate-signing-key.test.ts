@@ -7,7 +7,7 @@ import {
   getNextKeyFileName,
   SigningKeyJson,
 } from '../../../src/features/keys/rotate-signing-key.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

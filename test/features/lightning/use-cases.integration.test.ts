@@ -14,7 +14,7 @@ import { shipToVault } from '../../../src/features/lightning/use-cases/ship.ts';
 import { uploadStoppedNodeDatabase } from '../../../src/features/lightning/use-cases/snapshot.ts';
 import { queryReplicaHealth } from '../../../src/features/lightning/use-cases/status.ts';
 import type { BaseContext } from '../../../src/features/shared/context.ts';
-import { generateAgeIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { createTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { toyWrites } from './log/toy-writes.ts';

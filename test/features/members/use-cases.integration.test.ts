@@ -15,7 +15,7 @@ import { resumeMemberIfCheckPasses } from '../../../src/features/members/resume.
 import { changeMemberSettings, markMemberAsLeft, suspendMember } from '../../../src/features/members/update.ts';
 import { openSigner } from '../../../src/features/shared/config.ts';
 import type { Context, ProgressEvent } from '../../../src/features/shared/context.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';

@@ -8,8 +8,8 @@ import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts'
 import { forgetBackups } from '../../../src/features/prune/forget.ts';
 import { holdBackup } from '../../../src/features/prune/hold.ts';
 import { pruneBackups } from '../../../src/features/prune/prune.ts';
-import { takeNodeInventory } from '../../../src/features/shared/inventory.ts';
-import { listNodeLogs, rememberNewestBackups } from '../../../src/features/shared/known-backups.ts';
+import { takeNodeInventory } from '../../../src/features/shared/inventory/inventory.ts';
+import { listNodeLogs, rememberNewestBackups } from '../../../src/features/shared/inventory/known-backups.ts';
 import { explainKeptSets } from '../../../src/features/status/sets/kept-for.ts';
 import { SET_NODE } from '../../support/status-folder.ts';
 import { OTHER_NODE, useTwoNodes } from '../../support/two-nodes.ts';

@@ -14,8 +14,8 @@ import { unblockBackupsAfterRestore } from '../../../src/features/restore/run/re
 import { buildBackupSteps } from '../../../src/features/restore/steps/backups.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { openWritableVault } from '../../../src/features/shared/vaults.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { addAdoptionMark } from '../../../src/vault/sets/adoptions.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
 import { loadTestContext } from '../../support/context.ts';

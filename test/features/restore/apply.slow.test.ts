@@ -19,7 +19,7 @@ import { undoDatabaseRestores } from '../../../src/features/restore/kinds/dump/l
 import { querySwapNames } from '../../../src/features/restore/kinds/dump/plan.ts';
 import { dropLeftoverDatabases } from '../../../src/features/restore/shared/leftover-databases.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
+import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { createStatementRunner } from '../../../src/io/postgres/sessions/statement-runner.ts';
 import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';

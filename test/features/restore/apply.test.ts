@@ -4,9 +4,9 @@ import { toInstant } from '../../../src/core/names.ts';
 import type { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { LoginRefused } from '../../../src/io/postgres/errors.ts';
-import { getTakeoverKey } from '../../../src/vault/layout.ts';
+import { getTakeoverKey } from '../../../src/vault/layout/layout.ts';
 import {
   apply,
   BACKED_UP,
@@ -32,7 +32,7 @@ const { restoreIntoNode } = await import('../../../src/features/restore/kinds/no
 const { appendSignedBackupGuardEntry } = await import('../../../src/features/restore/records/entries.ts');
 const { verifyPlannedSet } = await import('../../../src/features/restore/shared/planned-set.ts');
 const { assertRestoredPositions } = await import('../../../src/features/restore/shared/reading.ts');
-const { recordTakeover } = await import('../../../src/vault/takeovers.ts');
+const { recordTakeover } = await import('../../../src/vault/records/takeovers.ts');
 const { VOLUME_CLAIM } = await import('../../../src/io/volumes/snapshot.ts');
 const { addAdoptionMark, readAdoptionMarks } = await import('../../../src/vault/sets/adoptions.ts');
 const { buildBackupGuardFromRestoreLog, readRestoreLog } = await import('../../../src/vault/sets/backup-guard.ts');

@@ -19,7 +19,7 @@ import { describeRunningNodes } from '../../../src/features/restore/run/running.
 import type { FenceConfirmation } from '../../../src/features/restore/shared/fence-statement.ts';
 import { withDependentUnits } from '../../../src/features/restore/steps/dependents.ts';
 import { runDetached } from '../../../src/io/process/command.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { type FakeService, startFakeEcs } from '../../fakes/ecs.ts';
 import { loadTestContext } from '../../support/context.ts';
 

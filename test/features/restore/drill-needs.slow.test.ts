@@ -18,7 +18,7 @@ import { drillSet } from '../../../src/features/restore/drill/drill-set.ts';
 import { createTestKey, testRestore } from '../../../src/features/restore/drill/keyless-test.ts';
 import { previewRecovery } from '../../../src/features/restore/run/preview.ts';
 import { createContext } from '../../../src/features/shared/context.ts';
-import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
+import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { indexBlocks } from '../../fakes/chain/blocks.ts';

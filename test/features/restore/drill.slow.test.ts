@@ -10,12 +10,12 @@ import type { DrillOptions } from '../../../src/features/restore/contracts/set-t
 import { drillSet } from '../../../src/features/restore/drill/drill-set.ts';
 import { DrillJson, toDrillJson } from '../../../src/features/restore/drill/json.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
-import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/age.ts';
+import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { type IsolatedServer, startIsolatedPostgres } from '../../../src/io/postgres/servers/isolated.ts';
 import { NoPostgresTools } from '../../../src/io/postgres/tool-folder.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { storeConfig } from '../../../src/vault/configs.ts';
+import { storeConfig } from '../../../src/vault/records/configs.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createTestVaultContext } from '../../support/context.ts';

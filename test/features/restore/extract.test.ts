@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Run } from '../../../src/core/sets/run.ts';
 import { ExtractJson, extractComponent } from '../../../src/features/restore/kinds/file/extract.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';

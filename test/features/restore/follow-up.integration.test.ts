@@ -20,7 +20,7 @@ import {
 } from '../../../src/features/restore/run/resume.ts';
 import type { WaitState } from '../../../src/features/restore/survey/waits.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { addUser, createEmptyParticipant, type MockLedgerApi, startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';

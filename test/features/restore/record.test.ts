@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { tryRecordRestore } from '../../../src/features/restore/records/record.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
-import { readRestoresNewestFirst } from '../../../src/vault/restores.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { readRestoresNewestFirst } from '../../../src/vault/records/restores.ts';
 import { loadTestContext } from '../../support/context.ts';
 
 let folder = '';

@@ -9,7 +9,7 @@ import {
   restoreSnapshots,
   type SnapshotRestoreOptions,
 } from '../../../src/features/restore/kinds/rds/snapshots.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { readSnapshotReference } from '../../../src/vault/sets/snapshot-reference.ts';
 import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';

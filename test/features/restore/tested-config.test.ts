@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName, Slot, toInstant } from '../../../src/core/names.ts';
 import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
 import { readTestedConfig } from '../../../src/features/restore/loop/stored-config.ts';
-import { storeConfig } from '../../../src/vault/configs.ts';
+import { storeConfig } from '../../../src/vault/records/configs.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';
 

@@ -11,7 +11,7 @@ import type { Notification } from '../../../src/features/serve/notifications/cha
 import { createDispatcher, type TrackedAlarms } from '../../../src/features/serve/notifications/dispatcher.ts';
 import { chooseGreeting, createEmailReceiver } from '../../../src/features/serve/notifications/email.ts';
 import type { Message } from '../../../src/features/serve/notifications/formats.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { createLoopbackCertificate } from '../../support/certificate.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';

@@ -10,7 +10,7 @@ import { serveOnce } from '../../../src/features/serve/serve.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
 import { createStateStore } from '../../../src/features/shared/state.ts';
 import { verifySecondVault } from '../../../src/features/verify/second-vault.ts';
-import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
+import { storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
 import { toTestAssessment } from '../../support/alarms/assessment.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';

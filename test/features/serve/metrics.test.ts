@@ -1,5 +1,5 @@
 import { expect, jest, test } from '@jest/globals';
-import type { Assessment } from '../../../src/core/findings.ts';
+import type { Assessment } from '../../../src/core/checks/findings.ts';
 import { createAlarmBoard } from '../../../src/features/serve/alarm-board.ts';
 import { createServeMetrics } from '../../../src/features/serve/metrics/metrics.ts';
 import { refreshAlarms } from '../../../src/features/serve/monitor.ts';

@@ -17,10 +17,10 @@ import {
   pingDeadMansSwitch,
   signWebhookBody,
 } from '../../../src/features/serve/notify.ts';
-import { createGuardedHttp } from '../../../src/io/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
-import { assertSpaceForNextSet, DiskTooFull } from '../../../src/local/free-space.ts';
-import { createJsonStore } from '../../../src/local/json-store.ts';
+import { createGuardedHttp } from '../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
+import { assertSpaceForNextSet, DiskTooFull } from '../../../src/local/disk/free-space.ts';
+import { createJsonStore } from '../../../src/local/state/json-store.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { captureRejection } from '../../support/errors.ts';
 import { readRequestBody, serve } from '../../support/loopback.ts';

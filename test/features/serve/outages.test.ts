@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
+import type { Recovery } from '../../../src/core/checks/findings.ts';
 import { type CheckFinding, toAssessment, toErrorFinding, toFailFinding } from '../../../src/core/checks/results.ts';
-import type { Recovery } from '../../../src/core/findings.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
 import { refreshAlarms } from '../../../src/features/serve/monitor.ts';

@@ -5,8 +5,8 @@ import { storeConfigOrWarn } from '../../../src/features/backup/store-config.ts'
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { acceptVaultLoss } from '../../../src/features/restore/apply/accept-loss.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
-import { createStandingReader } from '../../../src/features/shared/retired-nodes.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createStandingReader } from '../../../src/features/shared/inventory/retired-nodes.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { createHistoryFixture } from '../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../support/chain/toy-network.ts';

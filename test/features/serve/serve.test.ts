@@ -8,7 +8,7 @@ import type { ServePorts } from '../../../src/features/serve/scheduler/ports.ts'
 import { runScheduler } from '../../../src/features/serve/scheduler/scheduler.ts';
 import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
 import { CopyDamaged, CopyRefused } from '../../../src/vault/copies/copy-vault.ts';
-import { readAllSetsOrThrow } from '../../../src/vault/manifests.ts';
+import { readAllSetsOrThrow } from '../../../src/vault/logs/manifests.ts';
 import { readManifestsNewestFirst } from '../../../src/vault/sets/newest.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';

@@ -11,9 +11,9 @@ import {
   parseVaultLocation,
 } from '../../../src/features/shared/vaults.ts';
 import { AsOf } from '../../../src/stores/kind.ts';
-import { listManifestSeqs, readManifest, readTombstone } from '../../../src/vault/manifests.ts';
+import { listManifestSeqs, readManifest, readTombstone } from '../../../src/vault/logs/manifests.ts';
+import { endorseKey, resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
-import { endorseKey, resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';

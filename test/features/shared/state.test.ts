@@ -8,7 +8,7 @@ import { withServiceStopped } from '../../../src/features/backup/capture/halts.t
 import { createHaltPorts, findErrorIfNodeHalted } from '../../../src/features/backup/halted-nodes.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
 import { createStateStore, probeStateFolder } from '../../../src/features/shared/state.ts';
-import { findStateFolders } from '../../../src/local/state-folder.ts';
+import { findStateFolders } from '../../../src/local/state/state-folder.ts';
 
 const CONFIG = `network: lab
 vault: { folder: ./vault }

@@ -9,9 +9,9 @@ import { createNetworkStatusReader } from '../../../src/features/status/network/
 import { listVaultSets } from '../../../src/features/status/sets/list.ts';
 import { mapConcurrent } from '../../../src/io/async/map-concurrent.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { createSeqRange, mapNodes } from '../../../src/vault/concurrency.ts';
-import { listFolderNames } from '../../../src/vault/listing.ts';
-import { MAX_OPEN_REQUESTS, withRequestLimit } from '../../../src/vault/request-limit.ts';
+import { createSeqRange, mapNodes } from '../../../src/vault/access/concurrency.ts';
+import { listFolderNames } from '../../../src/vault/access/listing.ts';
+import { MAX_OPEN_REQUESTS, withRequestLimit } from '../../../src/vault/access/request-limit.ts';
 import { createDistantVault } from '../../support/distant-vault.ts';
 import { runToyBackup } from '../../support/sets/toy-sets.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';

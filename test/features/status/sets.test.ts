@@ -8,7 +8,7 @@ import {
   toSetListJson,
 } from '../../../src/features/status/sets/json.ts';
 import { listVaultSets } from '../../../src/features/status/sets/list.ts';
-import { getManifestKey } from '../../../src/vault/layout.ts';
+import { getManifestKey } from '../../../src/vault/layout/layout.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { generateKeys } from '../../support/sets/toy-sets.ts';

@@ -5,7 +5,7 @@ import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { StatusJson, toStatusJson } from '../../../src/features/status/network/json.ts';
 import { createNetworkStatusReader } from '../../../src/features/status/network/status.ts';
-import { getDrillKey, getManifestKey } from '../../../src/vault/layout.ts';
+import { getDrillKey, getManifestKey } from '../../../src/vault/layout/layout.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { VaultContext } from '../../../src/features/shared/context.ts';
 import { toVerifyJson, VerifyJson } from '../../../src/features/verify/backups-json.ts';
 import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { CHAIN_NODE, createHistoryFixture } from '../../support/chain/toy-history.ts';
 import { createTestVaultContext } from '../../support/context.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';

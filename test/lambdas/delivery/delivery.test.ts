@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { run as startDeliveries } from '../../../lambdas/start-deliveries/run.ts';
-import { parseMemberIdFromExecutionArn } from '../../../src/core/deployed-names.ts';
-import { ExecutionNameTaken } from '../../../src/core/executions.ts';
+import { parseMemberIdFromExecutionArn } from '../../../src/core/aws/deployed-names.ts';
+import { ExecutionNameTaken } from '../../../src/core/aws/executions.ts';
 import { isAwsBucketDestination } from '../../../src/core/members/destination.ts';
 import { createRefusingDestination, validateAwsDestination } from '../../../src/core/members/destinations-on-aws.ts';
 import { type Member, MemberId } from '../../../src/core/members/members.ts';

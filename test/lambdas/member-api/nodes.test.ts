@@ -1,10 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { StoredSettings } from '../../../src/core/chain/settings.ts';
 import { Fence, NodeName, Slot } from '../../../src/core/names.ts';
-import { putDocumentIfAbsent } from '../../../src/vault/documents.ts';
-import { getAgreementKey, getSettingsKey } from '../../../src/vault/layout.ts';
-import { claimSlotLease } from '../../../src/vault/leases.ts';
-import { HISTORY } from '../../../src/vault/manifest-log.ts';
+import { getAgreementKey, getSettingsKey } from '../../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent } from '../../../src/vault/logs/documents.ts';
+import { HISTORY } from '../../../src/vault/logs/manifest-log.ts';
+import { claimSlotLease } from '../../../src/vault/records/leases.ts';
 import { BANK_A, createApiFixture, OPERATOR, STRANGER } from '../../support/members/api-fixture.ts';
 import { ToyHistory } from '../../support/members/toy-deliveries.ts';
 

@@ -1,7 +1,7 @@
 import { createPublicKey, verify } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import { Instant } from '../../../src/core/names.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { appendReceipt, readDeliveredState } from '../../../src/vault/members/deliveries.ts';
 import { readMember, updateMember } from '../../../src/vault/members/members.ts';
 import { appendReadBack, loadNewestReadBack, type ReadBackResult } from '../../../src/vault/members/read-backs.ts';

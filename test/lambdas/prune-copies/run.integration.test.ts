@@ -12,7 +12,7 @@ import { toSlot } from '../../../src/core/time/schedule.ts';
 import { recordCopyDrill } from '../../../src/vault/copies/copy-drills.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { openOwnRemovalLog } from '../../../src/vault/sets/removals.ts';

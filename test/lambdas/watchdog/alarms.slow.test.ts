@@ -3,9 +3,9 @@ import { run as failRun } from '../../../lambdas/fail-run/run.ts';
 import { awsAlarms, getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
 import { ComponentName, Fence } from '../../../src/core/names.ts';
 import { buildCommitmentsNote } from '../../../src/core/sets/commitments.ts';
-import { putSigned } from '../../../src/vault/documents.ts';
-import { getManifestKey } from '../../../src/vault/layout.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { getManifestKey } from '../../../src/vault/layout/layout.ts';
+import { putSigned } from '../../../src/vault/logs/documents.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
 import { openRetentionLog, recordScheduledPolicy } from '../../../src/vault/policy/state.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
 import {

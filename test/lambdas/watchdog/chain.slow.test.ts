@@ -1,8 +1,8 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../../lib/backup-stacks.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { createBackupStacks } from '../../../lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';

@@ -4,7 +4,7 @@ import { run } from '../../../lambdas/watchdog/run.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName, NodeName } from '../../../src/core/names.ts';
 import { recordAudit } from '../../../src/vault/audit/schedule.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { VersionedVault } from '../../fakes/versioned-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { createParts } from '../../../lib/stacks/parts.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { ACCOUNT, REGION } from '../../support/iam.ts';
 

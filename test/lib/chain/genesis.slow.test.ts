@@ -9,7 +9,7 @@ import { App, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { ensureStepBundleFolder } from '../../../lib/bundle-step.ts';
 import { ChainBackup, chainsOf, LedgerBackup } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';

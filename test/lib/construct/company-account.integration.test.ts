@@ -13,9 +13,9 @@ import { DatabaseInstance, DatabaseInstanceEngine, type DatabaseInstanceProps } 
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { Ledgerhold } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { TrialStack } from '../../../lib/trial/stack.ts';
-import { generateAgeIdentity } from '../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { flattenIntrinsics, listStatements } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };

@@ -6,7 +6,7 @@ import { App, Aspects, PermissionsBoundary as NamedBoundary, Stack, type StackPr
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { CfnRole, ManagedPolicy, PermissionsBoundary, PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { Ledgerhold, type LedgerholdProps, MemberBucket } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { flattenIntrinsics } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };

@@ -8,7 +8,7 @@ import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { Ledgerhold } from '../../../lib/cdk.ts';
 import type { PositionsProps } from '../../../lib/props.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-logins-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

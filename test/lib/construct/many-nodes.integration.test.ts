@@ -6,8 +6,8 @@ import { App, Duration, Stack } from 'aws-cdk-lib';
 import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Ledgerhold } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { generateAgeIdentity } from '../../../src/io/age.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { flattenIntrinsics } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '111111111111', region: 'eu-central-1' };

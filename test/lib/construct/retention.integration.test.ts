@@ -9,7 +9,7 @@ import { DatabaseCluster, DatabaseInstance, DatabaseInstanceEngine } from 'aws-c
 import { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
 import { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
 import { Ledgerhold } from '../../../lib/cdk.ts';
-import { StepLambda, UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { RELEASE_RECEIVED } from '../../../src/core/sets/hold.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-retention-'));

@@ -12,10 +12,10 @@ import { Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { Ledgerhold, type LedgerholdProps } from '../../../lib/cdk.ts';
 import { applyAdoptedVault } from '../../../lib/construct/adopted-vault.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { moveToSecondAccount } from '../../../src/config/aws/second-account.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
-import { getNewVaultAlias } from '../../../src/core/deployed-names.ts';
+import { getNewVaultAlias } from '../../../src/core/aws/deployed-names.ts';
 import { flattenIntrinsics } from '../../support/second-vault-stacks.ts';
 
 const env = { account: '222222222222', region: 'eu-west-1' };

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { Template } from 'aws-cdk-lib/assertions';
-import { buildBackupProps } from '../../../lib/backup-props.ts';
+import { buildBackupProps } from '../../../lib/stacks/backup-props.ts';
 import { Config } from '../../../src/config/schema.ts';
-import { getSecondAccountCopyRoleName, getSnapshotSharingRoleName } from '../../../src/core/deployed-names.ts';
+import { getSecondAccountCopyRoleName, getSnapshotSharingRoleName } from '../../../src/core/aws/deployed-names.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import {
   BASE_CONFIG,

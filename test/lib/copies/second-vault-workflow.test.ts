@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { copySnapshots } from '../../../lambdas/copy-snapshots/contract.ts';
 import { copyVault } from '../../../lambdas/copy-vault/contract.ts';
+import { SnapshotNotCopied, UncopiedSnapshot } from '../../../src/core/copies/copies.ts';
 import { Instant } from '../../../src/core/names.ts';
-import { SnapshotNotCopied, UncopiedSnapshot } from '../../../src/core/snapshots/copies.ts';
 import { RdsUnavailable } from '../../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';

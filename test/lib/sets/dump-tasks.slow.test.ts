@@ -6,15 +6,15 @@ import { App, Stack, Validations } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
-import { getRecordedGrants } from '../../../lib/grants.ts';
-import { allowDecryptingSecrets } from '../../../lib/secret-keys.ts';
+import { getRecordedGrants } from '../../../lib/permissions/grants.ts';
+import { allowDecryptingSecrets } from '../../../lib/permissions/secret-keys.ts';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
-import { getCaptureSources, getFargateNodes } from '../../../src/config/capture-sources.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { getCaptureSources, getFargateNodes } from '../../../src/config/aws/capture-sources.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
+import { getBackupNodes } from '../../../src/config/sets/backup-nodes.ts';
+import { CaptureSources, DumpPlacements } from '../../../src/core/aws/capture-sources.ts';
 import { NetworkName } from '../../../src/core/names.ts';
-import { CaptureSources, DumpPlacements } from '../../../src/core/snapshots/capture-sources.ts';
 
 const SECRET = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:participant-AbCdEf';
 const PLACE = `

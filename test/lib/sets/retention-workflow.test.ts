@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { listNodes } from '../../../lambdas/list-nodes/contract.ts';
 import { retainNode } from '../../../lambdas/retain-node/contract.ts';
-import { KmsUnavailable } from '../../../src/core/kms.ts';
+import { KmsUnavailable } from '../../../src/core/aws/kms.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';

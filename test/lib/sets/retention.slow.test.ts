@@ -3,8 +3,8 @@ import aslValidator from 'asl-validator';
 import { App, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
-import { extractDefinitionWithStepNames } from '../../../lib/workflow-definition.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 

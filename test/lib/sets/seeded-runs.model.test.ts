@@ -5,7 +5,7 @@ import { Run } from '../../../src/core/sets/run.ts';
 import { createBackupSteps } from '../../../src/features/backup/runtime/backup.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
 import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { createSeededRandom } from '../../support/seeded-random.ts';
 import { listSeeds } from '../../support/seeds.ts';

@@ -8,7 +8,7 @@ import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { DatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import { UPGRADING_NODES, UpgradingNodes } from '../../../lambdas/claim-slot/contract.ts';
 import { Ledgerhold } from '../../../lib/cdk.ts';
-import { UNBUNDLED } from '../../../lib/step-lambda.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-upgrading-'));
 afterAll(() => rmSync(outdir, { recursive: true }));

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import type { Member } from '../../../src/core/members/members.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { createFolderDestination } from '../../../src/local/members/folder-destination.ts';
 import { SealedFiles } from '../../../src/local/members/sealed-files.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';

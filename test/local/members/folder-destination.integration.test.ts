@@ -6,7 +6,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { Destination } from '../../../src/core/members/delivery.ts';
 import { getMemberPrefix } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import {
   createFolderDestination,
   type FolderOptions,

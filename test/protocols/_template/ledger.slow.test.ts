@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';

@@ -2,13 +2,13 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { templateOrdering } from '../../../src/protocols/_template/ordering.ts';
 import type { TemplateNode } from '../../../src/protocols/_template/schema.ts';
-import type { SetLedger } from '../../../src/protocols/ledger.ts';
-import { defineSetNodeSchema, OptionalComponents } from '../../../src/protocols/node-schema.ts';
-import { ServiceUrl } from '../../../src/protocols/values.ts';
+import type { SetLedger } from '../../../src/protocols/contracts/ledger.ts';
+import { defineSetNodeSchema, OptionalComponents } from '../../../src/protocols/schema/node-schema.ts';
+import { ServiceUrl } from '../../../src/protocols/schema/values.ts';
 import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 

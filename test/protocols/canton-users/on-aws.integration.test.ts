@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
+import { CaptureSource } from '../../../src/core/aws/capture-sources.ts';
 import type { Artifact } from '../../../src/core/sets/receipts.ts';
-import { CaptureSource } from '../../../src/core/snapshots/capture-sources.ts';
-import { createGuardedHttp } from '../../../src/io/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
 import {
   cantonUsersOnAws,
   explainUsersNotOnAws,

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { MAX_BLOCK_LIST_ITEMS, MAX_BLOCK_SEALS } from '../../../src/core/input-limits.ts';
+import { MAX_BLOCK_LIST_ITEMS, MAX_BLOCK_SEALS } from '../../../src/core/parsing/input-limits.ts';
 import { createKeccak256 } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { readItemOffsets } from '../../../src/protocols/ethereum/blocks/rlp.ts';
 import { encodeRlp } from '../../../src/protocols/ethereum/blocks/rlp-write.ts';

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/findings.ts';
+import { Assessment } from '../../../src/core/checks/findings.ts';
 import { readAllCopies, readCopies } from '../../../src/protocols/multichain/health/copies.ts';
 import { OUTSIDE_PARTS } from '../../../src/protocols/multichain/multichain.ts';
 import { createWalletRpc } from '../../../src/protocols/multichain/rpc.ts';

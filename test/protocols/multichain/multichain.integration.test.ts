@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { buildBackupProps } from '../../../lib/backup-props.ts';
-import { getCaptureSources } from '../../../src/config/capture-sources.ts';
+import { buildBackupProps } from '../../../lib/stacks/backup-props.ts';
+import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
 import { Config } from '../../../src/config/schema.ts';
 import { multichainLedger } from '../../../src/protocols/multichain/ledger.ts';
 import { multichain } from '../../../src/protocols/multichain/multichain.ts';

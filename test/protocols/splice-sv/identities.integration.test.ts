@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { LedgerholdError } from '../../../src/core/errors.ts';
-import { createGuardedHttp } from '../../../src/io/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
-import type { FetchPorts } from '../../../src/protocols/fetched.ts';
+import { createGuardedHttp } from '../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
+import type { FetchPorts } from '../../../src/protocols/contracts/fetched.ts';
 import {
   captureSvIdentities,
   fetchSvIdentities,

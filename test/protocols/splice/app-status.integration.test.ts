@@ -7,7 +7,7 @@ import type { RunState } from '../../../src/features/restore/contracts/recovery.
 import type { RecoveredNode } from '../../../src/features/restore/deployment/node.ts';
 import { buildReadinessStep } from '../../../src/features/restore/ledgers/canton/splice-app.ts';
 import { requireAlive } from '../../../src/features/restore/steps/running.ts';
-import { createHttpCalls } from '../../../src/features/shared/ledger-ports.ts';
+import { createHttpCalls } from '../../../src/features/shared/ledgers/ledger-ports.ts';
 import { fetchAppStatus } from '../../../src/protocols/splice/app-status.ts';
 import { loadTestContext } from '../../support/context.ts';
 import { serve } from '../../support/loopback.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { hasKeysInDump } from '../../../src/config/aws/watched-nodes.ts';
-import type { DatabaseReader } from '../../../src/core/probe.ts';
+import type { DatabaseReader } from '../../../src/core/aws/probe.ts';
 import { getIdentitiesState, IN_DUMP } from '../../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import { IN_DATABASE, preferDump } from '../../../src/features/setup/discover/validator.ts';

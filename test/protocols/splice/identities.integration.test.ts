@@ -1,9 +1,9 @@
 import type { RequestListener } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
 import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { createGuardedHttp, type HttpSettings } from '../../../src/io/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { createGuardedHttp, type HttpSettings } from '../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
 import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { createGuardedHttp } from '../../../src/io/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
 import { describeSynchronizerChange, fetchScanFacts } from '../../../src/protocols/splice/scan.ts';
 import { serve } from '../../support/loopback.ts';
 

@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { Assessment } from '../../../src/core/findings.ts';
+import { Assessment } from '../../../src/core/checks/findings.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { pollUntilDefined } from '../../support/processes.ts';

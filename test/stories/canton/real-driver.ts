@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { quoteShellArg } from '../../../src/core/shell-quote.ts';
+import { quoteShellArg } from '../../../src/core/text/shell-quote.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { DAR, type DATABASES, type Driver } from './driver.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { quoteShellArg } from '../../../src/core/shell-quote.ts';
+import { quoteShellArg } from '../../../src/core/text/shell-quote.ts';
 import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { readFixture } from '../../support/fixtures.ts';

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 import { recover, type Operator as Steps } from '../../support/restore/recover.ts';
 

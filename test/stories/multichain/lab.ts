@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from '@jest/globals';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { type CliResult } from '../../support/cli/cli.ts';
 import { type Operator, recover } from '../../support/restore/recover.ts';
 import { CHAIN, type CommandResult, type Driver, locateFolder, type Machine } from './driver.ts';

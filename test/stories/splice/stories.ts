@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { splitShellWords } from '../../../src/io/postgres/shell-words.ts';
+import { splitShellWords } from '../../../src/io/process/shell-words.ts';
 import { RecoverJson } from '../../../src/protocols/splice/disaster/json.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { pollUntilDefined } from '../../support/processes.ts';

@@ -1,11 +1,11 @@
 import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
 import { run as runWatchdog } from '../../../lambdas/watchdog/run.ts';
+import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
 import { toEnabledWatchedNodes } from '../../../src/config/aws/watched-nodes.ts';
-import { getBackupNodes } from '../../../src/config/backup-nodes.ts';
-import { getCaptureSources } from '../../../src/config/capture-sources.ts';
+import { getBackupNodes } from '../../../src/config/sets/backup-nodes.ts';
 import { type Run, RunRequest } from '../../../src/core/sets/run.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
-import { createDirectReader } from '../../../src/protocols/database-reader.ts';
+import { createDirectReader } from '../../../src/protocols/readers/database-reader.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';

@@ -1,5 +1,5 @@
 import { ALARMS, type AlarmName } from '../../../src/core/alarms/alarms.ts';
-import type { Assessment, HealthFinding } from '../../../src/core/findings.ts';
+import type { Assessment, HealthFinding } from '../../../src/core/checks/findings.ts';
 
 export function toTestAssessment(
   problems: readonly Pick<HealthFinding, 'id' | 'subject' | 'alarm'>[] = [],

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe } from '@jest/globals';
-import { createGuardedHttp } from '../../../src/io/http.ts';
-import { createJsonRpcClient } from '../../../src/io/json-rpc.ts';
+import { createGuardedHttp } from '../../../src/io/http/http.ts';
+import { createJsonRpcClient } from '../../../src/io/http/json-rpc.ts';
 import { startProgram } from '../../../src/io/process/program.ts';
 import {
   reserveFreePorts,

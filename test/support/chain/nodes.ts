@@ -1,5 +1,5 @@
-import { createGuardedHttp } from '../../../src/io/http.ts';
-import { createOriginAllowlist } from '../../../src/io/http-guard.ts';
+import { createGuardedHttp } from '../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
 import {
   type ChainNode,
   type ChainNodeSettings,

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import type { OAuthServer } from '../../../src/cli/demo/network/oauth-server.ts';
 import type { DemoParticipant } from '../../../src/cli/demo/network/participant.ts';
 import type { ValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
-import { generateAgeIdentity } from '../../../src/io/age.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { type DemoNetwork, startPostgresDemoNetwork } from '../sets/demo-network.ts';
 import { type CliOptions, runCli } from './cli.ts';
 

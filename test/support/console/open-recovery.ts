@@ -2,7 +2,7 @@ import { toInstant } from '../../../src/core/names.ts';
 import { noteOpenStep, noteSteps } from '../../../src/core/restore/open-step.ts';
 import type { RunRecord } from '../../../src/core/restore/run-record.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
 import { NETWORK } from '../growth/long-histories.ts';
 import type { ToyVault } from './toy-vault.ts';
 

@@ -1,9 +1,9 @@
 /** Plain data for the decision. The mutation tests load this for each mutant, so it imports little. */
 
+import type { BackupCopy } from '../../../src/core/copies/copy-retention.ts';
 import { type Decision, decideBackups } from '../../../src/core/decision/decide.ts';
 import type { Backup, LedgerFacts, NodeFacts } from '../../../src/core/decision/facts.ts';
 import type { KeepReason } from '../../../src/core/decision/keep-reasons.ts';
-import type { BackupCopy } from '../../../src/core/snapshots/copy-retention.ts';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 
 /** Day 1 is Thursday, 1 January 2026. */

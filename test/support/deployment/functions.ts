@@ -1,5 +1,5 @@
 import type { App } from 'aws-cdk-lib';
-import { StepLambda } from '../../../lib/step-lambda.ts';
+import { StepLambda } from '../../../lib/steps/step-lambda.ts';
 import { type AnyStep, toCamelCase } from '../../../src/core/step.ts';
 import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Properties, Resource } from './resources.ts';

@@ -6,8 +6,8 @@ import {
   getChainMachineName,
   getDeliveryDispatchMachineName,
   getMemberDeliveryMachineName,
-} from '../../../src/core/deployed-names.ts';
-import { buildStateMachineArn } from '../../../src/core/executions.ts';
+} from '../../../src/core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '../../../src/core/aws/executions.ts';
 import type { MemberAction } from '../../../src/core/members/members.ts';
 import { buildMemberBucketPolicy } from '../../../src/core/members/policy.ts';
 import { getMemberPrefix, NetworkName } from '../../../src/core/names.ts';

@@ -7,10 +7,10 @@ import {
   DescribeDBSnapshotsCommand,
   RDSClient,
 } from '@aws-sdk/client-rds';
-import { tryResolveKeyAliasToArn } from '../../../src/aws/key-states.ts';
+import { tryResolveKeyAliasToArn } from '../../../src/aws/kms/key-states.ts';
 import { fetchSnapshotFacts, toRdsTags } from '../../../src/aws/snapshots/describe.ts';
-import { getSecondVaultKeyAlias } from '../../../src/core/deployed-names.ts';
-import { buildCopyTags } from '../../../src/core/snapshots/copies.ts';
+import { getSecondVaultKeyAlias } from '../../../src/core/aws/deployed-names.ts';
+import { buildCopyTags } from '../../../src/core/copies/copies.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';

@@ -6,15 +6,20 @@ import type { Reading } from '../../../src/core/sets/positions.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault, VaultJanitor } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { putDocumentIfAbsent, putSigned } from '../../../src/vault/documents.ts';
-import { recordResults } from '../../../src/vault/evidence.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
-import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
-import { claimSlotLease, endLeaseIfHeld } from '../../../src/vault/leases.ts';
-import { HISTORY } from '../../../src/vault/manifest-log.ts';
-import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
+import {
+  getAgreementKey,
+  getChainFileKey,
+  getChainManifestKey,
+  getRecordKey,
+} from '../../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent, putSigned } from '../../../src/vault/logs/documents.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
+import { HISTORY } from '../../../src/vault/logs/manifest-log.ts';
+import { storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
+import { recordResults } from '../../../src/vault/records/evidence.ts';
+import { claimSlotLease, endLeaseIfHeld } from '../../../src/vault/records/leases.ts';
 import type { ToyChain } from '../chain/toy-chain.ts';
 import { buildReading, buildToyRun, createToySteps, type Keys } from '../sets/toy-sets.ts';
 

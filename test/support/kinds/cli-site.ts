@@ -1,6 +1,6 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import * as z from 'zod';
-import { Assessment } from '../../../src/core/findings.ts';
+import { Assessment } from '../../../src/core/checks/findings.ts';
 import { parseSetSeq } from '../../../src/core/names.ts';
 import { PruneJson } from '../../../src/features/prune/prune.ts';
 import type { KindSite, Sabotage } from '../../conformance/behaves-like-a-backup-kind.ts';

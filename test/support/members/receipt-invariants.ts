@@ -1,6 +1,6 @@
 import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getSignatureKey } from '../../../src/vault/layout.ts';
+import { getSignatureKey } from '../../../src/vault/layout/layout.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import type { DeliveryModel } from './delivery-model.ts';
 import { sharedToySigner } from './toy-deliveries.ts';

@@ -3,11 +3,16 @@ import type { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.t
 import { NetworkName, type Sha256 } from '../../../src/core/names.ts';
 import type { Signer } from '../../../src/core/ports.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
-import { putDocumentIfAbsent, putSigned } from '../../../src/vault/documents.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
-import { getAgreementKey, getChainFileKey, getChainManifestKey, getRecordKey } from '../../../src/vault/layout.ts';
-import { endorseKey, storeSignerPublicKey } from '../../../src/vault/trust.ts';
+import { computeKeyFingerprint } from '../../../src/io/crypto/signatures.ts';
+import {
+  getAgreementKey,
+  getChainFileKey,
+  getChainManifestKey,
+  getRecordKey,
+} from '../../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent, putSigned } from '../../../src/vault/logs/documents.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
+import { endorseKey, storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
 
 /** A signer with a new in-memory key. */
 export function createToySigner(): Signer {

@@ -1,12 +1,12 @@
 import type { MemberAction } from '../../../src/core/members/members.ts';
 import { Instant, NetworkName, NodeName } from '../../../src/core/names.ts';
-import type { Control, Report, ReportPolicy } from '../../../src/core/report/report.ts';
+import type { Control, Report, ReportPolicy } from '../../../src/core/reports/report.ts';
 import type { DrillRecord } from '../../../src/core/sets/drill.ts';
 import type { Captured, Encoding } from '../../../src/core/sets/receipts.ts';
 import type { Run } from '../../../src/core/sets/run.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
 import { readMembers, updateMember } from '../../../src/vault/members/members.ts';
 import { buildVaultReport, type ReportOptions } from '../../../src/vault/reports/build.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';

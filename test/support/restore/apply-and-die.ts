@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { RestorePlan } from '../../../src/core/restore/plan.ts';
 import { restorePlannedDatabases } from '../../../src/features/restore/kinds/dump/load/restore.ts';
-import { createAgeDecryption } from '../../../src/io/age.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createAgeDecryption } from '../../../src/io/crypto/age.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 
 /** The input of this program, on stdin. It applies the plan, and kills itself at the given step. */

@@ -8,7 +8,7 @@ import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../..
 import type { RdsTarget } from '../../../src/core/restore/rds.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import type { ApplyRequest } from '../../../src/features/restore/contracts/target.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { FakeDatabaseServer } from '../../fakes/database-server.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { mockSource, replaceExports } from './replace-exports.ts';

@@ -18,7 +18,7 @@ import {
   runRecovery,
 } from '../../../src/features/restore/run/run.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../src/vault/sets/backup-guard.ts';

@@ -1,4 +1,4 @@
-import { ProbeUnavailable } from '../../../src/core/probe.ts';
+import { ProbeUnavailable } from '../../../src/core/aws/probe.ts';
 import type { WorkflowReport } from '../../../src/core/restore/workflow.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import type { runSteps } from '../../../src/features/restore/loop/loop.ts';

@@ -8,10 +8,10 @@ import { buildRestorePlan, type RestorePlan } from '../../../src/core/restore/pl
 import type { Vault } from '../../../src/core/vault.ts';
 import type { ApplyOptions } from '../../../src/features/restore/kinds/dump/load/restore.ts';
 import { formatServerAddress } from '../../../src/features/restore/shared/server-address.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/age.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
 import { loadCheckedSet } from '../../../src/vault/verify/verified-set.ts';

@@ -13,7 +13,7 @@ import { restoreDatabase } from '../../../src/features/lightning/use-cases/resto
 import { PLUGIN_LINE } from '../../../src/features/lightning/use-cases/setup.ts';
 import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { createMemoryCommands, type RecoveryCommands, type World } from './disturbances.ts';
 import { createWalletRun } from './wallet-backup.ts';

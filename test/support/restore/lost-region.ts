@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createRdsCopier } from '../../../src/aws/snapshots/copier.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { createFolderVault } from '../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
 import { type PendingCopy, readPendingCopy, writeSnapshotCopyRecord } from '../../../src/vault/copies/pending-copy.ts';

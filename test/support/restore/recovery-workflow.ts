@@ -1,5 +1,5 @@
-import { createDeploymentExecutionsClient } from '../../../src/aws/executions.ts';
-import { getRecoveryMachineName } from '../../../src/core/deployed-names.ts';
+import { createDeploymentExecutionsClient } from '../../../src/aws/deployment/executions.ts';
+import { getRecoveryMachineName } from '../../../src/core/aws/deployed-names.ts';
 import type { Clock } from '../../../src/core/ports.ts';
 import { advanceRecovery, type WorkflowReport } from '../../../src/core/restore/workflow.ts';
 import { parseStepInput, parseStepOutput } from '../../../src/core/step.ts';

@@ -7,7 +7,7 @@ import { buildRecovery } from '../../../src/features/restore/plan/build-recovery
 import { loadPlan } from '../../../src/features/restore/run/plans.ts';
 import { planBestRoute } from '../../../src/features/restore/run/route.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
-import { generateSigningKeyFile } from '../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { loadTestContext } from '../context.ts';
 
 /** One backup and its plan, which many worlds share. */

@@ -11,8 +11,8 @@ import type { Invariant, Reading } from '../../../src/core/sets/positions.ts';
 import { Captured, CaptureFailed } from '../../../src/core/sets/receipts.ts';
 import { normalizeRunRequest, Run } from '../../../src/core/sets/run.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { computeKeyFingerprint } from '../../../src/io/crypto/signatures.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { storeAbsentIdentitiesMarker } from '../../../src/vault/sets/absent-identities.ts';
 

@@ -1,5 +1,5 @@
+import { judgeKey } from '../../../src/core/checks/confirmations.ts';
 import { addResults } from '../../../src/core/evidence/add-results.ts';
-import { judgeKey } from '../../../src/core/evidence/confirmations.ts';
 import { toRestoreResults } from '../../../src/core/evidence/drill-results.ts';
 import { chooseBackupNeed, isExtraBackup } from '../../../src/core/sets/extra-backup.ts';
 import { findStandstill } from '../../../src/core/sets/ledger-time.ts';
@@ -10,11 +10,11 @@ import { createSnapshotExistenceVerifier } from '../../../src/features/verify/sn
 import { withTimeLimit } from '../../../src/io/async/time-limit.ts';
 import { getLossSeconds } from '../../../src/vault/checks/inspect.ts';
 import { addWaits } from '../../../src/vault/checks/waits.ts';
+import { verifySize } from '../../../src/vault/files/verify-files.ts';
 import { compareLog } from '../../../src/vault/members/compare-logs.ts';
 import { detectSignedManifestOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';
-import { acceptOpenRollbacks, recordRollbacks } from '../../../src/vault/rollbacks.ts';
 import { readHolders } from '../../../src/vault/sets/holds.ts';
-import { verifySize } from '../../../src/vault/verify-files.ts';
+import { acceptOpenRollbacks, recordRollbacks } from '../../../src/vault/sets/rollbacks.ts';
 import { replaceFunction } from './replace-function.ts';
 
 /** Bugs that the simulation must catch. Each function injects one, and returns a function that removes it. */

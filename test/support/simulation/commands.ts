@@ -1,5 +1,5 @@
+import type { Assessment } from '../../../src/core/checks/findings.ts';
 import { LedgerholdError } from '../../../src/core/errors.ts';
-import type { Assessment } from '../../../src/core/findings.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { type Context, createContext } from '../../../src/features/shared/context.ts';
 import { loadConfig } from './config.ts';

@@ -3,7 +3,7 @@ import { keepIfWantedWhole } from '../../../src/core/decision/rules/damage.ts';
 import { keepNewestTested } from '../../../src/core/decision/rules/last-good.ts';
 import { keepWhileFirstVaultDoes } from '../../../src/core/decision/rules/needed.ts';
 import { isReliable } from '../../../src/core/decision/view.ts';
-import { takeNodeInventory } from '../../../src/features/shared/inventory.ts';
+import { takeNodeInventory } from '../../../src/features/shared/inventory/inventory.ts';
 import { toReadableSet } from '../../../src/features/status/sets/list.ts';
 import { recordAudit } from '../../../src/vault/audit/schedule.ts';
 import { toHistoryBackup } from '../../../src/vault/history/backups.ts';

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
+import { buildSnapshotId } from '../../../src/core/aws/deployed-names.ts';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
-import { buildSnapshotId } from '../../../src/core/deployed-names.ts';
 import { toInstant } from '../../../src/core/names.ts';
 import type { CaptureOrder, Encryption } from '../../../src/core/ports.ts';
 import { buildEncryptionNote } from '../../../src/core/rotation/node-keys.ts';
@@ -15,14 +15,14 @@ import { type DatedDump, loadDumpFiles } from '../../../src/features/backup/impo
 import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
 import { readCurrentPosition } from '../../../src/features/restore/survey/parts.ts';
 import { createReceivers } from '../../../src/features/serve/notifications/receivers.ts';
-import { createSnapshotLister } from '../../../src/features/shared/inventory.ts';
-import { openRdsJanitor } from '../../../src/features/shared/node-snapshots.ts';
+import { createSnapshotLister } from '../../../src/features/shared/inventory/inventory.ts';
+import { openRdsJanitor } from '../../../src/features/shared/inventory/node-snapshots.ts';
 import { openStore, openVault, openVaultToFill } from '../../../src/features/shared/vaults.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { noEncryption } from '../../../src/io/no-encryption.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { noEncryption } from '../../../src/io/crypto/no-encryption.ts';
 import { PgBackRestFailed, runPgBackRest } from '../../../src/io/postgres/wal/repository.ts';
 import { verifyRepository } from '../../../src/io/postgres/wal/verify.ts';
-import { storeArtifact } from '../../../src/vault/artifact.ts';
+import { storeArtifact } from '../../../src/vault/transfer/artifact.ts';
 import { NETWORK } from './config.ts';
 import { type InventorySimulation, STANZA } from './inventory.ts';
 import { replaceFunction } from './replace-function.ts';

@@ -1,9 +1,9 @@
 /** Asks each reader, and compares its answer with the truth. A reader may always say "not checked" in trouble. */
 
-import type { Report } from '../../../src/core/report/report.ts';
+import type { Report } from '../../../src/core/reports/report.ts';
 import { holdBackup, releaseHolds } from '../../../src/features/prune/hold.ts';
 import { pruneBackups } from '../../../src/features/prune/prune.ts';
-import { buildReport } from '../../../src/features/report/report.ts';
+import { buildReport } from '../../../src/features/reports/report.ts';
 import { type Context, createContext } from '../../../src/features/shared/context.ts';
 import { readLedgerHistory } from '../../../src/features/status/history/ledger.ts';
 import { isDataGone, type ListedSet, listVaultSets } from '../../../src/features/status/sets/list.ts';

@@ -1,4 +1,4 @@
-import type { HealthFinding } from '../../../src/core/findings.ts';
+import type { HealthFinding } from '../../../src/core/checks/findings.ts';
 import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
 import { backUpNode } from '../../../src/features/backup/back-up-node.ts';
 import { addCheckedMember } from '../../../src/features/members/add.ts';
@@ -11,9 +11,9 @@ import { acceptRollback } from '../../../src/features/restore/records/accept-rol
 import { openSigner } from '../../../src/features/shared/config.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import { verifyBackups } from '../../../src/features/verify/verify-backups.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { getRestoreKey } from '../../../src/vault/layout.ts';
-import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { getRestoreKey } from '../../../src/vault/layout/layout.ts';
+import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
 import { describeFailure, hasSucceeded, runCommand } from './commands.ts';
 import { getComponent, INTERVAL, NETWORK } from './config.ts';
 import { chooseBackupToRestore, watchGoodCopies } from './oracles.ts';

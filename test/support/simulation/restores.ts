@@ -7,10 +7,14 @@ import {
   generateAgeIdentity,
   listAgeRecipients,
   WrongIdentity,
-} from '../../../src/io/age.ts';
+} from '../../../src/io/crypto/age.ts';
 import { createRestoreRejectedError } from '../../../src/io/postgres/failures.ts';
-import { readTextFile } from '../../../src/io/text-file.ts';
-import { isOtherProcessTesting, removeAbandonedTestFolders, withTestFolder } from '../../../src/local/test-folder.ts';
+import { readTextFile } from '../../../src/io/system/text-file.ts';
+import {
+  isOtherProcessTesting,
+  removeAbandonedTestFolders,
+  withTestFolder,
+} from '../../../src/local/disk/test-folder.ts';
 import { pause } from '../../../src/local/timers.ts';
 import { collect } from '../bytes.ts';
 import { replaceFunction } from './replace-function.ts';

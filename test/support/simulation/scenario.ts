@@ -1,5 +1,5 @@
+import type { Assessment } from '../../../src/core/checks/findings.ts';
 import { LedgerholdError } from '../../../src/core/errors.ts';
-import type { Assessment } from '../../../src/core/findings.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import { readStatus } from './commands.ts';
 import { INTERVAL } from './config.ts';

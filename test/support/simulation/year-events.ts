@@ -3,9 +3,9 @@ import { getIdentitiesState } from '../../../src/core/sets/absent-identities.ts'
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import { announceMaintenance, endMaintenance } from '../../../src/features/backup/maintenance.ts';
 import { runDrill } from '../../../src/features/restore/drill/run-drill.ts';
-import { rehearseOnNewMachine } from '../../../src/features/shared/rehearsal.ts';
-import { HostUnreachable } from '../../../src/io/http-errors.ts';
-import { CredentialsRefused } from '../../../src/io/oauth.ts';
+import { rehearseOnNewMachine } from '../../../src/features/shared/requests/rehearsal.ts';
+import { HostUnreachable } from '../../../src/io/http/http-errors.ts';
+import { CredentialsRefused } from '../../../src/io/http/oauth.ts';
 import { DatabaseUnavailable, DumpGaveWay, WrongPassword } from '../../../src/io/postgres/errors.ts';
 import { KeysNotGivenOut } from '../../../src/protocols/splice/identities-errors.ts';
 import { INTERVAL } from './config.ts';

@@ -1,11 +1,11 @@
 import { ScheduledNode } from '../../../lambdas/start-missing-backups/contract.ts';
 import { run as startMissingBackups } from '../../../lambdas/start-missing-backups/run.ts';
 import { run as runWatchdog } from '../../../lambdas/watchdog/run.ts';
-import { getIntervalSeconds } from '../../../src/config/every.ts';
+import { getIntervalSeconds } from '../../../src/config/sets/every.ts';
 import { ALARMS, awsAlarms, getCloudWatchAlarmRule, RPO_FACTOR } from '../../../src/core/alarms/alarms.ts';
+import type { HealthFinding } from '../../../src/core/checks/findings.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { ignoreError, LedgerholdError } from '../../../src/core/errors.ts';
-import type { HealthFinding } from '../../../src/core/findings.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Journal } from '../../../src/core/ports.ts';
 import { Run } from '../../../src/core/sets/run.ts';
@@ -24,7 +24,7 @@ import {
 import { buildBackupRunInput, prepareSetNode } from '../../../src/features/shared/nodes.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { recordAudit } from '../../../src/vault/audit/schedule.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { createSimulatedContext } from './commands.ts';
 import { INTERVAL, NETWORK } from './config.ts';
 import { HOUR, MINUTE, VALIDATOR } from './simulation.ts';

@@ -13,12 +13,12 @@ import { queryLiveInventories } from '../../../src/features/restore/survey/inven
 import { readCurrentPosition } from '../../../src/features/restore/survey/parts.ts';
 import { NotificationRefused } from '../../../src/features/serve/alarm-board.ts';
 import { createReceivers } from '../../../src/features/serve/notifications/receivers.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { computeKeyFingerprint } from '../../../src/io/signatures.ts';
-import { createKeyFileSigner } from '../../../src/local/key-file-signer.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { computeKeyFingerprint } from '../../../src/io/crypto/signatures.ts';
+import { createKeyFileSigner } from '../../../src/local/keys/key-file-signer.ts';
 import { fetchAppStatus } from '../../../src/protocols/splice/app-status.ts';
 import { fetchIdentities } from '../../../src/protocols/splice/identities.ts';
-import { storeArtifact } from '../../../src/vault/artifact.ts';
+import { storeArtifact } from '../../../src/vault/transfer/artifact.ts';
 import { generateKeys } from '../sets/toy-sets.ts';
 import { replaceFunction } from './replace-function.ts';
 import type { ToyDump } from './restores.ts';

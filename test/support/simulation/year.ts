@@ -1,5 +1,5 @@
 import type { AlarmLevel } from '../../../src/core/alarms/alarms.ts';
-import type { HealthFinding } from '../../../src/core/findings.ts';
+import type { HealthFinding } from '../../../src/core/checks/findings.ts';
 import { serveOnce, serveUntilAborted } from '../../../src/features/serve/serve.ts';
 import { createSimulatedContext, readStatus } from './commands.ts';
 import { buildNode, NETWORK, parseSimulatedConfig } from './config.ts';

@@ -6,7 +6,7 @@ import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
 import { carryOverForks } from '../../../src/vault/catch-up/carry-over.ts';
 import { type CatchUpPlan, planCatchUp } from '../../../src/vault/catch-up/plan.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { OWNER } from '../../fakes/aws/s3-memory.ts';

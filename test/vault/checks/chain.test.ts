@@ -4,7 +4,7 @@ import { readValidHistory } from '../../../src/features/restore/ledgers/chain/va
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { readChainState } from '../../../src/vault/chain/state.ts';
 import { readChainBackups } from '../../../src/vault/checks/chain.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';

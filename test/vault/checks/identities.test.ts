@@ -7,8 +7,8 @@ import type { Reading } from '../../../src/core/sets/positions.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { identitiesCheck } from '../../../src/vault/checks/identities.ts';
 import type { Inspector } from '../../../src/vault/checks/inspect.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun, createToySteps, generateKeys, toyProtocol, whole } from '../../support/sets/toy-sets.ts';
 

@@ -5,7 +5,7 @@ import { getProtocol } from '../../../src/protocols/registry.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import { restorableCheck } from '../../../src/vault/checks/node-checks.ts';
 import type { CheckedNode, VaultCheckPorts } from '../../../src/vault/checks/ports.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildReading, generateKeys, runToyBackup } from '../../support/sets/toy-sets.ts';
 

@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { NodeName } from '../../../src/core/names.ts';
+import { listFolders } from '../../../src/core/storage/vault-folders.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { StoredObject } from '../../../src/core/vault.ts';
-import { listFolders } from '../../../src/core/vault-folders.ts';
 import { CopyRefused, copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';
+import { toLog } from '../../../src/vault/logs/numbered.ts';
 import { VaultOutdated } from '../../../src/vault/members/compare-logs.ts';
-import { toLog } from '../../../src/vault/numbered.ts';
 import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';

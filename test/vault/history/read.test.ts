@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { assessHistory } from '../../../src/core/history/gaps.ts';
-import { requireSetBySelector } from '../../../src/vault/manifests.ts';
+import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { createPruningNode, DAY_MS } from '../../support/history/node.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
 import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import type { Member } from '../../../src/core/members/members.ts';
-import { sha256 } from '../../../src/io/digest.ts';
-import { NotADocument, putSigned } from '../../../src/vault/documents.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { NotADocument, putSigned } from '../../../src/vault/logs/documents.ts';
 import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { type DeliverPorts } from '../../../src/vault/members/deliver.ts';
 import { readMember } from '../../../src/vault/members/members.ts';

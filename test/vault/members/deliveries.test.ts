@@ -3,13 +3,14 @@ import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import type { Delivered } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
 import type { Signer } from '../../../src/core/ports.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import {
   getDeliveryReceiptKey,
   getPublicKeyObjectKey,
   getReadBackKey,
   getSignatureKey,
-} from '../../../src/vault/layout.ts';
+} from '../../../src/vault/layout/layout.ts';
+import { storeSignerPublicKey } from '../../../src/vault/logs/trust.ts';
 import {
   appendReceipt,
   readCurrentRegistrationReceipts,
@@ -17,7 +18,6 @@ import {
 } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
-import { storeSignerPublicKey } from '../../../src/vault/trust.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';
 import { createToySigner, sharedToySigner } from '../../support/members/toy-deliveries.ts';
 

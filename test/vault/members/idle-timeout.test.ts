@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type Deliverable, MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import type { Member } from '../../../src/core/members/members.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { runDestinationCheck } from '../../../src/vault/members/check.ts';
 import { IDLE_TIMEOUT_MINUTES, withIdleTimeout } from '../../../src/vault/members/idle-timeout.ts';
 import { readMember } from '../../../src/vault/members/members.ts';

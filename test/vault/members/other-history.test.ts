@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Member } from '../../../src/core/members/members.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getChainManifestKey, getDestinationMarkerKey } from '../../../src/vault/layout.ts';
+import { getChainManifestKey, getDestinationMarkerKey } from '../../../src/vault/layout/layout.ts';
 import { hashDestinationUrl } from '../../../src/vault/members/deliveries.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { findRunsOnlyAtMember } from '../../../src/vault/members/newer-copy.ts';

@@ -4,7 +4,7 @@ import { MemberUnavailable } from '../../../src/core/members/delivery.ts';
 import { READ_BACK_DAYS } from '../../../src/core/members/read-back.ts';
 import { Instant } from '../../../src/core/names.ts';
 import { ColdObject } from '../../../src/core/vault.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { readMember } from '../../../src/vault/members/members.ts';
 import { loadNewestReadBack } from '../../../src/vault/members/read-backs.ts';
 import { readMemberStatusWithEstimate } from '../../../src/vault/members/status.ts';

@@ -3,15 +3,15 @@ import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { addDeliveryTotals, type DeliveryReceipt } from '../../../src/core/members/delivery.ts';
 import type { ReadBack } from '../../../src/core/members/read-back.ts';
 import type { Signer } from '../../../src/core/ports.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import {
   getChainManifestKey,
   getDeliveryReceiptKey,
   getReadBackKey,
   getSignatureKey,
-} from '../../../src/vault/layout.ts';
-import { endorseKey } from '../../../src/vault/trust.ts';
+} from '../../../src/vault/layout/layout.ts';
+import { endorseKey } from '../../../src/vault/logs/trust.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createDeliveryFixture } from '../../support/members/delivery-fixture.ts';

@@ -1,9 +1,9 @@
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import type { Member } from '../../../src/core/members/members.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { getMemberKey } from '../../../src/vault/layout.ts';
+import { getMemberKey } from '../../../src/vault/layout/layout.ts';
 import { computeSelfDigest } from '../../../src/vault/members/members.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';

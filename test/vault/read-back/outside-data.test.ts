@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Result } from '../../../src/core/evidence/record.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { recordResults } from '../../../src/vault/evidence.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
 import { type RepositoryReader, readBackNode } from '../../../src/vault/read-back/read-back.ts';
+import { recordResults } from '../../../src/vault/records/evidence.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 const REPOSITORY = 'pgbackrest:main:repo1';

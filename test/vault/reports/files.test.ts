@@ -1,10 +1,10 @@
 import { beforeAll, expect, test } from '@jest/globals';
 import { run } from '../../../lambdas/write-report/run.ts';
-import { DOCUMENTS } from '../../../lib/vault-documents.ts';
-import { formatReportHtml } from '../../../src/core/report/html.ts';
-import type { Report } from '../../../src/core/report/report.ts';
-import { verifySignature } from '../../../src/io/signatures.ts';
-import { isVaultKey } from '../../../src/vault/uncited.ts';
+import { DOCUMENTS } from '../../../lib/storage/vault-documents.ts';
+import { formatReportHtml } from '../../../src/core/reports/html.ts';
+import type { Report } from '../../../src/core/reports/report.ts';
+import { verifySignature } from '../../../src/io/crypto/signatures.ts';
+import { isVaultKey } from '../../../src/vault/files/uncited.ts';
 import {
   type ReportFiles,
   sealReport,

@@ -1,22 +1,22 @@
 import { expect, test } from '@jest/globals';
 import { parseConfig } from '../../../src/config/parse.ts';
-import { getReportPolicy } from '../../../src/config/report-policy.ts';
+import { getReportPolicy } from '../../../src/config/reports/report-policy.ts';
 import { listData } from '../../../src/core/kinds/kinds.ts';
 import { toInstant } from '../../../src/core/names.ts';
-import { formatReportHtml } from '../../../src/core/report/html.ts';
-import type { Control, Report, ReportPolicy } from '../../../src/core/report/report.ts';
+import { formatReportHtml } from '../../../src/core/reports/html.ts';
+import type { Control, Report, ReportPolicy } from '../../../src/core/reports/report.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import { SnapshotsUnavailable } from '../../../src/core/snapshots/janitor.ts';
 import type { VaultVersions } from '../../../src/core/vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
+import { forwardVault } from '../../../src/vault/access/forward.ts';
 import { appendAuditRecord } from '../../../src/vault/audit/records.ts';
-import { recordResults } from '../../../src/vault/evidence.ts';
-import { forwardVault } from '../../../src/vault/forward.ts';
-import { requireSetBySelector } from '../../../src/vault/manifests.ts';
+import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { recordResults } from '../../../src/vault/records/evidence.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { getRdsSnapshotId } from '../../../src/vault/sets/outside.ts';
 import { placeUserHold, releaseBackup } from '../../../src/vault/sets/user-holds.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { createPruningNode, DAY_MS } from '../../support/history/node.ts';
 import {
   createReportFixture,

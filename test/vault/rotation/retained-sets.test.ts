@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { formatSetRanges } from '../../../src/core/rotation/format-set-ranges.ts';
-import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout.ts';
+import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout/layout.ts';
 import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backUpWithNotes } from '../../support/rotation/backup-with-notes.ts';

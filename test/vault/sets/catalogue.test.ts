@@ -5,8 +5,8 @@ import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { listFaults, listUnchecked } from '../../../src/core/restore/faults.ts';
 import { NoSafeSet } from '../../../src/core/restore/objections.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
-import { recordResults } from '../../../src/vault/evidence.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
+import { recordResults } from '../../../src/vault/records/evidence.ts';
 import { type CataloguePorts, openCatalogue } from '../../../src/vault/sets/catalogue.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 

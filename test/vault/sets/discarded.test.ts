@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
 import type { RestoreEntry } from '../../../src/core/restore/restore-log.ts';
 import { RunRecord } from '../../../src/core/restore/run-record.ts';
-import { appendRestoreEntry } from '../../../src/vault/restores.ts';
+import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
 import { createNotedNode } from '../../support/sets/noted-node.ts';
 
 test.each([

@@ -2,13 +2,13 @@ import { describe, expect, test } from '@jest/globals';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { type ManagedVolumeSnapshot, VOLUME_FACT } from '../../../src/core/sets/volumes.ts';
-import { recordResults } from '../../../src/vault/evidence.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { recordResults } from '../../../src/vault/records/evidence.ts';
 import { toRetentionResults } from '../../../src/vault/retention/results.ts';
 import { applyRetention, planRetention } from '../../../src/vault/retention/retain.ts';
 import { acceptLoss } from '../../../src/vault/sets/accepted-losses.ts';
 import { takeInventory } from '../../../src/vault/sets/inventory.ts';
 import { placeUserHold } from '../../../src/vault/sets/user-holds.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import {

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import type { ByteRange } from '../../../src/core/vault.ts';
-import { readAllBytes, toByteStream } from '../../../src/io/chunks.ts';
+import { readAllBytes, toByteStream } from '../../../src/io/streams/chunks.ts';
 import { createTransferMemory, type TransferMemory } from '../../../src/vault/transfer/memory.ts';
 import type { RangeRequest, RangeSource } from '../../../src/vault/transfer/range-source.ts';
 import { readInRanges } from '../../../src/vault/transfer/read-ranges.ts';

@@ -3,13 +3,13 @@ import type { ChainManifest } from '../../../src/core/chain/chain.ts';
 import type { DeliveryReceipt } from '../../../src/core/members/delivery.ts';
 import type { ReadBack } from '../../../src/core/members/read-back.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { putSigned } from '../../../src/vault/documents.ts';
 import {
   getChainManifestKey,
   getDeliveryReceiptKey,
   getReadBackKey,
   getTombstoneKey,
-} from '../../../src/vault/layout.ts';
+} from '../../../src/vault/layout/layout.ts';
+import { putSigned } from '../../../src/vault/logs/documents.ts';
 import { verifyVaultUsingCheckpoints } from '../../../src/vault/verify/checkpoint.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
-import { EnvelopeDamaged } from '../../../src/aws/kms-envelope.ts';
+import { EnvelopeDamaged } from '../../../src/aws/kms/kms-envelope.ts';
 import type { Reading, Verdict } from '../../../src/core/sets/positions.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
 import { getProtocol as registered } from '../../../src/protocols/registry.ts';
-import { readManifest } from '../../../src/vault/manifests.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
 import { verifyBackupContents } from '../../../src/vault/sets/verify-set.ts';
 import { verifySetContents } from '../../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';

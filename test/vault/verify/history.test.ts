@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { ChainManifest, ChainRecord } from '../../../src/core/chain/chain.ts';
-import { sha256 } from '../../../src/io/digest.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
-import { putSigned, readDocument } from '../../../src/vault/documents.ts';
-import { getChainManifestKey } from '../../../src/vault/layout.ts';
+import { getChainManifestKey } from '../../../src/vault/layout/layout.ts';
+import { putSigned, readDocument } from '../../../src/vault/logs/documents.ts';
 import { type VerifyReport, verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../support/chain/toy-history.ts';

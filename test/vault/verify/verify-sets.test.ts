@@ -1,13 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../src/core/names.ts';
-import { getWorstFindingStatus } from '../../../src/core/proof.ts';
 import type { Vault } from '../../../src/core/vault.ts';
-import { initOrAssertVaultNetwork } from '../../../src/vault/format.ts';
-import { forwardVault } from '../../../src/vault/forward.ts';
-import { getManifestKey } from '../../../src/vault/layout.ts';
+import { getWorstFindingStatus } from '../../../src/core/verify/proof.ts';
+import { forwardVault } from '../../../src/vault/access/forward.ts';
+import { getManifestKey } from '../../../src/vault/layout/layout.ts';
+import { initOrAssertVaultNetwork } from '../../../src/vault/logs/format.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { type SetSelection, verifyStoredSets } from '../../../src/vault/sets/status.ts';
-import { resolveTrustedKeys } from '../../../src/vault/trust.ts';
 import { withReadCache } from '../../../src/vault/verify/read-cache.ts';
 import { verifyVault } from '../../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';

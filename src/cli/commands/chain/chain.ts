@@ -7,7 +7,7 @@ import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatChainVerificationReport } from '../../render/chain/verify.ts';
 import { createFileProgressTracker } from '../../render/chain/verify-progress.ts';
-import { STATUS_CODES } from '../../status-codes.ts';
+import { STATUS_CODES } from '../status-codes.ts';
 
 interface ChainVerifyFlags extends Pick<ChainFilesRequest, 'genesis' | 'rule'> {
   readonly after?: string;

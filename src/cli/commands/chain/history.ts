@@ -9,7 +9,7 @@ import { KaleidoHistoryJson, toKaleidoHistoryJson } from '../../../features/stat
 import { readLedgerHistory } from '../../../features/status/history/ledger.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
-import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options/options.ts';
 import { formatHistory } from '../../render/chain/history.ts';
 import { formatBackupRanges, formatFoundOffset, formatLedgerHistory } from '../../render/sets/history.ts';
 

@@ -29,7 +29,7 @@ import { uploadStoppedNodeDatabase } from '../../../features/lightning/use-cases
 import { queryReplicaHealth, type ReplicaHealth } from '../../../features/lightning/use-cases/status.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { IDENTITY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { IDENTITY_OPTION, VAULT_OPTION } from '../../options/options.ts';
 import {
   formatDatabaseRestore,
   formatRecordsExportedMessage,

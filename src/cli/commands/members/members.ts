@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { parseAccountId } from '../../../core/aws/partitions.ts';
 import { MemberChange } from '../../../core/members/api.ts';
 import { INVITATION_KINDS, type InvitationKind } from '../../../core/members/invitation.ts';
-import { parseAccountId } from '../../../core/partitions.ts';
 import { type AddMemberRequest, addCheckedMember } from '../../../features/members/add.ts';
 import { testMemberDestinations } from '../../../features/members/check.ts';
 import { type InviteRequest, inviteMember } from '../../../features/members/invite.ts';

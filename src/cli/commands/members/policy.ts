@@ -4,7 +4,7 @@ import { type MemberPolicy, MemberPolicyJson } from '../../../features/members/p
 import { buildMemberTemplate, type PolicyRequest } from '../../../features/members/policy/policy.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext } from '../../context.ts';
-import { parseAmountOfTime } from '../../durations.ts';
+import { parseAmountOfTime } from '../../options/durations.ts';
 
 type Flags = Omit<PolicyRequest, 'kind'> & { readonly for: TemplateKind };
 

@@ -13,10 +13,10 @@ import { LOCKED_OUT } from '../../../features/restore/shared/errors.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { JOBS_OPTION } from '../../options.ts';
+import { JOBS_OPTION } from '../../options/options.ts';
+import { createSetAsideQuestion, SET_ASIDE_OPTION } from '../../options/set-aside.ts';
 import { openRestoreProgress } from '../../render/restore/apply-progress.ts';
 import { renderApplyResult } from '../../render/restore/apply-result.ts';
-import { createSetAsideQuestion, SET_ASIDE_OPTION } from '../../set-aside.ts';
 import { loadRestoreContext } from './context.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 

@@ -6,13 +6,19 @@ import { type DrillReport, resolveDrillFolder, runDrill } from '../../../feature
 import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
-import { rehearseOnNewMachine } from '../../../features/shared/rehearsal.ts';
+import { rehearseOnNewMachine } from '../../../features/shared/requests/rehearsal.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { type ExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
-import { IDENTITY_OPTION, JOBS_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import {
+  IDENTITY_OPTION,
+  JOBS_OPTION,
+  NO_RECORD_OPTION,
+  PUBLIC_KEY_OPTION,
+  VAULT_OPTION,
+} from '../../options/options.ts';
 import { formatDrillReport } from '../../render/restore/drill.ts';
 import { createDrillProgress } from '../../render/restore/drill-progress.ts';
 import { BINARY_OPTION, CLIENT_OPTION, GENESIS_OPTION } from './client-options.ts';

@@ -5,7 +5,7 @@ import { type ComponentSource } from '../../../features/restore/survey/open-comp
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
-import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { IDENTITY_OPTION, NO_RECORD_OPTION, PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options/options.ts';
 import { formatExtractedComponent } from '../../render/restore/only.ts';
 import { BINARY_OPTION, GENESIS_OPTION, NO_CHAIN, pickChainOptions } from './client-options.ts';
 import { loadRestoreVaultContext } from './context.ts';

@@ -6,7 +6,7 @@ import { toRestorePlanJson } from '../../../features/restore/plan/json.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
-import { parseSecondsOption } from '../../../protocols/values.ts';
+import { parseSecondsOption } from '../../../protocols/schema/values.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { formatRestorePlan } from '../../render/restore/plan.ts';
 import { CLIENT_OPTION, NO_CHAIN, pickChainOptions } from './client-options.ts';

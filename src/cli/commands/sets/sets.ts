@@ -6,7 +6,7 @@ import { isColdSet, isDataGone, listVaultSets } from '../../../features/status/s
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
 import { getExitCode, KIND_EXIT_CODES, pickWorstExitCode } from '../../exit-codes.ts';
-import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options/options.ts';
 import { formatChainBackupList } from '../../render/chain/history.ts';
 import { formatSetList } from '../../render/sets/sets.ts';
 import { getSignatureExitCode } from './signature-exit.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../../features/status/sets/json.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadVaultContext } from '../../context.ts';
-import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options.ts';
+import { PUBLIC_KEY_OPTION, VAULT_OPTION } from '../../options/options.ts';
 import { formatChainManifest, formatSetDetails } from '../../render/sets/show.ts';
 import { getSignatureExitCode } from './signature-exit.ts';
 

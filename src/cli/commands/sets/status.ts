@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { Assessment } from '../../../core/findings.ts';
+import type { Assessment } from '../../../core/checks/findings.ts';
 import { createAssessor } from '../../../features/checks/assess.ts';
+import { RunbookJson, readRunbook } from '../../../features/shared/advice/runbook.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
-import { RunbookJson, readRunbook } from '../../../features/shared/runbook.ts';
 import { StatusJson, toStatusJson, VaultStatusJson } from '../../../features/status/network/json.ts';
 import { createNetworkStatusReader } from '../../../features/status/network/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
 import { loadContext, loadVaultContext } from '../../context.ts';
 import { formatAssessment } from '../../render/assessment.ts';
 import { formatNetworkStatus } from '../../render/sets/status.ts';
-import { getCheckExitCode } from '../../status-codes.ts';
+import { getCheckExitCode } from '../status-codes.ts';
 
 interface Options extends VaultAccess {
   readonly watch?: boolean;

@@ -1,6 +1,6 @@
 import { type ChainRecord, FILES_PER_RUN } from '../../../core/chain/chain.ts';
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { ChainBackupOutcome } from '../../../features/backup/chain/backup.ts';
 import type { ImportedHistory } from '../../../features/backup/import/import-history.ts';
 import type { SetBackup } from '../../../features/backup/sets/backup.ts';

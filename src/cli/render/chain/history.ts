@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainBackups } from '../../../features/status/history/backups.ts';
 import type { ChainHistory } from '../../../features/status/history/history.ts';

@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/format-count.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { ChainSchedule, ChainSchedules } from '../../../features/backup/chain/schedules-json.ts';
 
 export const formatChainSchedules = ({ nodes }: ChainSchedules): string[] =>

@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { TrackFiles } from '../../../features/verify/threads.ts';
 import type { CliContext } from '../../command.ts';
 

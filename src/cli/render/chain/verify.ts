@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import { describeCommittedRanges } from '../../../features/verify/committed-ranges.ts';
 import type { ChainFilesResult, VerifiedChainFile } from '../../../features/verify/verify-chain-files.ts';

@@ -1,4 +1,4 @@
-import { quoteShellPath } from '../../../core/shell-quote.ts';
+import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { OLD_TABLE_PREFIX } from '../../../features/lightning/restore/readable.ts';
 import type { StartCheck } from '../../../features/lightning/use-cases/check.ts';
 import type { DatabaseRestore, ShipResult } from '../../../features/lightning/use-cases/json.ts';

@@ -1,4 +1,4 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { ReplicaStatus } from '../../../features/lightning/ports.ts';
 import { formatLightningdArgsSuffix } from '../../../features/lightning/use-cases/local-node.ts';
 import type { ReplicaHealth } from '../../../features/lightning/use-cases/status.ts';

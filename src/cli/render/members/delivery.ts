@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/format-count.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { DeliverResult } from '../../../features/members/deliver.ts';
 import type { DeliveryResult } from '../../../vault/members/deliver.ts';
 import type { RenderAdvice } from '../../command.ts';

@@ -1,7 +1,7 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import type { StatusView } from '../../../core/members/api.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import type { OwnFiles, OwnStatus } from '../../../features/members/client/member.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';

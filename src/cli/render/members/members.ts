@@ -1,9 +1,9 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import type { ReadBackView } from '../../../core/members/api.ts';
 import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
 import { isReadBackBehind } from '../../../core/members/read-back.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
 import { hasPassedCheck, type MemberResult } from '../../../features/members/member-result.ts';

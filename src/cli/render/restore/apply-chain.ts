@@ -1,5 +1,5 @@
-import { formatCount } from '../../../core/format-count.ts';
 import type { ChainRestorePlan, Survivor } from '../../../core/restore/chain-plan.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { ChainPreviewed, ChainRestored } from '../../../features/restore/contracts/results.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';

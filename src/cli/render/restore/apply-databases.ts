@@ -1,8 +1,8 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
 import type { RestoredDatabase, UndoneDatabase } from '../../../features/restore/shared/outcomes.ts';
 import type { RenderAdvice } from '../../command.ts';

@@ -1,5 +1,5 @@
-import { formatCount } from '../../../core/format-count.ts';
 import { estimateSecondsLeft, type LoadProgress } from '../../../core/restore/progress.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { RestoreProgress } from '../../../features/restore/contracts/target.ts';
 import type { RestoreStep } from '../../../features/restore/kinds/dump/load/restore.ts';
 import type { CliContext } from '../../command.ts';

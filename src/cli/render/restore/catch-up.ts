@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/format-count.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { AcceptedLossJson } from '../../../features/restore/apply/accept-loss.ts';
 import type { CatchUpResult } from '../../../features/restore/apply/catch-up.ts';
 import type { Json } from '../../../features/shared/json.ts';

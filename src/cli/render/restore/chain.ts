@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { ChainPlanResult } from '../../../features/restore/ledgers/chain/plan.ts';
 import { describePlannedTime } from '../../../features/restore/ledgers/chain/recovery-time.ts';
 import { LATE_NODE } from '../../../features/restore/ledgers/chain/steps.ts';

@@ -1,4 +1,4 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { RemoveResult } from '../../../features/restore/apply/remove.ts';
 import type { RemovableDatabase } from '../../../features/restore/survey/leftover-databases.ts';
 

@@ -1,4 +1,4 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { ExtractResult } from '../../../features/restore/kinds/file/extract.ts';
 
 export const formatExtractedComponent = ({

@@ -6,7 +6,7 @@ import {
 } from '../../../core/history/describe.ts';
 import type { ComponentHistory, LedgerHistory, StretchHistory } from '../../../core/history/json.ts';
 import { formatPeriod } from '../../../core/sets/retention-policy.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
 

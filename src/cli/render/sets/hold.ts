@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/format-count.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { HoldJson, HoldRelease } from '../../../features/prune/hold.ts';
 import type { Json } from '../../../features/shared/json.ts';
 import type { RenderAdvice } from '../../command.ts';

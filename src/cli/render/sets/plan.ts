@@ -1,4 +1,3 @@
-import { formatCount } from '../../../core/format-count.ts';
 import { RDS_LOG_LAG_SECONDS } from '../../../core/restore/points.ts';
 import {
   describeQuotaRequest,
@@ -6,6 +5,7 @@ import {
   type SnapshotBudget,
 } from '../../../core/retention/snapshot-budget.ts';
 import { formatRetention } from '../../../core/sets/retention-policy.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { CheckedBudget } from '../../../features/backup/snapshot-budget.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { NodeBackupPlan, RetentionDecision } from '../../../features/status/plan/node-plan.ts';

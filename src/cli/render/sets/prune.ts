@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { PrunedNode, PruneResult } from '../../../features/prune/prune.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';

@@ -1,10 +1,10 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import {
   isColdSet,

@@ -1,5 +1,3 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import {
   findIdentitiesAbsence,
   isAbsentIdentitiesArtifact,
@@ -9,6 +7,8 @@ import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';

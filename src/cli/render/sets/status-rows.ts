@@ -1,4 +1,4 @@
-import type { Recovery } from '../../../core/findings.ts';
+import type { Recovery } from '../../../core/checks/findings.ts';
 import { type DrillRecord, findDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';

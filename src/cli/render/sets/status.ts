@@ -1,12 +1,12 @@
-import { formatCount } from '../../../core/format-count.ts';
 import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getAgeWarning } from '../../../core/restore/set-age.ts';
 import { describeTakeover } from '../../../core/restore/takeover.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { formatSeconds, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
-import type { Holder } from '../../../protocols/fence.ts';
+import type { Holder } from '../../../protocols/contracts/fence.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatFindings, formatNotChecked, formatVerdict } from '../assessment.ts';
 import { formatChainStatus } from '../chain/status.ts';

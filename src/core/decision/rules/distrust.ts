@@ -1,7 +1,7 @@
 /** What the second account keeps by its own observations. Elsewhere a backup has no `copies`, and these keep nothing. */
 
+import { type BackupCopy, MIN_COPY_AGE_SECONDS } from '../../copies/copy-retention.ts';
 import { toInstant } from '../../names.ts';
-import { type BackupCopy, MIN_COPY_AGE_SECONDS } from '../../snapshots/copy-retention.ts';
 import type { Backup } from '../facts.ts';
 import { planHistory } from '../history.ts';
 import { type KeepRule, keepEach, keepOne } from '../view.ts';

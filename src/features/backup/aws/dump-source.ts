@@ -3,15 +3,15 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { readSecretValue } from '../../../aws/read-secret.ts';
+import { readSecretValue } from '../../../aws/secrets/read-secret.ts';
 import { openSnapshotRestorer } from '../../../aws/snapshots/open.ts';
-import type { ProbedDatabase } from '../../../core/probe.ts';
-import type { DumpSource } from '../../../core/sets/dump-task.ts';
+import type { DumpSource } from '../../../core/aws/dump-task.ts';
+import type { ProbedDatabase } from '../../../core/aws/probe.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
 import { buildDatabaseUrl } from '../../../io/postgres/rds-url.ts';
 import type { Environment } from '../../shared/context.ts';
-import { type LoginPorts, resolveLogin } from '../../shared/database-login.ts';
+import { type LoginPorts, resolveLogin } from '../../shared/logins/database-login.ts';
 
 /** The database of a dump task. Rejects with `SecretUnavailable`, and for an archive with `DatabaseUnavailable`. */
 export async function resolveDumpSource(dump: DumpSource, env: Environment): Promise<PostgresSource> {

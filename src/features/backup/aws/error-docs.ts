@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ErrorKind } from '../../../core/errors.ts';
-import { MANUAL_FOLDER } from '../../shared/package-root.ts';
+import { MANUAL_FOLDER } from '../../shared/system/package-root.ts';
 import { ERROR_NAMES_BY_KIND } from './error-kinds.ts';
 
 /** The kind and remedy of an error from another process. An unknown name comes from Step Functions or Lambda. */

@@ -4,16 +4,16 @@ import { CHUNK_LIST_SUFFIX, ChunkList, type ChunkSizes } from '../../../core/set
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
 import { mapAbortable } from '../../../io/async/map-concurrent.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { withoutV8NewSpaceGrowth } from '../../../io/new-space.ts';
-import type { ArtifactChunk } from '../../../protocols/fetched.ts';
-import { storeArtifact } from '../../../vault/artifact.ts';
-import { parseCanonicalDocument } from '../../../vault/documents.ts';
-import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
-import { getChunkKey, getChunksPrefix } from '../../../vault/layout.ts';
-import { readTombstone } from '../../../vault/manifests.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
+import { withoutV8NewSpaceGrowth } from '../../../io/system/new-space.ts';
+import type { ArtifactChunk } from '../../../protocols/contracts/fetched.ts';
+import { getChunkKey, getChunksPrefix } from '../../../vault/layout/layout.ts';
+import { parseCanonicalDocument } from '../../../vault/logs/documents.ts';
+import { readTombstone } from '../../../vault/logs/manifests.ts';
+import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
+import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { storeArtifact } from '../../../vault/transfer/artifact.ts';
 import { type ArtifactFormat, type CapturePorts, getStoreOptions, type StorageOrder } from './database-capture.ts';
 
 type StoredChunk = ChunkList['pieces'][number];

@@ -5,9 +5,9 @@ import type { Vault } from '../../../core/vault.ts';
 import { formatSourceWithoutCredentials, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
 import { queryInventoryNotes } from '../../../protocols/canton/inventory.ts';
-import { createValidatingPositionReader } from '../../../protocols/position-reader.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
-import { type StoreOptions, storeArtifact } from '../../../vault/artifact.ts';
+import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
+import { type StoreOptions, storeArtifact } from '../../../vault/transfer/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
 
 /** The ports that captures need. */

@@ -20,9 +20,9 @@ import {
   takeBackup,
 } from '../../../io/postgres/wal/repository.ts';
 import { openServerShell } from '../../../io/postgres/wal/server-shell.ts';
-import { readEvidenceWithKeys } from '../../../vault/evidence.ts';
+import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
+import { getDatabaseRepositories } from '../../shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
-import { getDatabaseRepositories } from '../../shared/pgbackrest.ts';
 import type { LocalCapture } from './captures.ts';
 import { type CapturePorts, storeCaptureArtifact } from './database-capture.ts';
 import { createPhysicalCapture } from './physical.ts';

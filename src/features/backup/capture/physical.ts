@@ -6,7 +6,7 @@ import { assertSharedBackupsKeepOrder } from '../../../core/sets/waves.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
 import { queryInventoryNotes } from '../../../protocols/canton/inventory.ts';
-import { createValidatingPositionReader } from '../../../protocols/position-reader.ts';
+import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';

@@ -1,8 +1,8 @@
 import { getDeploymentIfChainRunsOnAws } from '../../../config/from-aws.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import type { BlockRange, ChainRecord } from '../../../core/chain/chain.ts';
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readCitedRecord } from '../../../vault/chain/history.ts';
 import { readChainState } from '../../../vault/chain/state.ts';

@@ -4,7 +4,7 @@ import { json } from 'node:stream/consumers';
 import { FileContents, type StoredNodeFile } from '../../../core/chain/identity.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { type EthereumNode, getOwnNodeName, listOwnFiles } from '../../../protocols/ethereum/schema.ts';
+import { type EthereumNode, getOwnNodeName, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { NODE_FILES, NODE_IDS, readIdentityRecords } from '../../../vault/chain/identity.ts';
 
 /** What the config and the vault know about the operator's own node of a chain. */

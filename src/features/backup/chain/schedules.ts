@@ -1,11 +1,11 @@
 import { hostname } from 'node:os';
-import { getInitialChainSettings } from '../../../config/every.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
+import { getInitialChainSettings } from '../../../config/sets/every.ts';
 import type { ChainSettings } from '../../../core/chain/settings.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { readNewestStoredSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
-import { initOrAssertVaultNetwork } from '../../../vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../../vault/logs/format.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../../shared/vaults.ts';

@@ -1,15 +1,15 @@
 import { type ChainManifest, HistoryDamaged } from '../../../core/chain/chain.ts';
 import { type Backlog, getRecoveryPointTime, type Replacement } from '../../../core/chain/observations.ts';
-import { createViolation, type Finding } from '../../../core/proof.ts';
 import { ChainDamaged } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { createViolation, type Finding } from '../../../core/verify/proof.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { toColdFindings } from '../../../vault/access/cold.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { type ChainState, readChainState } from '../../../vault/chain/state.ts';
-import { toColdFindings } from '../../../vault/cold.ts';
-import type { Document } from '../../../vault/documents.ts';
-import { getChainPrefix } from '../../../vault/layout.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { getChainPrefix } from '../../../vault/layout/layout.ts';
+import type { Document } from '../../../vault/logs/documents.ts';
+import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
 import { type NodeBackupStatus, readNewestAttempts, readNewestDrillRecords } from '../node-status.ts';
 
 /** The state of a chain's backup, read from the vault. */

@@ -4,17 +4,17 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type FileContents, formatNodeId, type StoredNodeFile } from '../../../core/chain/identity.ts';
-import { decodeText } from '../../../core/decode-text.ts';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../../core/input-limits.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../../../core/parsing/input-limits.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
-import { readAllBytes } from '../../../io/chunks.ts';
-import { getFileErrorCodeOrFallback } from '../../../io/file-errors.ts';
+import { decodeText } from '../../../core/text/decode-text.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { readAllBytes } from '../../../io/streams/chunks.ts';
+import { getFileErrorCodeOrFallback } from '../../../io/system/file-errors.ts';
 import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
-import { type EthereumNode, listOwnFiles } from '../../../protocols/ethereum/schema.ts';
+import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { appendIdentityRecord, NODE_FILES } from '../../../vault/chain/identity.ts';
-import type { SigningPorts } from '../../../vault/trust.ts';
+import type { SigningPorts } from '../../../vault/logs/trust.ts';
 import { type LoadedConfig, openEncryption, openSigner } from '../../shared/config.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { readMacKey } from '../store-config.ts';
@@ -68,7 +68,7 @@ async function storeIfChanged(
   const encrypt =
     recipients === undefined
       ? encryption.filter({ network, node: chain.name, content: 'node-file' })
-      : (await import('../../../io/age-secret.ts')).createSecretEncryption(recipients, secret);
+      : (await import('../../../io/crypto/age-secret.ts')).createSecretEncryption(recipients, secret);
   const encrypted = await readAllBytes(encrypt(Readable.from([Buffer.from(JSON.stringify(contents))])));
   await appendIdentityRecord({ ...ports, signer: await openSigner(ctx) }, NODE_FILES, {
     format: 'ledgerhold/chain-node-file/1',
@@ -103,7 +103,9 @@ export async function openWithOriginal(ctx: LoadedConfig, record: StoredNodeFile
   const original = await readContents(ctx.path(path), id !== undefined).catch(() => undefined);
   if (original === undefined || encoding !== 'age') return undefined;
   const { mac, secret } = await deriveFromContents(ctx, path, original.contents);
-  return mac === record.mac ? (await import('../../../io/age-secret.ts')).createSecretDecryption(secret) : undefined;
+  return mac === record.mac
+    ? (await import('../../../io/crypto/age-secret.ts')).createSecretDecryption(secret)
+    : undefined;
 }
 
 /** Whether the key has its backup in the stored version of this entry of `restore.files`. */

@@ -12,11 +12,11 @@ import {
 } from '../../../io/postgres/imports/given-dump.ts';
 import { buildPruningNotes, PRUNING_QUERIES } from '../../../protocols/canton/pruning.ts';
 import { buildSchemaNotes, readSchema, SCHEMA_QUERIES } from '../../../protocols/canton/schema.ts';
-import { createValidatingPositionReader } from '../../../protocols/position-reader.ts';
+import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
-import { parseRequestTime } from '../../shared/request-time.ts';
+import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { DUMP_ORDER_REMEDY } from '../../verify/check-dumps.ts';
 import { type Dumper, PG_DUMP } from '../capture/database-capture.ts';

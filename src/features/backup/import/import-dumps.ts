@@ -1,13 +1,13 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { getRestoreAgeLimit } from '../../../config/restore-policy.ts';
+import { getRestoreAgeLimit } from '../../../config/restore/restore-policy.ts';
 import { defineError } from '../../../core/errors.ts';
 import { classifySetAge, getAgeWarning } from '../../../core/restore/set-age.ts';
 import type { Counter, Reading } from '../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { isInFuture } from '../../../core/time/future.ts';
 import { toSlot } from '../../../core/time/schedule.ts';
-import { readDocument } from '../../../vault/documents.ts';
+import { readDocument } from '../../../vault/logs/documents.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

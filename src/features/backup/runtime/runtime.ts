@@ -1,4 +1,4 @@
-import { type AllowedMachine, parseAllowedMachine, type States } from '../../../core/allowed-asl.ts';
+import { type AllowedMachine, parseAllowedMachine, type States } from '../../../core/aws/allowed-asl.ts';
 import { type AnyStep, type InputOf, type OutputOf, toCamelCase } from '../../../core/step.ts';
 import { markHolderFailed } from '../../../local/holder.ts';
 import { StepsDoNotFit } from './errors.ts';

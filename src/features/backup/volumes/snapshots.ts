@@ -5,7 +5,7 @@ import type { Vault } from '../../../core/vault.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { createKubectl } from '../../../io/volumes/kubectl.ts';
 import { assertClaimCanBeSnapshotted, type InspectedServer } from '../../../io/volumes/preflight.ts';
-import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/volumes.ts';
+import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/schema/volumes.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import {
   inspectPostgresForSnapshot,

@@ -1,6 +1,6 @@
-import type { BucketProtectionSettings } from '../../../aws/bucket-state.ts';
 import type { BucketAddress } from '../../../aws/open.ts';
 import type { inspectLifecycleByAddress } from '../../../aws/open-bucket.ts';
+import type { BucketProtectionSettings } from '../../../aws/s3/bucket-state.ts';
 import {
   type CheckFinding,
   toFailFinding,

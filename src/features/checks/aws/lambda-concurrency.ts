@@ -1,4 +1,4 @@
-import type { LambdaConcurrency } from '../../../aws/lambda-concurrency.ts';
+import type { LambdaConcurrency } from '../../../aws/account/lambda-concurrency.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isSetNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
@@ -51,7 +51,7 @@ export const lambdaConcurrencyCheck: AccountCheck = {
 
     const { region } = config.aws;
     const needed = estimatePeakInvocations(config);
-    const { fetchLambdaConcurrency } = await import('../../../aws/lambda-concurrency.ts');
+    const { fetchLambdaConcurrency } = await import('../../../aws/account/lambda-concurrency.ts');
     const found = await fetchLambdaConcurrency(region);
     if (typeof found !== 'string') return [judgeConcurrency(found, needed, region)];
 

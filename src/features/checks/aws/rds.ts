@@ -1,7 +1,7 @@
 import type { RdsSourceFacts } from '../../../aws/snapshots/describe.ts';
 import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
 import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { explainWhyNotCopyable } from '../../../core/snapshots/copies.ts';
+import { explainWhyNotCopyable } from '../../../core/copies/copies.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-sources.ts';
 import type { AccountCheck } from '../check.ts';

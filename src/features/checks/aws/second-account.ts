@@ -9,7 +9,7 @@ import {
 import { queryWithFallback } from '../../../core/errors.ts';
 import { NamesMissing, type RdsLocation } from '../../../core/restore/other-region.ts';
 import { chooseGroups } from '../../../core/restore/rds-groups.ts';
-import { mapNodes } from '../../../vault/concurrency.ts';
+import { mapNodes } from '../../../vault/access/concurrency.ts';
 import { findSnapshotsRestorableInLocation } from '../../../vault/copies/usable-copy.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { placeCopy } from '../../restore/kinds/rds/other-region.ts';

@@ -1,10 +1,10 @@
-import { getIntervalSeconds } from '../../../config/every.ts';
 import type { SetNode } from '../../../config/nodes.ts';
+import { getIntervalSeconds } from '../../../config/sets/every.ts';
 import { advise, DEPLOY, type Remedy, setting } from '../../../core/checks/remedy.ts';
 import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { formatBytes } from '../../../core/format-bytes.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { SPREAD_SECONDS } from '../../../core/sets/run.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import {
   describeLongRun,
@@ -17,7 +17,7 @@ import {
 } from '../../../core/time/schedule-fit.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { readIfIntact } from '../../../vault/documents.ts';
+import { readIfIntact } from '../../../vault/logs/documents.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { getNodeSetting } from './settings.ts';
 

@@ -1,13 +1,13 @@
-import { findArchive } from '../../../config/archives.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isSetNode } from '../../../config/order.ts';
+import { findArchive } from '../../../config/sets/archives.ts';
 import { type CheckFinding, toOkFinding } from '../../../core/checks/results.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { isSameVault, type Vault } from '../../../core/vault.ts';
 import { memoizeFirstCall } from '../../../io/async/memoize.ts';
-import { mapNodes } from '../../../vault/concurrency.ts';
-import { resolveTrustedKeys, type Trust } from '../../../vault/trust.ts';
+import { mapNodes } from '../../../vault/access/concurrency.ts';
+import { resolveTrustedKeys, type Trust } from '../../../vault/logs/trust.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { Check, CheckContext } from '../check.ts';
 import { judgeBackup, judgeBackupQueue, type MeasuredBackup, measureBackup } from './backups.ts';

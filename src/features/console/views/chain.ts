@@ -1,5 +1,5 @@
-import { getInitialChainSettings } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
+import { getInitialChainSettings } from '../../../config/sets/every.ts';
 import { type ChainManifest, HistoryDamaged } from '../../../core/chain/chain.ts';
 import { listChainFaults } from '../../../core/restore/faults.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -7,8 +7,8 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readAgreement, readCitedRecord } from '../../../vault/chain/history.ts';
 import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { readNewestStoredSettings } from '../../../vault/chain/settings.ts';
-import { readEvidence } from '../../../vault/evidence.ts';
-import { HISTORY, readSealedManifest } from '../../../vault/manifest-log.ts';
+import { HISTORY, readSealedManifest } from '../../../vault/logs/manifest-log.ts';
+import { readEvidence } from '../../../vault/records/evidence.ts';
 import { readChainHistory } from '../../status/history/history.ts';
 import { toHistoryJson } from '../../status/history/json.ts';
 import { toKaleidoHistoryJson } from '../../status/history/kaleido-json.ts';

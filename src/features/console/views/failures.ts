@@ -1,4 +1,4 @@
-import { isExecutionArn } from '../../../core/executions.ts';
+import { isExecutionArn } from '../../../core/aws/executions.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readNewestLeases } from '../../backup/node-status.ts';
 import { readRun } from '../activity.ts';

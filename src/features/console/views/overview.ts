@@ -1,5 +1,5 @@
-import { getIntervalSeconds } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
+import { getIntervalSeconds } from '../../../config/sets/every.ts';
 import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { createAssessor } from '../../checks/assess.ts';

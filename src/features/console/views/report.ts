@@ -1,5 +1,5 @@
-import { formatReportHtml } from '../../../core/report/html.ts';
-import { buildReport } from '../../report/report.ts';
+import { formatReportHtml } from '../../../core/reports/html.ts';
+import { buildReport } from '../../reports/report.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';
 import { formatVaultCommand, type VaultReader } from '../vault-reader.ts';
 

@@ -1,4 +1,4 @@
-import type { fetchLockModes } from '../../../aws/account-before-deploy.ts';
+import type { fetchLockModes } from '../../../aws/account/account-before-deploy.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { DeployCheck } from './check.ts';
 

@@ -1,8 +1,7 @@
-import type { createResourceExistenceChecks } from '../../../aws/account-before-deploy.ts';
-import { getCaptureSources } from '../../../config/capture-sources.ts';
-import { getRegionIfUsedInNames } from '../../../config/named-region.ts';
+import type { createResourceExistenceChecks } from '../../../aws/account/account-before-deploy.ts';
+import { getCaptureSources } from '../../../config/aws/capture-sources.ts';
+import { getRegionIfUsedInNames } from '../../../config/aws/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
-import { type CheckFinding, toFailFinding, toOkFinding } from '../../../core/checks/results.ts';
 import {
   getDashboardName,
   getDeliveryRoleName,
@@ -11,7 +10,8 @@ import {
   getReadBackRoleName,
   getSecondVaultRoleName,
   getSnapshotSharingRoleName,
-} from '../../../core/deployed-names.ts';
+} from '../../../core/aws/deployed-names.ts';
+import { type CheckFinding, toFailFinding, toOkFinding } from '../../../core/checks/results.ts';
 import { getComponentSecretName } from '../../../core/sets/identities-secret.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
 

@@ -1,4 +1,4 @@
-import type { RetainedSecrets } from '../../../aws/retained.ts';
+import type { RetainedSecrets } from '../../../aws/account/retained.ts';
 import type { Config, Retained } from '../../../config/schema.ts';
 import {
   type CheckFinding,
@@ -8,7 +8,7 @@ import {
   toWarnFinding,
 } from '../../../core/checks/results.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { findNewerFormatMarkers, readVaultFormat } from '../../../vault/format.ts';
+import { findNewerFormatMarkers, readVaultFormat } from '../../../vault/logs/format.ts';
 import { readMembers } from '../../../vault/members/members.ts';
 import { openVault } from '../../shared/vaults.ts';
 import type { DeployCheck } from './check.ts';
@@ -50,15 +50,15 @@ export const createRetainedResourcesCheck = (ports: RetainedPorts): DeployCheck 
 export const retainedCheck = createRetainedResourcesCheck({
   open: (s3) => openVault({ s3 }, { path: String }),
   isDeployed: async (network, region) => {
-    const { isVaultStackDeployed, createKmsSecretsSfnClients } = await import('../../../aws/retained.ts');
+    const { isVaultStackDeployed, createKmsSecretsSfnClients } = await import('../../../aws/account/retained.ts');
     return isVaultStackDeployed(createKmsSecretsSfnClients(region), network);
   },
   discoverResources: async ({ vault, region, ...known }) => {
-    const { discoverRetainedResources, createKmsSecretsSfnClients } = await import('../../../aws/retained.ts');
+    const { discoverRetainedResources, createKmsSecretsSfnClients } = await import('../../../aws/account/retained.ts');
     return discoverRetainedResources(createKmsSecretsSfnClients(region), vault, known);
   },
   findSecrets: async (network, region) => {
-    const { findRetainedSecrets, createKmsSecretsSfnClients } = await import('../../../aws/retained.ts');
+    const { findRetainedSecrets, createKmsSecretsSfnClients } = await import('../../../aws/account/retained.ts');
     return findRetainedSecrets(createKmsSecretsSfnClients(region), network);
   },
 });

@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { MAX_FRAME_BYTES } from '../wire.ts';
 import { freeGrownBytes } from './growing-buffer.ts';
 import {

@@ -3,13 +3,13 @@ import { appendFile, readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { rewriteFile, writeFileAtomically } from '../../../io/system/replace-file.ts';
-import { ignoreNodeError } from '../../../protocols/answers.ts';
 import { PLUGIN_FILE, readOptions } from '../../../protocols/lightning/options.ts';
 import { createLightningRpc } from '../../../protocols/lightning/rpc.ts';
+import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import { FileNotWritten } from '../../shared/new-file.ts';
+import { FileNotWritten } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { isNodeRunning } from '../node-running.ts';
 import {

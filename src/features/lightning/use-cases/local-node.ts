@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { connectReplica, type Replica } from '../connect.ts';
 import { TargetAway } from '../errors.ts';

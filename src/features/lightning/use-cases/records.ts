@@ -5,7 +5,7 @@ import { getErrorCode } from '../../../core/errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import type { Json } from '../../shared/json.ts';
-import { FileExists, FileNotWritten } from '../../shared/new-file.ts';
+import { FileExists, FileNotWritten } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, parseVaultLocation } from '../../shared/vaults.ts';
 import { renameTablesForInspection } from '../restore/readable.ts';

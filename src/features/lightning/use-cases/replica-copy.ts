@@ -1,14 +1,14 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
-import { formatBytes } from '../../../core/format-bytes.ts';
 import type { LedgerCopy } from '../../../core/sets/ledger-copies.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
 import { isThisMachine } from '../../../io/system/local-host.ts';
-import { ignoreNodeError } from '../../../protocols/answers.ts';
 import { toChannelsCopy, UNREAD_REPLICA } from '../../../protocols/lightning/options.ts';
+import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { connectReplica, type Replica, type ReplicaOptions } from '../connect.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
 import { getVersionDelta } from '../log/decide.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { deriveNodeId, detectSecretFormat } from '../../../protocols/lightning/secret.ts';
 import type { LightningdOption } from '../plugin/lightningd-config.ts';
 

@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { describeSchemaError } from '../../../core/schema-error.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import { PACKAGE_ROOT } from '../../shared/package-root.ts';
+import { PACKAGE_ROOT } from '../../shared/system/package-root.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../identity.ts';
 import { getLastOptionValue } from '../plugin/lightningd-config.ts';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { POSTGRES_URL_PARAMETERS } from '../../../core/normalize-url.ts';
+import { POSTGRES_URL_PARAMETERS } from '../../../core/parsing/normalize-url.ts';
 import { readUserName } from '../../../io/system/user.ts';
 
 /** Where lightningd's option `wallet` leads. */

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
-import { BadPostgresSource } from '../../../core/postgres-source.ts';
+import { BadPostgresSource } from '../../../core/parsing/postgres-source.ts';
 import { type Connection, parseConnection } from '../../../io/postgres/connection.ts';
 import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
 import { openSession, queryRequiredValue, quoteLiteral } from '../../../io/postgres/sessions/session.ts';

@@ -1,4 +1,4 @@
-import { getRegionIfUsedInNames } from '../../../config/named-region.ts';
+import { getRegionIfUsedInNames } from '../../../config/aws/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { TemplateKind } from '../../../core/members/format-template.ts';
 import type { MemberAccess } from '../../../core/members/policy.ts';

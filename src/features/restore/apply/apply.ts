@@ -1,12 +1,12 @@
 import { ConfigMissing } from '../../../config/missing.ts';
+import { isExecutionArn } from '../../../core/aws/executions.ts';
 import { queryWithFallback } from '../../../core/errors.ts';
-import { isExecutionArn } from '../../../core/executions.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { listPlacedComponents } from '../../../core/restore/targets.ts';
 import { OrderViolated } from '../../../core/sets/positions.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../../shared/context.ts';
-import { type Recording, withRecording } from '../../shared/recording.ts';
+import { type Recording, withRecording } from '../../shared/evidence/recording.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import type { ApplyRequest, Operation, RestoreTarget, SetJob } from '../contracts/target.ts';

@@ -1,4 +1,4 @@
-import { createProtocolLookupWithNodeAgeLimit } from '../../../config/restore-policy.ts';
+import { createProtocolLookupWithNodeAgeLimit } from '../../../config/restore/restore-policy.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
 import { formatStatement } from '../../../core/restore/takeover.ts';

@@ -1,4 +1,4 @@
-import { type DatabaseReader } from '../../../core/probe.ts';
+import { type DatabaseReader } from '../../../core/aws/probe.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';

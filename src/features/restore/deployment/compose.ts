@@ -11,7 +11,7 @@ import {
   isProjectKnown,
   listStoppedServices,
 } from '../../../core/restore/compose-call.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { checkCommands } from './commands.ts';
 import type { Asker, LiveDeployment, Obstacle, Service } from './deployment.ts';
 import { askShell, parseAnswer, requireOutput } from './deployment.ts';

@@ -1,4 +1,4 @@
-import type { EcsCluster } from '../../../aws/ecs-services.ts';
+import type { EcsCluster } from '../../../aws/deployment/ecs-services.ts';
 import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import {
   ECS_CALL,
@@ -13,7 +13,7 @@ import { StepFailed } from '../shared/run-errors.ts';
 import { DeploymentUnreadable, type LiveDeployment, type Obstacle, type Service } from './deployment.ts';
 
 const openCluster = async (ecs: EcsServices): Promise<EcsCluster> =>
-  (await import('../../../aws/ecs-services.ts')).openEcsCluster(ecs);
+  (await import('../../../aws/deployment/ecs-services.ts')).openEcsCluster(ecs);
 
 export function openEcs(ecs: EcsServices): LiveDeployment {
   const askEach = async <T>(ask: (cluster: EcsCluster, name: string) => Promise<T>): Promise<T[]> => {

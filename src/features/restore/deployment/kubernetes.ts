@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { type Deployment, formatKubectl } from '../../../core/restore/deployments.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import type { Asker, LiveDeployment, Obstacle, Service } from './deployment.ts';
 import { askShell, parseAnswer, requireOutput, toLocalObstacle } from './deployment.ts';
 

@@ -1,7 +1,7 @@
 import { isSetNode } from '../../../config/order.ts';
 import type { Deployment } from '../../../core/restore/deployments.ts';
-import type { DeploymentConfig } from '../../../protocols/node-schema.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
+import type { DeploymentConfig } from '../../../protocols/schema/node-schema.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openCommands } from './commands.ts';

@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { parseEnv } from 'node:util';
 import { type Deployment, formatKubectl } from '../../../core/restore/deployments.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
-import { splitShellWords } from '../../../io/postgres/shell-words.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { runProgram } from '../../../io/process/program.ts';
+import { splitShellWords } from '../../../io/process/shell-words.ts';
 import type { Environment } from '../../shared/context.ts';
 
 /** A hanging daemon must not block a plan. */

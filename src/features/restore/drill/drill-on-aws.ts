@@ -1,20 +1,20 @@
 import * as z from 'zod';
 import { isDrilledInFargate } from '../../../config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
+import { getDrillMachineName, getDrillTaskMachineName } from '../../../core/aws/deployed-names.ts';
+import { buildExecutionName, type Executions } from '../../../core/aws/executions.ts';
 import { advise, DEPLOY, renderRemedy, setting } from '../../../core/checks/remedy.ts';
-import { getDrillMachineName, getDrillTaskMachineName } from '../../../core/deployed-names.ts';
 import { ignoreError } from '../../../core/errors.ts';
-import { buildExecutionName, type Executions } from '../../../core/executions.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
-import { readDocument } from '../../../vault/documents.ts';
-import { NoSuchSet, requireSetBySelector } from '../../../vault/manifests.ts';
+import { readDocument } from '../../../vault/logs/documents.ts';
+import { NoSuchSet, requireSetBySelector } from '../../../vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { readNewestDrill } from '../../../vault/sets/drills.ts';
-import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import { type ExecutionMessages, waitForExecutionOutput } from '../../backup/run-execution.ts';
+import { detectSetup } from '../../shared/advice/setup.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { detectSetup } from '../../shared/setup.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
 
 export interface AwsDrill {
@@ -58,7 +58,7 @@ export async function drillOnAwsIfConfigured(
   const why = `the restore test of ${name} runs on AWS, with the settings of its stack`;
   refuseOptions({ start }, `has no effect: ${why}`);
   warnOfIgnoredOptions(ctx, { ...localOptions, publicKey: ctx.access.publicKey }, why);
-  const { createDeploymentExecutionsClient } = await import('../../../aws/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('../../../aws/deployment/executions.ts');
   const machine = (isTask ? getDrillTaskMachineName : getDrillMachineName)(config.network);
   return drillOnAws(ctx, name, createDeploymentExecutionsClient(config.aws, machine), isTask);
 }

@@ -6,7 +6,7 @@ import { getIfChecked } from '../../../core/restore/faults.ts';
 import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../../core/restore/plan.ts';
 import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities.ts';
 import { buildDrillRecord } from '../../../core/sets/drill.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { NO_HISTORY } from '../../../vault/sets/catalogue.ts';

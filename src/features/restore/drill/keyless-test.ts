@@ -1,12 +1,12 @@
-import { explainUntestable } from '../../../config/restore-tests.ts';
+import { explainUntestable } from '../../../config/restore/restore-tests.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { findDecidingStep } from '../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
 import { backUpNode } from '../../backup/back-up-node.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { describeError } from '../../shared/describe-error.ts';
-import { tryRecordResults } from '../../shared/evidence.ts';
+import { describeError } from '../../shared/errors/describe-error.ts';
+import { tryRecordResults } from '../../shared/evidence/evidence.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { runDrill } from './run-drill.ts';
 
@@ -18,7 +18,7 @@ export interface TestKey {
 
 export async function createTestKey({ config }: Pick<Context, 'config'>): Promise<TestKey> {
   if (config.encryption === 'none') return {};
-  const { createAgeDecryption, generateAgeIdentity } = await import('../../../io/age.ts');
+  const { createAgeDecryption, generateAgeIdentity } = await import('../../../io/crypto/age.ts');
   const { identity, recipient } = await generateAgeIdentity();
   return { recipient, decrypt: createAgeDecryption(identity) };
 }

@@ -1,4 +1,4 @@
-import { listChainCompanionNodes } from '../../../config/payloads.ts';
+import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
 import { PLAIN_DUMP } from '../../../io/postgres/dumps/pglite-dump.ts';
 import {
   type IsolatedServer,

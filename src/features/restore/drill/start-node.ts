@@ -1,10 +1,10 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { toPrintableLine } from '../../../core/printable.ts';
+import { toPrintableLine } from '../../../core/text/printable.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
-import { createGuardedHttp } from '../../../io/http.ts';
+import { createGuardedHttp } from '../../../io/http/http.ts';
 import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
-import { splitShellWords } from '../../../io/postgres/shell-words.ts';
 import { type ProgramGroup, startProgramGroup } from '../../../io/process/program-group.ts';
+import { splitShellWords } from '../../../io/process/shell-words.ts';
 import { pause } from '../../../local/timers.ts';
 import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
 

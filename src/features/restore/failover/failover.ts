@@ -3,7 +3,7 @@ import { assessFailover, type FailoverAssessment, sortSourcesFirst } from '../..
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
-import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

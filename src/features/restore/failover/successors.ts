@@ -15,7 +15,7 @@ import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { openDatabase } from '../../shared/database-readers.ts';
+import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { prepareSetNode, resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { type ConfiguredPart, readCurrentPosition } from '../survey/parts.ts';

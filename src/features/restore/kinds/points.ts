@@ -15,7 +15,7 @@ import type { Invariant } from '../../../core/sets/positions.ts';
 import { memoize } from '../../../io/async/memoize.ts';
 import { readTimelines } from '../../../vault/sets/discarded.ts';
 import type { Context } from '../../shared/context.ts';
-import { parseRequestTime } from '../../shared/request-time.ts';
+import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import { createSurvivorCheck, type PlannedLog } from '../survey/survivors.ts';

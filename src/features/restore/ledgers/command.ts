@@ -5,10 +5,10 @@ import type {
   LedgerCommand,
   LedgerCommandOptions,
   LedgerCommandResult,
-} from '../../../protocols/ledger-command.ts';
+} from '../../../protocols/contracts/ledger-command.ts';
 import { requireNamedOrOnlyNode, UnknownNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { withRecording } from '../../shared/recording.ts';
+import { withRecording } from '../../shared/evidence/recording.ts';
 import { createLedgerCommandPorts } from './command-ports.ts';
 
 export interface LedgerCommandRequest {

@@ -3,7 +3,7 @@ import type { Command } from '../../../core/restore/plan.ts';
 import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
 import { getAnsweredDoubt, setAnsweredDoubt } from '../../../core/restore/step-states.ts';
 import { byHand, DONE, type StepCheck } from '../../../core/restore/steps.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { pause } from '../../../local/timers.ts';
 import type { RunCondition, Step } from '../contracts/recovery.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';

@@ -4,7 +4,7 @@ import { findOutcome, type RunRecord, type StepOutcome } from '../../../core/res
 import { isDueAgain, setCommandsState, setDueAgain } from '../../../core/restore/step-states.ts';
 import type { ListedStep } from '../../../core/restore/steps.ts';
 import { notDone, toListedStep } from '../../../core/restore/steps.ts';
-import { yieldIfDue } from '../../shared/invocation.ts';
+import { yieldIfDue } from '../../shared/system/invocation.ts';
 import type { Recovery, Run, Step } from '../contracts/recovery.ts';
 import type { Journal } from '../records/journal.ts';
 import { findObstacle, type Obstacle, selectFailedConditions, type Watch } from './conditions.ts';

@@ -5,7 +5,7 @@ import type { RunRecord } from '../../../core/restore/run-record.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { toCoverageStep } from '../../../core/sets/drill.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { viewVaultReadOnly } from '../../../vault/as-of.ts';
+import { viewVaultReadOnly } from '../../../vault/access/as-of.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Run, RunCondition, Step } from '../contracts/recovery.ts';

@@ -1,17 +1,17 @@
 import { ConfigInvalid, parseConfig } from '../../../config/parse.ts';
 import type { Config } from '../../../config/schema.ts';
-import { MASK, removeSecrets } from '../../../config/without-secrets.ts';
+import { MASK, removeSecrets } from '../../../config/yaml/without-secrets.ts';
 import { ChainManifest } from '../../../core/chain/chain.ts';
 import { queryWithFallback, tryOrUndefined } from '../../../core/errors.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { Manifest } from '../../../core/sets/manifest.ts';
 import { toTesseraNodeName } from '../../../protocols/ethereum/payloads.ts';
-import { readStoredConfigs, type StoredConfig } from '../../../vault/configs.ts';
-import { readIfIntact } from '../../../vault/documents.ts';
-import { getChainManifestKey, getManifestKey } from '../../../vault/layout.ts';
-import { readLatestLease } from '../../../vault/leases.ts';
-import { readScheduleRecords } from '../../../vault/schedules.ts';
-import { resolveTrustedKeys, type Trust } from '../../../vault/trust.ts';
+import { readScheduleRecords } from '../../../vault/checks/schedules.ts';
+import { getChainManifestKey, getManifestKey } from '../../../vault/layout/layout.ts';
+import { readIfIntact } from '../../../vault/logs/documents.ts';
+import { resolveTrustedKeys, type Trust } from '../../../vault/logs/trust.ts';
+import { readStoredConfigs, type StoredConfig } from '../../../vault/records/configs.ts';
+import { readLatestLease } from '../../../vault/records/leases.ts';
 import type { RunCondition } from '../contracts/recovery.ts';
 import type { TestOptions } from './run-list.ts';
 

@@ -2,7 +2,7 @@ import { LedgerholdError } from '../../../core/errors.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { cannotTell, notDone } from '../../../core/restore/steps.ts';
 import { pause } from '../../../local/timers.ts';
-import { getStepMemory, yieldIfDue } from '../../shared/invocation.ts';
+import { getStepMemory, yieldIfDue } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 
 export interface WaitOptions {

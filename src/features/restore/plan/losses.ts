@@ -6,7 +6,7 @@ import { expandLostComponents } from '../../../core/restore/points.ts';
 import { getTargetForm, listPlacedComponents } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Context } from '../../shared/context.ts';
-import { openDatabase } from '../../shared/database-readers.ts';
+import { openDatabase } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { Planning } from '../contracts/kind.ts';
 import {

@@ -1,5 +1,5 @@
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
-import { withRecording } from '../../shared/recording.ts';
+import { withRecording } from '../../shared/evidence/recording.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import type { ChainPlanResult } from '../ledgers/chain/plan.ts';

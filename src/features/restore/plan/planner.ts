@@ -7,7 +7,7 @@ import type { Part } from '../../../core/restore/fit.ts';
 import { listIdsSourcesFirst } from '../../../core/restore/network-plan.ts';
 import { explainNoSafeSet, type Verdict } from '../../../core/restore/objections.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { toColdError } from '../../../vault/cold.ts';
+import { toColdError } from '../../../vault/access/cold.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';

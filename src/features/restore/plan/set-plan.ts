@@ -5,7 +5,7 @@ import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } fr
 import { findEarliestRestorePoint, LOG_END_NOTE, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';

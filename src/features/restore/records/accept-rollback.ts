@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import * as z from 'zod';
 import { formatSetId } from '../../../core/names.ts';
 import { PositionDrop } from '../../../core/sets/rollback.ts';
-import { acceptOpenRollbacks } from '../../../vault/rollbacks.ts';
+import { acceptOpenRollbacks } from '../../../vault/sets/rollbacks.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';

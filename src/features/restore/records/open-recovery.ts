@@ -1,5 +1,5 @@
+import { isExecutionArn } from '../../../core/aws/executions.ts';
 import { queryWithFallback } from '../../../core/errors.ts';
-import { isExecutionArn } from '../../../core/executions.ts';
 import { findOutcome, isPausingBackups, PAUSE_STEP } from '../../../core/restore/run-record.ts';
 import { isHolderProcessCertainlyDead, isHolderVisible } from '../../../local/holder.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';

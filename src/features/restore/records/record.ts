@@ -5,9 +5,13 @@ import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { findNewestSetSeq, readManifest } from '../../../vault/manifests.ts';
-import { appendRestoreEntryForPlan, computePlanDigest, readRestoresNewestFirst } from '../../../vault/restores.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
+import { findNewestSetSeq, readManifest } from '../../../vault/logs/manifests.ts';
+import {
+  appendRestoreEntryForPlan,
+  computePlanDigest,
+  readRestoresNewestFirst,
+} from '../../../vault/records/restores.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';

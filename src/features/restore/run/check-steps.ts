@@ -1,7 +1,7 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { type CheckedStep, cannotTell, DONE } from '../../../core/restore/steps.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
-import { createDatabaseAccess } from '../../shared/database-access.ts';
+import { createDatabaseAccess } from '../../shared/logins/database-access.ts';
 import { checkStep } from '../loop/wait.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
 import { listLastRuns } from '../records/journal.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { groupClassChoices } from '../../../core/restore/rds-settings.ts';
-import { quoteShellPath } from '../../../core/shell-quote.ts';
+import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import type { Context } from '../../shared/context.ts';
 import { refuseOptions, UsageError } from '../../shared/usage-error.ts';
 import { assertChoiceMatchesPlan } from '../apply/apply.ts';

@@ -3,7 +3,7 @@ import { toSlot } from '../../../core/time/schedule.ts';
 import { pause } from '../../../local/timers.ts';
 import { backUpNode } from '../../backup/back-up-node.ts';
 import type { Context } from '../../shared/context.ts';
-import { getWaitStart } from '../../shared/invocation.ts';
+import { getWaitStart } from '../../shared/system/invocation.ts';
 
 export const BackupIncomplete = defineError('BackupIncomplete', 'external', (node: string, status: string) => [
   `${node} runs again, but its new backup has ended with ${status}`,

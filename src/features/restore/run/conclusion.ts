@@ -4,8 +4,8 @@ import { RESUME_STEP, type RunRecord } from '../../../core/restore/run-record.ts
 import { placeRetentionHold } from '../../../vault/sets/holds.ts';
 import { UNCHECKED_RECOVERY } from '../../../vault/sets/recovery-hold.ts';
 import type { Context } from '../../shared/context.ts';
-import { tryRecordResults } from '../../shared/evidence.ts';
-import { warnIfNotRecorded } from '../../shared/recording.ts';
+import { tryRecordResults } from '../../shared/evidence/evidence.ts';
+import { warnIfNotRecorded } from '../../shared/evidence/recording.ts';
 import { openWritableVault } from '../../shared/vaults.ts';
 import type { Recovery, Run, RunState, Step } from '../contracts/recovery.ts';
 import { warnOnFailure } from '../records/entries.ts';

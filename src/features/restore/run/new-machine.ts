@@ -1,15 +1,15 @@
-import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
+import { getIntervalSeconds } from '../../../config/sets/every.ts';
 import { queryWithFallback } from '../../../core/errors.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { getLossLimitSeconds } from '../../../core/time/loss-limit.ts';
 import { readChainManifestsNewestFirst } from '../../../vault/chain/newest-history.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { getRecoveryPagePath } from '../../shared/advice/recovery-page.ts';
 import type { Context } from '../../shared/context.ts';
-import { getRecoveryPagePath } from '../../shared/recovery-page.ts';
-import { readMachineKey } from '../../shared/rehearsal.ts';
+import { readMachineKey } from '../../shared/requests/rehearsal.ts';
 import type { RunResult } from './run.ts';
 
 /** Of these nodes' newest backups from before a time, those that another machine has signed. */

@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import { noteOpenStep, noteSteps } from '../../../core/restore/open-step.ts';
-import { Yielded } from '../../shared/invocation.ts';
+import { Yielded } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { runSteps, type StepEvent } from '../loop/loop.ts';
 import type { PendingStep } from '../loop/wait.ts';

@@ -9,7 +9,7 @@ import { PointChoice } from '../../../core/restore/point-choice.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import type { RecoveryOptions, RunRecord } from '../../../core/restore/run-record.ts';
 import type { Context } from '../../shared/context.ts';
-import { findInRds, toRdsComponent } from '../../shared/rds-database.ts';
+import { findInRds, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import type { RunnablePlan, Step } from '../contracts/recovery.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';

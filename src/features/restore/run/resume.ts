@@ -4,7 +4,7 @@ import {
   findMoveReplacingAddress,
   type Move,
 } from '../../../core/restore/backup-guard.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { ADOPTION_PLAN } from '../../../vault/sets/adoptions.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { listAllSourceAddresses } from '../../backup/source-addresses.ts';

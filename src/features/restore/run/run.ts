@@ -15,9 +15,9 @@ import { describeChanges } from '../../../core/rotation/inventory.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { createDatabaseAccess } from '../../shared/database-access.ts';
 import { openDecryption } from '../../shared/decryption.ts';
-import { Yielded } from '../../shared/invocation.ts';
+import { createDatabaseAccess } from '../../shared/logins/database-access.ts';
+import { Yielded } from '../../shared/system/invocation.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { assertSameNetwork } from '../apply/set-job.ts';
 import {

@@ -1,9 +1,9 @@
+import { isExecutionArn } from '../../../core/aws/executions.ts';
 import { defineError } from '../../../core/errors.ts';
-import { isExecutionArn } from '../../../core/executions.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { listUsersWithValidApproval } from '../../../vault/restores.ts';
-import { resolveTrustedKeys } from '../../../vault/trust.ts';
+import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
+import { listUsersWithValidApproval } from '../../../vault/records/restores.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 
 /** The config requires more people to approve a restore. */

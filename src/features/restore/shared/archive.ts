@@ -1,10 +1,10 @@
-import { findArchiveSource } from '../../../config/archives.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
+import { findArchiveSource } from '../../../config/sets/archives.ts';
 import { defineError } from '../../../core/errors.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import { resolveRdsSourceOrReason, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import { type DatabaseNames, type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
-import { resolveRdsSourceOrReason, toRdsComponent } from '../../shared/rds-database.ts';
 
 export const ArchiveTargetMissing = defineError('ArchiveTargetMissing', 'refused', (archive: string, why: string) => [
   `${archive} has no server to be restored into: ${why}`,

@@ -1,11 +1,11 @@
 import { defineError } from '../../../core/errors.ts';
-import type { Finding } from '../../../core/proof.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { FenceEvidence, Statement } from '../../../core/restore/takeover.ts';
 import { CHOOSE_ANOTHER_CLASS } from '../../../core/snapshots/rds.ts';
+import type { Finding } from '../../../core/verify/proof.ts';
 import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
-import { UNKNOWN_SIGNER_REMEDY } from '../../../vault/trust.ts';
-import { SIGNER_UNTRUSTED } from '../../../vault/verify-log.ts';
+import { UNKNOWN_SIGNER_REMEDY } from '../../../vault/logs/trust.ts';
+import { SIGNER_UNTRUSTED } from '../../../vault/logs/verify-log.ts';
 
 /** Nobody has confirmed that the node is stopped. */
 export const FenceMissing = defineError('FenceMissing', 'refused', (node: string, unproved: readonly string[] = []) => [

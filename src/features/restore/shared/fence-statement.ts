@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { isExecutionArn } from '../../../core/executions.ts';
+import { isExecutionArn } from '../../../core/aws/executions.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
 import type { BaseContext } from '../../shared/context.ts';
 

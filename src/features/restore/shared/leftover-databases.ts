@@ -1,5 +1,5 @@
 import type { LedgerholdError } from '../../../core/errors.ts';
-import type { Json } from '../../../core/json.ts';
+import type { Json } from '../../../core/parsing/json.ts';
 import {
   findLeftoverDatabases,
   type LeftoverDatabaseJson,
@@ -7,7 +7,7 @@ import {
 } from '../../../core/restore/leftover-databases.ts';
 import { type ListedDatabase, parseRestoreMark } from '../../../core/restore/state.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import {
   createTargetInUseError,
@@ -15,7 +15,7 @@ import {
   withDatabaseServer,
 } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
-import { getManifestKey } from '../../../vault/layout.ts';
+import { getManifestKey } from '../../../vault/layout/layout.ts';
 import { ForeignSubscription, NotLeftOver, NotTheOwner } from './errors.ts';
 import { formatServerAddress, getConnectionKey } from './server-address.ts';
 

@@ -3,8 +3,8 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { CUSTOM_DUMP } from '../../../io/postgres/dumps/dump.ts';
-import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
-import { forwardVault } from '../../../vault/forward.ts';
+import { forwardVault } from '../../../vault/access/forward.ts';
+import { openDecodedArtifactStream } from '../../../vault/transfer/artifact.ts';
 
 const FIRST_RANGE_BYTES = 32 * 1024;
 

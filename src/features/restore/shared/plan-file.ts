@@ -1,14 +1,14 @@
 import * as z from 'zod';
 import { defineError } from '../../../core/errors.ts';
-import { MAX_JSON_FILE_BYTES } from '../../../core/input-limits.ts';
-import { describeJsonError, tryParseJson } from '../../../core/json.ts';
+import { MAX_JSON_FILE_BYTES } from '../../../core/parsing/input-limits.ts';
+import { describeJsonError, tryParseJson } from '../../../core/parsing/json.ts';
 import { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { RestorePlan } from '../../../core/restore/plan.ts';
-import { readTextFile } from '../../../io/text-file.ts';
+import { readTextFile } from '../../../io/system/text-file.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import { writeNewFile } from '../../shared/new-file.ts';
+import { writeNewFile } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 
 /** The file is not a plan that this version supports. */

@@ -3,9 +3,9 @@ import { access, constants, type FileHandle, link, lstat, mkdir, open, readdir, 
 import { basename, dirname, join } from 'node:path';
 import { succeeds } from '../../../io/async/succeeds.ts';
 import { unpackTar } from '../../../io/compression/unpack.ts';
-import { getWriteRemedy } from '../../../io/file-errors.ts';
+import { getWriteRemedy } from '../../../io/system/file-errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import { FileExists, FileNotWritten } from '../../shared/new-file.ts';
+import { FileExists, FileNotWritten } from '../../shared/system/new-file.ts';
 
 /**
  * Writes a file that only its owner can read. Atomic, also after a kill, and never overwrites. Rejects with `FileExists` or

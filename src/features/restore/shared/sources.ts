@@ -6,7 +6,7 @@ import {
   setUrlLogin,
 } from '../../../io/postgres/connection.ts';
 import { type LoadedConfig, requireNamedOrOnlyNode } from '../../shared/config.ts';
-import { resolveLogin } from '../../shared/database-login.ts';
+import { resolveLogin } from '../../shared/logins/database-login.ts';
 import { type PreparedNode, toLoginPorts } from '../../shared/nodes.ts';
 import { prepareRestoredNode } from './archive.ts';
 

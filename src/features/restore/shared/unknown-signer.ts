@@ -1,15 +1,15 @@
 import { isChainNode } from '../../../config/order.ts';
 import { defineError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
-import type { Finding } from '../../../core/proof.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { UnknownFormat } from '../../../vault/documents.ts';
-import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
+import type { Finding } from '../../../core/verify/proof.ts';
+import { UnknownFormat } from '../../../vault/logs/documents.ts';
+import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
+import { resolveTrustedKeys, type Trust } from '../../../vault/logs/trust.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { resolveTrustedKeys, type Trust } from '../../../vault/trust.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { parseRequestTime } from '../../shared/request-time.ts';
+import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
 import { type RestorePlanRequest } from '../contracts/request.ts';
 

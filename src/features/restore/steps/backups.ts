@@ -6,7 +6,7 @@ import type { ServiceControl } from '../../../core/restore/deployments.ts';
 import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { PAUSE_STEP, RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { byHand } from '../../../core/restore/steps.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { getAsOf, openWritableVault } from '../../shared/vaults.ts';

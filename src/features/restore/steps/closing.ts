@@ -1,6 +1,6 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { quoteShellPath } from '../../../core/shell-quote.ts';
+import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { Recovery, RunState, Step } from '../contracts/recovery.ts';

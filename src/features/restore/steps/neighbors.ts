@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { queryWithFallback } from '../../../core/errors.ts';
-import { tryParseJson } from '../../../core/json.ts';
+import { tryParseJson } from '../../../core/parsing/json.ts';
 import {
   describeNeighborLoss,
   describeNeighbors,

@@ -5,7 +5,7 @@ import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { PointChoice } from '../../../core/restore/point-choice.ts';
 import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
-import { isRunningInRds } from '../../shared/rds-database.ts';
+import { isRunningInRds } from '../../shared/databases/rds-database.ts';
 import type { RunState, Step, StepSource } from '../contracts/recovery.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';

@@ -4,7 +4,7 @@ import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
-import { quoteShellPath } from '../../../core/shell-quote.ts';
+import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';

@@ -1,11 +1,11 @@
+import { ProbeRefused, ProbeUnavailable } from '../../../core/aws/probe.ts';
 import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
-import { ProbeRefused, ProbeUnavailable } from '../../../core/probe.ts';
 import { noteUnchecked } from '../../../core/restore/outcome.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
-import { openRdsDatabase } from '../../shared/database-readers.ts';
-import { findRdsTarget, toRdsComponent } from '../../shared/rds-database.ts';
+import { openRdsDatabase } from '../../shared/databases/database-readers.ts';
+import { findRdsTarget, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { isInUse, mayBeNode, requireNoOtherClients } from '../deployment/clients.ts';
 import { checkDeploymentDown, defineStopStep } from '../deployment/control.ts';

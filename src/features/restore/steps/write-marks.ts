@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
-import { tryParseJson } from '../../../core/json.ts';
+import { tryParseJson } from '../../../core/parsing/json.ts';
 import { findNewestEventTime } from '../../../core/restore/survivors.ts';
 import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { DatabaseUnseen } from '../../shared/database-access.ts';
-import { openRdsDatabase } from '../../shared/database-readers.ts';
+import { openRdsDatabase } from '../../shared/databases/database-readers.ts';
+import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { RunState } from '../contracts/recovery.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 

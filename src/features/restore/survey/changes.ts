@@ -1,5 +1,5 @@
-import { tryParseJson } from '../../../core/json.ts';
 import { formatSetId } from '../../../core/names.ts';
+import { tryParseJson } from '../../../core/parsing/json.ts';
 import { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
 import {
@@ -13,11 +13,11 @@ import {
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { listVaultSubfolderNames, readManifest } from '../../../vault/manifests.ts';
-import { findNewestRestoreOrUndo } from '../../../vault/restores.ts';
+import { listVaultSubfolderNames, readManifest } from '../../../vault/logs/manifests.ts';
+import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
+import { findNewestRestoreOrUndo } from '../../../vault/records/restores.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { openPlanVault } from '../../shared/vaults.ts';

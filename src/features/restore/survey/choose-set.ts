@@ -1,5 +1,5 @@
-import { omitArchives } from '../../../config/archives.ts';
 import { isSetNode } from '../../../config/order.ts';
+import { omitArchives } from '../../../config/sets/archives.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import { getIfChecked, listFaults } from '../../../core/restore/faults.ts';
 import {
@@ -12,14 +12,14 @@ import {
 import type { Vault } from '../../../core/vault.ts';
 import { toTesseraNodeName } from '../../../protocols/ethereum/payloads.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
+import { describeNestedVaults } from '../../../vault/files/uncited.ts';
 import {
   findNewestSetSeq,
   listManifestSeqsNewestFirst,
   listVaultSubfolderNames,
   NoSuchSet,
-} from '../../../vault/manifests.ts';
+} from '../../../vault/logs/manifests.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
-import { describeNestedVaults } from '../../../vault/uncited.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -17,10 +17,10 @@ import { getReadingIfKnown, isOrderOnly } from '../../../core/sets/positions.ts'
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 import type { Context } from '../../shared/context.ts';
-import { DatabaseSilent, DatabaseUnseen } from '../../shared/database-access.ts';
-import { openDatabase } from '../../shared/database-readers.ts';
+import { openDatabase } from '../../shared/databases/database-readers.ts';
+import { findInRds } from '../../shared/databases/rds-database.ts';
+import { DatabaseSilent, DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
-import { findInRds } from '../../shared/rds-database.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
 import { formatPartId } from '../shared/wording.ts';

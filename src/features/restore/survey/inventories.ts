@@ -3,7 +3,7 @@ import { getBackupInventory, type Inventory, isKnown } from '../../../core/rotat
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryOtherIdentity } from '../../../protocols/canton/inventory.ts';
-import { openLiveDatabases, type ReaderContext } from '../../shared/database-readers.ts';
+import { openLiveDatabases, type ReaderContext } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 
 export interface LiveInventories {

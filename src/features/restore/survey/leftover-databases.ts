@@ -1,10 +1,10 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { wereReplacedBySameRestore } from '../../../core/restore/leftover-databases.ts';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { getHoldsPrefix } from '../../../vault/layout.ts';
-import { hasObjects } from '../../../vault/listing.ts';
-import type { StoredManifest } from '../../../vault/manifests.ts';
+import { hasObjects } from '../../../vault/access/listing.ts';
+import { getHoldsPrefix } from '../../../vault/layout/layout.ts';
+import type { StoredManifest } from '../../../vault/logs/manifests.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { type FoundDatabase, listLeftoverDatabases } from '../shared/leftover-databases.ts';

@@ -1,6 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
+import type { ServerDatabase } from '../../../core/aws/probe.ts';
 import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
-import type { ServerDatabase } from '../../../core/probe.ts';
 import {
   describeNeighborLoss,
   describeUncheckedLoss,
@@ -10,10 +10,14 @@ import {
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { DOWN_STATUSES } from '../../../core/snapshots/rds.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
-import { askRdsAddress, openDatabase, openRdsDatabase, type ReaderContext } from '../../shared/database-readers.ts';
-import type { PreparedNode } from '../../shared/nodes.ts';
+import {
+  askRdsAddress,
+  openDatabase,
+  openRdsDatabase,
+  type ReaderContext,
+} from '../../shared/databases/database-readers.ts';
 import {
   findInRds,
   type RdsComponent,
@@ -21,7 +25,8 @@ import {
   resolveLoginOrReason,
   toRdsComponent,
   UNKNOWN_HOST,
-} from '../../shared/rds-database.ts';
+} from '../../shared/databases/rds-database.ts';
+import type { PreparedNode } from '../../shared/nodes.ts';
 
 /** The databases on a server that are not those of the restored nodes. */
 export interface Neighbors {

@@ -1,12 +1,12 @@
-import { formatSuggestion } from '../../../core/nearest.ts';
 import {
   describeAbsentIdentities,
   findIdentitiesAbsence,
   isAbsentIdentitiesArtifact,
 } from '../../../core/sets/absent-identities.ts';
+import { formatSuggestion } from '../../../core/text/nearest.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { openDecodedArtifactStream } from '../../../vault/artifact.ts';
-import { requireSetBySelector } from '../../../vault/manifests.ts';
+import { requireSetBySelector } from '../../../vault/logs/manifests.ts';
+import { openDecodedArtifactStream } from '../../../vault/transfer/artifact.ts';
 import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';

@@ -13,7 +13,7 @@ import { isExemptFromAgeLimit } from '../../../core/restore/set-age.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { toRecordedPosition } from '../../../vault/manifests.ts';
+import { toRecordedPosition } from '../../../vault/logs/manifests.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import { type CandidateOptions, openCandidates } from './candidates.ts';
 

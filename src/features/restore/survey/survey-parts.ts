@@ -11,7 +11,7 @@ import {
   type Promotion,
   queryPromotionTimes,
 } from '../../../io/postgres/replication/promotion.ts';
-import { readRestoredOrTrustedEntries } from '../../../vault/restores.ts';
+import { readRestoredOrTrustedEntries } from '../../../vault/records/restores.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';

@@ -7,7 +7,7 @@ import { memoize } from '../../../io/async/memoize.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 import type { Context } from '../../shared/context.ts';
-import { openDatabase } from '../../shared/database-readers.ts';
+import { openDatabase } from '../../shared/databases/database-readers.ts';
 import type { PointOptions } from '../contracts/logs.ts';
 import { tryReadNewestEndReceipt } from './members.ts';
 import { type ConfiguredPart, prepareNodeWithNewestSetFallback, readCurrentPosition } from './parts.ts';

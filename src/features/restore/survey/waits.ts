@@ -1,5 +1,5 @@
+import type { DatabaseReader } from '../../../core/aws/probe.ts';
 import { queryWithFallback } from '../../../core/errors.ts';
-import type { DatabaseReader } from '../../../core/probe.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { computeCatchUpProgress, type WaitProgress } from '../../../core/restore/waits.ts';
 import { pause } from '../../../local/timers.ts';

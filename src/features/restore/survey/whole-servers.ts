@@ -1,7 +1,7 @@
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
 import type { Context } from '../../shared/context.ts';
-import { findInRds, toRdsComponent } from '../../shared/rds-database.ts';
+import { findInRds, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import type { RunState } from '../contracts/recovery.ts';
 import { getRenamingNote } from '../shared/step-ids.ts';
 import { type Neighbors, queryRdsNeighbors, type RdsServer } from './neighbors.ts';

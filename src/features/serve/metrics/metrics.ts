@@ -1,6 +1,6 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import { ALARMS } from '../../../core/alarms/alarms.ts';
-import { type Assessment, Recovery } from '../../../core/findings.ts';
+import { type Assessment, Recovery } from '../../../core/checks/findings.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { AlarmBoard } from '../alarm-board.ts';
 import type { ServePorts } from '../scheduler/ports.ts';

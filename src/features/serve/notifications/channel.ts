@@ -1,6 +1,6 @@
 import type { AlarmLevel, ServeAlarm } from '../../../core/alarms/alarms.ts';
 import { defineError } from '../../../core/errors.ts';
-import type { ValueStore } from '../../../local/json-store.ts';
+import type { ValueStore } from '../../../local/state/json-store.ts';
 
 /** A notification for people or their tools. Fields may be added, but never changed or removed. */
 export interface Notification {

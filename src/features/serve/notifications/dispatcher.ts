@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { ALARMS, isServeAlarm } from '../../../core/alarms/alarms.ts';
 import { getErrorMessage, ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
-import type { ValueStore } from '../../../local/json-store.ts';
+import type { ValueStore } from '../../../local/state/json-store.ts';
 import { type Channel, type Notification, NotificationFailed, NotificationRefused } from './channel.ts';
 
 /** How long a process waits before it sends a failed notification again. */

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import type { NodemailerError } from 'nodemailer';
-import type { Smtp } from '../../../config/smtp.ts';
+import type { Smtp } from '../../../config/sections/smtp.ts';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
 import type { Receiver } from '../notify.ts';

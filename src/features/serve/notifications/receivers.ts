@@ -1,11 +1,11 @@
 import { readSecret } from '../../../config/secrets.ts';
-import { sha256 } from '../../../io/digest.ts';
-import { createGuardedHttp } from '../../../io/http.ts';
-import { createOriginAllowlist } from '../../../io/http-guard.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
+import { createGuardedHttp } from '../../../io/http/http.ts';
+import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
 import { pause } from '../../../local/timers.ts';
-import { type Secret, ServiceUrl } from '../../../protocols/values.ts';
+import { type Secret, ServiceUrl } from '../../../protocols/schema/values.ts';
 import type { Context } from '../../shared/context.ts';
-import { resolveProgramPath } from '../../shared/paths.ts';
+import { resolveProgramPath } from '../../shared/system/paths.ts';
 import { createCommandChannel, createWebhookChannel, postJson, type Receiver } from '../notify.ts';
 import { NotificationRefused } from './channel.ts';
 import { createEmailReceiver } from './email.ts';

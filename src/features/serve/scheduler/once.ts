@@ -1,4 +1,4 @@
-import type { Assessment } from '../../../core/findings.ts';
+import type { Assessment } from '../../../core/checks/findings.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { CopyDamaged, CopyRefused } from '../../../vault/copies/copy-vault.ts';
 import { pingIfAllIsWell, refreshAlarms } from '../monitor.ts';

@@ -1,10 +1,10 @@
 import { ComponentName } from '../../../core/names.ts';
-import { splitPostgresHosts } from '../../../core/normalize-url.ts';
+import { splitPostgresHosts } from '../../../core/parsing/normalize-url.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Installation } from '../../../protocols/canton/installation.ts';
-import { createDirectReader } from '../../../protocols/database-reader.ts';
+import { createDirectReader } from '../../../protocols/readers/database-reader.ts';
 import { splice } from '../../../protocols/splice/splice.ts';
-import { createHttpCalls } from '../../shared/ledger-ports.ts';
+import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
 import { readLiveInstallation } from '../splice-installations.ts';
 import { type DiscoveredDatabase, findDatabases, setPassword } from './databases.ts';
 import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';

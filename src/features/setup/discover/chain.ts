@@ -1,15 +1,14 @@
 import { existsSync } from 'node:fs';
 import { getErrorMessage } from '../../../core/errors.ts';
-import { MAX_JSON_FILE_BYTES } from '../../../core/input-limits.ts';
-import { describeJsonError, tryParseJson } from '../../../core/json.ts';
-import { createJsonRpcClient } from '../../../io/json-rpc.ts';
-import { RpcRefused } from '../../../io/json-rpc-errors.ts';
-import { readTextFile } from '../../../io/text-file.ts';
+import { MAX_JSON_FILE_BYTES } from '../../../core/parsing/input-limits.ts';
+import { describeJsonError, tryParseJson } from '../../../core/parsing/json.ts';
+import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
+import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
+import { readTextFile } from '../../../io/system/text-file.ts';
 import { hasIstanbulMixHash } from '../../../protocols/ethereum/blocks/hash-rules.ts';
 import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
 import { parseBlockLayout } from '../../../protocols/ethereum/blocks/layout.ts';
 import { CLIENTS, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
-import { toRpcEndpoint } from '../../../protocols/ethereum/nodes/address.ts';
 import { callOne } from '../../../protocols/ethereum/nodes/calls.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from '../../../protocols/ethereum/nodes/chain-node.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
@@ -19,10 +18,11 @@ import { findLiveRulesDifferingFromGenesis } from '../../../protocols/ethereum/r
 import { listStorageHazards } from '../../../protocols/ethereum/restore/storage-hazards.ts';
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { readListedValidators } from '../../../protocols/ethereum/seals/read-seals.ts';
-import { systemRetryTiming } from '../../../protocols/retry.ts';
+import { toRpcEndpoint } from '../../../protocols/schema/rpc-address.ts';
+import { systemRetryTiming } from '../../../protocols/shared/retry.ts';
 import { askClient, requireCompatibleClientBinary } from '../../restore/ledgers/chain/compatible-client.ts';
 import { ClientTooNew } from '../../restore/ledgers/chain/errors.ts';
-import { createHttpCalls } from '../../shared/ledger-ports.ts';
+import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { addSecret, type Discovery, type DiscoveryContext, type DiscoveryRequest, NodeNotFound } from './discovery.ts';
 

@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import { BadPostgresSource } from '../../../core/postgres-source.ts';
+import { BadPostgresSource } from '../../../core/parsing/postgres-source.ts';
 import { encodeUrlPassword, parseConnection } from '../../../io/postgres/connection.ts';
 import { DatabaseNotReadable, DatabaseUnavailable, LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
 import { isDatabaseRefused } from '../../../io/postgres/failures.ts';

@@ -1,6 +1,6 @@
 import { defineError } from '../../../core/errors.ts';
+import type { Installations } from '../../shared/advice/splice-page.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import type { Installations } from '../../shared/splice-page.ts';
 
 /** The addresses lead to no node, or to several that cannot be told apart. */
 export const NodeNotFound = defineError('NodeNotFound', 'usage');

@@ -1,10 +1,10 @@
-import type { DatabaseReader } from '../../../core/probe.ts';
-import { CredentialsRefused, UnsafeAuthRefused } from '../../../io/oauth.ts';
-import { ignoreNodeError } from '../../../protocols/answers.ts';
+import type { DatabaseReader } from '../../../core/aws/probe.ts';
+import { CredentialsRefused, UnsafeAuthRefused } from '../../../io/http/oauth.ts';
+import { ServiceUrl } from '../../../protocols/schema/values.ts';
+import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { fetchIdentities } from '../../../protocols/splice/identities.ts';
 import { KeysNotGivenOut, NotAnAdministrator } from '../../../protocols/splice/identities-errors.ts';
-import { ServiceUrl } from '../../../protocols/values.ts';
-import { createHttpCalls } from '../../shared/ledger-ports.ts';
+import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { addSecret, type DiscoveryContext, type DiscoveryRequest } from './discovery.ts';
 

@@ -1,12 +1,12 @@
 import * as z from 'zod';
+import { countDeployedResources } from '../../../config/aws/deployed.ts';
 import { planCopyDrillTasks, planDrillTasks } from '../../../config/aws/drill-tasks.ts';
 import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
-import { countDeployedResources } from '../../../config/deployed.ts';
 import { getDeploymentIfChainRunsOnAws, isSecondVaultCopiedOnAws, runsOnAws } from '../../../config/from-aws.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { getPruningWindows } from '../../../config/restore-policy.ts';
+import { getPruningWindows } from '../../../config/restore/restore-policy.ts';
 import type { Config } from '../../../config/schema.ts';
-import { parseAllowedMachine } from '../../../core/allowed-asl.ts';
+import { parseAllowedMachine } from '../../../core/aws/allowed-asl.ts';
 import { CHAIN_ASSUMPTIONS, type ChainLoad } from '../../../core/cost/chain-cost.ts';
 import { COST_ASSUMPTIONS, type Cost, estimateMonthlyCost, type Load, type NodeLoad } from '../../../core/cost/cost.ts';
 import { DELIVERY_ASSUMPTIONS } from '../../../core/cost/member-calls.ts';
@@ -16,23 +16,23 @@ import { SNAPSHOT_ASSUMPTIONS } from '../../../core/cost/snapshot-cost.ts';
 import { countStoredSets } from '../../../core/cost/stored-sets.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
-import { DEFAULT_LOCK } from '../../../core/object-lock.ts';
+import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
 import {
   countSetsAfterDays,
   listKeptAgesAfterDays,
   type RetainedSchedule,
 } from '../../../core/retention/retention-estimate.ts';
-import { describeSchemaError } from '../../../core/schema-error.ts';
 import { findPruningWindowHours } from '../../../core/sets/pruning-windows.ts';
 import { keepsAll, type RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { formatRdsAddress, SnapshotReference } from '../../../core/snapshots/snapshots.ts';
+import { DEFAULT_LOCK } from '../../../core/storage/object-lock.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { readTextFile } from '../../../io/text-file.ts';
+import { readTextFile } from '../../../io/system/text-file.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
-import { readDocument } from '../../../vault/documents.ts';
-import { getManifestKey } from '../../../vault/layout.ts';
-import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/manifests.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
+import { getManifestKey } from '../../../vault/layout/layout.ts';
+import { readDocument } from '../../../vault/logs/documents.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../vault/logs/manifests.ts';
+import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
 import { readWorkflowDefinition } from '../../backup/run-backup.ts';
 import { getNodeRetention } from '../../backup/snapshot-budget.ts';
 import { listSnapshotSources } from '../../backup/snapshot-sources.ts';

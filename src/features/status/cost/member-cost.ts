@@ -1,6 +1,6 @@
-import { getIntervalSeconds } from '../../../config/every.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
+import { getIntervalSeconds } from '../../../config/sets/every.ts';
 import { ChainRecord } from '../../../core/chain/chain.ts';
 import type { DeliveryVolume } from '../../../core/cost/member-calls.ts';
 import { estimateMemberCost, type MemberCost } from '../../../core/cost/member-cost.ts';
@@ -10,12 +10,17 @@ import { wantsChainFiles } from '../../../core/members/delivery.ts';
 import type { Member } from '../../../core/members/members.ts';
 import { allowsReadBack } from '../../../core/members/read-back.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { readDocument } from '../../../vault/documents.ts';
-import { getChainManifestsPrefix, getChainPrefix, getRecordsPrefix, parseKeyNumber } from '../../../vault/layout.ts';
-import { HISTORY, readHeadManifest } from '../../../vault/manifest-log.ts';
-import { listVaultSubfolderNames } from '../../../vault/manifests.ts';
+import {
+  getChainManifestsPrefix,
+  getChainPrefix,
+  getRecordsPrefix,
+  parseKeyNumber,
+} from '../../../vault/layout/layout.ts';
+import { readDocument } from '../../../vault/logs/documents.ts';
+import { HISTORY, readHeadManifest } from '../../../vault/logs/manifest-log.ts';
+import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
+import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
 import { readMembers } from '../../../vault/members/members.ts';
-import { readOrAddFinding } from '../../../vault/verify-log.ts';
 
 /** A member's bucket on AWS. The member may not be registered yet. */
 interface Bucket {

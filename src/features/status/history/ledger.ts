@@ -1,4 +1,4 @@
-import { toArchiveName } from '../../../config/archives.ts';
+import { toArchiveName } from '../../../config/sets/archives.ts';
 import { type AssessedStretch, type AssessedTimeline, assessHistory } from '../../../core/history/gaps.ts';
 import type { ComponentHistory, LedgerHistory, StretchHistory } from '../../../core/history/json.ts';
 import { formatLinkId, isProvenAndGood, type Link } from '../../../core/history/links.ts';
@@ -7,7 +7,7 @@ import type { History } from '../../../core/history/stretches.ts';
 import { getPhysicalBackupId, listData } from '../../../core/kinds/kinds.ts';
 import { NodeName } from '../../../core/names.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { readNodeHistory } from '../../shared/history.ts';
+import { readNodeHistory } from '../../shared/inventory/history.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { findValidConfig, formatVaultLocation } from '../../shared/vaults.ts';
 

@@ -1,4 +1,4 @@
-import type { Assessment, Recovery } from '../../../core/findings.ts';
+import type { Assessment, Recovery } from '../../../core/checks/findings.ts';
 
 /** What the assessment says about one node. */
 export interface NodeAnswer {

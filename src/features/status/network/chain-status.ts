@@ -1,10 +1,10 @@
-import { getInitialChainSettings } from '../../../config/every.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
+import { getInitialChainSettings } from '../../../config/sets/every.ts';
 import { hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
 import type { RecoveryTime } from '../../../core/chain/recovery-time.ts';
 import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
+import type { Assessment } from '../../../core/checks/findings.ts';
 import { ignoreError } from '../../../core/errors.ts';
-import type { Assessment } from '../../../core/findings.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import { ColdObject } from '../../../core/vault.ts';
 import { findNewestGenesisKey } from '../../../vault/chain/genesis.ts';

@@ -1,14 +1,14 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import { createCache } from '../../../io/async/cache.ts';
 import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
-import type { Holder } from '../../../protocols/fence.ts';
+import type { Holder } from '../../../protocols/contracts/fence.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
-import type { StoredManifest } from '../../../vault/manifests.ts';
+import type { StoredManifest } from '../../../vault/logs/manifests.ts';
 import { measureLogLagSeconds } from '../../restore/kinds/points.ts';
 import { queryLeftoverDatabases } from '../../restore/survey/leftover-databases.ts';
 import type { Context } from '../../shared/context.ts';
-import { createNodePorts } from '../../shared/ledger-ports.ts';
-import { describeUpgradeSinceSet } from '../../shared/network-upgrade.ts';
+import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
+import { describeUpgradeSinceSet } from '../../shared/ledgers/network-upgrade.ts';
 
 /** The part of a node's status that comes from its database servers, RDS and its network instead of the vault. */
 export interface ExternalState {

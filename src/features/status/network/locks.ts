@@ -1,9 +1,9 @@
 import { isChainNode } from '../../../config/order.ts';
+import type { Assessment, Recovery } from '../../../core/checks/findings.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import type { Assessment, Recovery } from '../../../core/findings.ts';
-import { mapNodes } from '../../../vault/concurrency.ts';
-import { readBackupLock } from '../../../vault/locks.ts';
-import { HISTORY, readSealedManifest, SETS } from '../../../vault/manifest-log.ts';
+import { mapNodes } from '../../../vault/access/concurrency.ts';
+import { readBackupLock } from '../../../vault/files/locks.ts';
+import { HISTORY, readSealedManifest, SETS } from '../../../vault/logs/manifest-log.ts';
 import type { Context } from '../../shared/context.ts';
 
 /** Adds what the store says about the lock of each backup that a restore would take, if the config locks the vault. */

@@ -1,6 +1,6 @@
 import { isChainNode } from '../../../config/order.ts';
-import { isColdFinding } from '../../../core/cold.ts';
-import type { Assessment } from '../../../core/findings.ts';
+import type { Assessment } from '../../../core/checks/findings.ts';
+import { isColdFinding } from '../../../core/verify/cold.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
 import { createAssessor } from '../../checks/assess.ts';

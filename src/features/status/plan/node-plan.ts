@@ -1,16 +1,17 @@
-import { getIntervalSeconds } from '../../../config/every.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
+import { getIntervalSeconds } from '../../../config/sets/every.ts';
 import { describeKeepReason, type KeepReason } from '../../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { ForeignVault } from '../../../core/foreign-vault.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
+import { ForeignVault } from '../../../core/storage/foreign-vault.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../../protocols/registry.ts';
-import { describeSnapshotCall } from '../../../protocols/volumes.ts';
-import { NotADocument, UnknownFormat } from '../../../vault/documents.ts';
-import { findNewestSetSeq } from '../../../vault/manifests.ts';
+import { describeSnapshotCall } from '../../../protocols/schema/volumes.ts';
+import { NotADocument, UnknownFormat } from '../../../vault/logs/documents.ts';
+import { findNewestSetSeq } from '../../../vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { openRetentionLog, readAnnouncedPolicy } from '../../../vault/policy/state.ts';
 import {
   planRetention,
@@ -18,7 +19,6 @@ import {
   RetentionRefused,
   type RetentionRequest,
 } from '../../../vault/retention/retain.ts';
-import { resolveTrustedKeys } from '../../../vault/trust.ts';
 import type { Dumper } from '../../backup/capture/database-capture.ts';
 import { describePinGrowth } from '../../backup/pin-growth.ts';
 import { buildRetentionRequest } from '../../backup/retention-request.ts';
@@ -28,10 +28,10 @@ import { describeRdsSnapshotCall, listSnapshotSources } from '../../backup/snaps
 import { listBackupWarnings } from '../../backup/warnings.ts';
 import { findPgBackRestConfig } from '../../restore/kinds/pgbackrest/plan/servers.ts';
 import type { Context } from '../../shared/context.ts';
-import { getDatabaseVolumes } from '../../shared/node-snapshots.ts';
+import { getDatabaseVolumes } from '../../shared/inventory/node-snapshots.ts';
+import { getDatabaseRepositories } from '../../shared/inventory/pgbackrest.ts';
+import { createStandingReader, isInConfig } from '../../shared/inventory/retired-nodes.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
-import { getDatabaseRepositories } from '../../shared/pgbackrest.ts';
-import { createStandingReader, isInConfig } from '../../shared/retired-nodes.ts';
 
 /** What retention would do with one set. */
 export type RetentionDecision = ReturnType<typeof toRetentionDecision>;

@@ -1,15 +1,15 @@
 import { findLongCopyQueues } from '../../../config/aws/copy-queue.ts';
 import { type AwsProblem, findAwsProblems } from '../../../config/aws/problems.ts';
 import { computeCopyBudgets } from '../../../config/aws/snapshots.ts';
-import { getInitialChainSettings } from '../../../config/every.ts';
 import { isVaultPendingDeployment } from '../../../config/for-deployment.ts';
 import { runsOnAws, writesUnencrypted } from '../../../config/from-aws.ts';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
+import { getInitialChainSettings } from '../../../config/sets/every.ts';
 import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import type { SnapshotBudget } from '../../../core/retention/snapshot-budget.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';

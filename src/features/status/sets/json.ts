@@ -4,7 +4,7 @@ import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import { Manifest, Tombstone } from '../../../core/sets/manifest.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
-import { FindingJson } from '../../../core/verify-report.ts';
+import { FindingJson } from '../../../core/verify/verify-report.ts';
 import type { Json } from '../../shared/json.ts';
 import { HistoryFileJson, toHistoryFileJson } from '../history/json.ts';
 import type { ChainBackupDetails } from './chain-details.ts';

@@ -1,11 +1,12 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
 import { parseSetSeq } from '../../../core/names.ts';
-import type { Finding } from '../../../core/proof.ts';
 import { ColdObject, type Vault } from '../../../core/vault.ts';
+import type { Finding } from '../../../core/verify/proof.ts';
 import { mapAbortable } from '../../../io/async/map-concurrent.ts';
-import { withResolvedTiers } from '../../../vault/cold.ts';
-import { NODE_CONCURRENCY } from '../../../vault/concurrency.ts';
+import { withResolvedTiers } from '../../../vault/access/cold.ts';
+import { NODE_CONCURRENCY } from '../../../vault/access/concurrency.ts';
+import { withRequestLimit } from '../../../vault/access/request-limit.ts';
 import {
   isReadable,
   listManifestSeqs,
@@ -13,15 +14,14 @@ import {
   readSetsIncludingUnreadable,
   type StoredSet,
   type UnreadableSet,
-} from '../../../vault/manifests.ts';
-import { withRequestLimit } from '../../../vault/request-limit.ts';
+} from '../../../vault/logs/manifests.ts';
+import { listKeyFingerprints, resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import type { BackupRow, Inventory } from '../../../vault/sets/inventory.ts';
 import { listKeptSeqs } from '../../../vault/sets/kept.ts';
-import { listKeyFingerprints, resolveTrustedKeys } from '../../../vault/trust.ts';
 import { withReadCache } from '../../../vault/verify/read-cache.ts';
 import type { ProgressEvent, VaultContext } from '../../shared/context.ts';
-import { identifyVault } from '../../shared/history.ts';
-import { takeNodeInventory } from '../../shared/inventory.ts';
+import { identifyVault } from '../../shared/inventory/history.ts';
+import { takeNodeInventory } from '../../shared/inventory/inventory.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
 import { explainKeptSets } from './kept-for.ts';
 import { checkSignaturesIfKeysGiven, type SignatureStatus } from './signatures.ts';

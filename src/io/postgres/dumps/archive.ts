@@ -1,6 +1,6 @@
 import { createInflate, createZstdDecompress, inflateSync, zstdDecompressSync } from 'node:zlib';
 import type { FactQuery } from '../../../core/sets/facts.ts';
-import { detachChunkBuffer } from '../../chunks.ts';
+import { detachChunkBuffer } from '../../streams/chunks.ts';
 import { DumpDamaged, UnsupportedDump } from '../errors.ts';
 import { type ArchiveHead, readArchiveHead, type TocEntry } from './archive-toc.ts';
 import { createCopyRowReader, createCopyRowSkipper, type RowReader } from './copy-text.ts';

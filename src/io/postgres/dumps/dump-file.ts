@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import type { FactQuery } from '../../../core/sets/facts.ts';
-import { CompressionDamaged, FileUnreadable } from '../../file-errors.ts';
 import { startProgram } from '../../process/program.ts';
+import { CompressionDamaged, FileUnreadable } from '../../system/file-errors.ts';
 import { DumpDamaged, NotADump, UnsupportedDump } from '../errors.ts';
 import { createArchiveReader } from './archive.ts';
 import { assertNotConverted } from './converted.ts';

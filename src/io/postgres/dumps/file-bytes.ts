@@ -1,5 +1,5 @@
-import { freeChunksAfterUse } from '../../chunks.ts';
-import { type OnRead, openDecompressed } from '../../decompressed-file.ts';
+import { type OnRead, openDecompressed } from '../../compression/decompressed-file.ts';
+import { freeChunksAfterUse } from '../../streams/chunks.ts';
 
 /** Streams a file, decompressed if needed. Each chunk is freed when the next one is requested. */
 export async function* readDecompressedFile(

@@ -1,6 +1,6 @@
 import { ignoreError } from '../../../core/errors.ts';
-import { escapeInvisible } from '../../../core/printable.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import { escapeInvisible } from '../../../core/text/printable.ts';
 import { DatabaseUnavailable, DumpGaveWay, TableChanged, TableLocked } from '../errors.ts';
 import type { Snapshot } from '../sessions/snapshot.ts';
 import { getSqlState, isUndefinedNameState } from '../sql-state.ts';

@@ -1,8 +1,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readAllBytes } from '../../chunks.ts';
 import { createByteReader } from '../../compression/byte-reader.ts';
 import { readTarFiles } from '../../compression/tar.ts';
+import { readAllBytes } from '../../streams/chunks.ts';
 import { type ArchiveHead, readArchiveHead, type TocEntry } from '../dumps/archive-toc.ts';
 import { INTEGER_BYTES } from '../dumps/fields.ts';
 import { readDecompressedFile } from '../dumps/file-bytes.ts';

@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { isNativeError } from 'node:util/types';
 import { defineError } from '../../../core/errors.ts';
-import { getProcessProxy } from '../../process-proxy.ts';
-import { stripUrlCredentials } from '../../proxy.ts';
+import { getProcessProxy } from '../../http/process-proxy.ts';
+import { stripUrlCredentials } from '../../http/proxy.ts';
 
 /** A package could not be downloaded from conda-forge, or does not run on this machine. */
 export const PostgresNotFetched = defineError('PostgresNotFetched', 'external', (why: string) => [

@@ -8,7 +8,7 @@ import { defineError } from '../../../core/errors.ts';
 import { succeeds } from '../../async/succeeds.ts';
 import { createByteReaderForCompressedData } from '../../compression/decompress.ts';
 import { createZstdFrameReader } from '../../compression/zstd-frames.ts';
-import { sha256 } from '../../digest.ts';
+import { sha256 } from '../../crypto/digest.ts';
 import { runProgram } from '../../process/program.ts';
 import { getCacheFolder } from './cache.ts';
 import { type CondaPackage, downloadCondaFile, type FetchOptions, PostgresNotFetched } from './download.ts';

@@ -1,5 +1,5 @@
 import pLimit from 'p-limit';
-import { retryDuringOutage } from '../../outages.ts';
+import { retryDuringOutage } from '../../async/outages.ts';
 import { DatabaseUnavailable } from '../errors.ts';
 import type { Session } from './session-port.ts';
 import { extractSqlRejection } from './statement-runner.ts';

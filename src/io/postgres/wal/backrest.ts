@@ -5,8 +5,8 @@ import { defineError } from '../../../core/errors.ts';
 import { decompressBzip2 } from '../../compression/bzip2.ts';
 import { decompressStream, detectCompression } from '../../compression/decompress.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
-import { CompressionDamaged } from '../../file-errors.ts';
 import { runProgram } from '../../process/program.ts';
+import { CompressionDamaged } from '../../system/file-errors.ts';
 import { isWalSegment } from './records.ts';
 
 /** A server's archive, by its name in `pgbackrest.conf`. */

@@ -7,7 +7,7 @@ import {
   resolveSettings,
   type Setting,
 } from '../../../core/sets/pgbackrest-needs.ts';
-import { quoteShellArg as quote } from '../../../core/shell-quote.ts';
+import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
 import { readServerFiles, type ServerShell } from './server-shell.ts';
 
 export const KeptSettingMissing = defineError(

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { MAX_ERA_RECORD_BYTES } from '../../../core/input-limits.ts';
+import { MAX_ERA_RECORD_BYTES } from '../../../core/parsing/input-limits.ts';
 import { createByteReader } from '../../../io/compression/byte-reader.ts';
 import { isSameHash, type Keccak, toHex } from '../blocks/keccak.ts';
 import { createEmptyBlockLayout, FIELD, getFieldBytes, parseHeaderOffsetsIntoLayout } from '../blocks/layout.ts';

@@ -1,5 +1,5 @@
 import snappy from 'snappy';
-import { MAX_ERA_RECORD_BYTES } from '../../../core/input-limits.ts';
+import { MAX_ERA_RECORD_BYTES } from '../../../core/parsing/input-limits.ts';
 import type { ByteReader } from '../../../io/compression/byte-reader.ts';
 import { ChainFileDamaged } from '../errors.ts';
 

@@ -1,8 +1,8 @@
 import { describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
-import { ignoreNodeError } from '../../answers.ts';
-import { systemRetryTiming } from '../../retry.ts';
+import { ignoreNodeError } from '../../shared/answers.ts';
+import { systemRetryTiming } from '../../shared/retry.ts';
 import { parseBlockLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
 import type { ChainNode } from './chain-node.ts';

@@ -1,7 +1,7 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import type { JsonRpc, RpcCall, RpcOutcome } from '../../../io/json-rpc.ts';
-import { NotJsonRpc, RpcUnavailable } from '../../../io/json-rpc-errors.ts';
-import { type RetryTiming, withNetworkRetry } from '../../retry.ts';
+import type { JsonRpc, RpcCall, RpcOutcome } from '../../../io/http/json-rpc.ts';
+import { NotJsonRpc, RpcUnavailable } from '../../../io/http/json-rpc-errors.ts';
+import { type RetryTiming, withNetworkRetry } from '../../shared/retry.ts';
 import { isBlockNotFound, isFinalityUnsupported, isRateLimited, toHexQuantity } from '../clients.ts';
 import { AnswerUnreadable, NodeRefused, OtherBlock } from './errors.ts';
 

@@ -1,7 +1,7 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import type { Http } from '../../../io/http.ts';
-import { createJsonRpcClient, type Endpoint, type RpcOutcome } from '../../../io/json-rpc.ts';
-import type { RetryTiming } from '../../retry.ts';
+import type { Http } from '../../../io/http/http.ts';
+import { createJsonRpcClient, type Endpoint, type RpcOutcome } from '../../../io/http/json-rpc.ts';
+import type { RetryTiming } from '../../shared/retry.ts';
 import { createKeccak256 } from '../blocks/keccak.ts';
 import {
   BLOCK_METHODS,

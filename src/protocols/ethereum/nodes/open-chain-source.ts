@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
 import { type FileCompression, NodeUnavailable } from '../../../core/chain/chain.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { normalizeServerUrl } from '../../../core/normalize-url.ts';
+import { normalizeServerUrl } from '../../../core/parsing/normalize-url.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { createGuardedHttp } from '../../../io/http.ts';
-import { HostUnreachable } from '../../../io/http-errors.ts';
-import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http-guard.ts';
-import { systemRetryTiming } from '../../retry.ts';
+import { createGuardedHttp } from '../../../io/http/http.ts';
+import { HostUnreachable } from '../../../io/http/http-errors.ts';
+import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http/http-guard.ts';
+import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
+import { systemRetryTiming } from '../../shared/retry.ts';
 import type { Client } from '../clients.ts';
-import { type RpcAddress, toRpcEndpoint } from './address.ts';
 import {
   compareBlockWithValidators,
   fetchExportableHeight,

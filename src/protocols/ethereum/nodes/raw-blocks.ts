@@ -1,6 +1,6 @@
-import type { RpcOutcome } from '../../../io/json-rpc.ts';
-import { NotJsonRpc } from '../../../io/json-rpc-errors.ts';
-import { withNetworkRetry } from '../../retry.ts';
+import type { RpcOutcome } from '../../../io/http/json-rpc.ts';
+import { NotJsonRpc } from '../../../io/http/json-rpc-errors.ts';
+import { withNetworkRetry } from '../../shared/retry.ts';
 import { type BlockMethod, isResponseTooLarge } from '../clients.ts';
 import { type BatchSizer, createBatchSizer } from './batch-size.ts';
 import type { ReadBlock } from './block-response.ts';

@@ -1,5 +1,5 @@
 import type { Split } from '../../../core/chain/observations.ts';
-import { ignoreNodeError } from '../../answers.ts';
+import { ignoreNodeError } from '../../shared/answers.ts';
 import type { ChainNode } from './chain-node.ts';
 import { fetchConsensusHeader } from './consensus-header.ts';
 

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { quoteShellArg } from '../../../core/shell-quote.ts';
-import { isOlderVersion } from '../../../core/versions.ts';
-import { buildAgentJar } from '../../../io/java-agent.ts';
+import { isOlderVersion } from '../../../core/parsing/versions.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { buildAgentJar } from '../../../io/process/java-agent.ts';
 import type { ProgramEnd } from '../../../io/process/program.ts';
 import { getLowercasedGenesisConfig } from './rules.ts';
 

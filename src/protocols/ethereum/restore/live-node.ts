@@ -1,8 +1,8 @@
-import { createGuardedHttp } from '../../../io/http.ts';
-import { createOriginAllowlist } from '../../../io/http-guard.ts';
-import { createJsonRpcClient } from '../../../io/json-rpc.ts';
-import { systemRetryTiming } from '../../retry.ts';
-import { type RpcAddress, toRpcEndpoint } from '../nodes/address.ts';
+import { createGuardedHttp } from '../../../io/http/http.ts';
+import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
+import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
+import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
+import { systemRetryTiming } from '../../shared/retry.ts';
 import { fetchBlockHashes, fetchHeadNumber, type NodeConnection, tryCallOne } from '../nodes/calls.ts';
 import { openChainNode, RPC_BODY_BYTES } from '../nodes/chain-node.ts';
 import { normalizeRules } from './rules.ts';

@@ -1,5 +1,5 @@
 import type { ValidatorState } from '../../../core/chain/validator-state.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import type { Keccak } from '../blocks/keccak.ts';
 import type { SealCheck, SealRules } from '../export-range.ts';
 import type { Consensus } from './consensus.ts';

@@ -1,6 +1,6 @@
 import type { CheckFinding } from '../../../core/checks/results.ts';
-import { formatCount } from '../../../core/format-count.ts';
-import type { NodeCheck } from '../../ledger.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
+import type { NodeCheck } from '../../contracts/ledger.ts';
 import { compareChainsWaitingForCatchUp, describeChainComparison } from '../chain.ts';
 import { isUnencryptedRemoteUrl } from '../endpoint.ts';
 import { describeSharedKeyRisk, type Risk } from '../health/risks.ts';

@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { FenceEvidence, OldNode } from '../../../core/restore/takeover.ts';
-import { HostUnreachable, RequestTimedOut } from '../../../io/http-errors.ts';
-import { RpcRefused } from '../../../io/json-rpc-errors.ts';
-import { ignoreNodeError } from '../../answers.ts';
-import type { NodeFence } from '../../fence.ts';
-import type { NodePorts } from '../../fetched.ts';
+import { HostUnreachable, RequestTimedOut } from '../../../io/http/http-errors.ts';
+import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
+import type { NodeFence } from '../../contracts/fence.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
+import { ignoreNodeError } from '../../shared/answers.ts';
 import { WrongChainName } from '../errors.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';

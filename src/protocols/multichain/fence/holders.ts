@@ -1,6 +1,6 @@
-import { ignoreNodeError } from '../../answers.ts';
-import type { Holder } from '../../fence.ts';
-import type { NodePorts } from '../../fetched.ts';
+import type { Holder } from '../../contracts/fence.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
+import { ignoreNodeError } from '../../shared/answers.ts';
 import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { copyNodeConfigWithEndpoint, readNodeState } from './other-nodes.ts';

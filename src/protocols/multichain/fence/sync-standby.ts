@@ -1,5 +1,5 @@
-import { formatCount } from '../../../core/format-count.ts';
-import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../ledger-command.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
+import type { LedgerCommand, LedgerCommandPorts, LedgerCommandResult } from '../../contracts/ledger-command.ts';
 import type { AddressFormat } from '../addresses.ts';
 import {
   compareChainsWaitingForCatchUp,

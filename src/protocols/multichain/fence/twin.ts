@@ -1,5 +1,5 @@
-import { ignoreNodeError } from '../../answers.ts';
-import type { NodePorts } from '../../fetched.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
+import { ignoreNodeError } from '../../shared/answers.ts';
 import { createWalletRpc, type MultiChainRpcNode } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { type Handshakes, readHandshakeAddresses, readNodeState } from './other-nodes.ts';

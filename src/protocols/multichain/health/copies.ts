@@ -1,12 +1,12 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { formatCount } from '../../../core/format-count.ts';
-import { isLoopbackHost } from '../../../core/loopback.ts';
+import { isLoopbackHost } from '../../../core/parsing/loopback.ts';
 import { keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { isThisMachine } from '../../../io/system/local-host.ts';
-import { ignoreNodeError } from '../../answers.ts';
-import type { NodePorts } from '../../fetched.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
+import { ignoreNodeError } from '../../shared/answers.ts';
 import { checkBlockOnActiveChain, readTip } from '../chain.ts';
 import { readHandshakeAddresses } from '../fence/other-nodes.ts';
 import type { OtherNodeConfig } from '../fence/schema.ts';

@@ -1,6 +1,6 @@
 import { type CheckFinding, toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { formatCopyRemedy } from '../../../core/sets/ledger-copies.ts';
-import type { NodeCheck } from '../../ledger.ts';
+import type { NodeCheck } from '../../contracts/ledger.ts';
 import { listAddressesWithMinePermission } from '../chain.ts';
 import { readNodeState } from '../fence/other-nodes.ts';
 import { OUTSIDE_PARTS } from '../multichain.ts';

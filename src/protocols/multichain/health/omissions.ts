@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import type { NodePorts } from '../../fetched.ts';
-import type { Reduced } from '../../ledger.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
+import type { Reduced } from '../../contracts/ledger.ts';
 import { WalletDamaged, WalletNotWritten } from '../errors.ts';
 import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';

@@ -1,6 +1,6 @@
 import { warnOfMissingCopies } from '../../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { warnOfUnreadFiles } from '../../node-files.ts';
+import { warnOfUnreadFiles } from '../../shared/node-files.ts';
 import { OUTSIDE_PARTS } from '../multichain.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isOnMemoryFileSystem } from '../wallet-files.ts';

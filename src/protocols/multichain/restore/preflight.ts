@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { NodePorts } from '../../fetched.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
 import {
   checkBlockOnActiveChain,
   compareChainsWaitingForCatchUp,

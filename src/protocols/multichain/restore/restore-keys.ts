@@ -1,5 +1,5 @@
-import { formatCount } from '../../../core/format-count.ts';
-import type { NodePorts } from '../../fetched.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
 import { readTip } from '../chain.ts';
 import { type Balance, type KeysDocument, parseKeysDocument } from '../document.ts';
 import { readNodeState } from '../fence/other-nodes.ts';

@@ -11,7 +11,7 @@ import {
   streamTarEntry,
   TAR_END,
 } from '../../../io/compression/pack.ts';
-import type { ArtifactChunk } from '../../fetched.ts';
+import type { ArtifactChunk } from '../../contracts/fetched.ts';
 import { StateNotReadable } from './errors.ts';
 
 /** Files and folders that every complete data folder of a node has. */

@@ -1,9 +1,9 @@
 import * as z from 'zod';
-import { tryParseJson } from '../../../core/json.ts';
+import { tryParseJson } from '../../../core/parsing/json.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { TarEntry } from '../../../io/compression/pack.ts';
 import type { ContentReader } from '../../protocol.ts';
-import { readUnlessDamaged } from '../../readings.ts';
+import { readUnlessDamaged } from '../../shared/readings.ts';
 import { buildKeyCountScopedByAddresses, ChainParameters, KEY_COUNT } from '../document.ts';
 import { extractOwnedAddresses, WALLET_PATH } from './copied-wallet.ts';
 import { REQUIRED_ENTRIES } from './files.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Seconds } from '../../values.ts';
+import { Seconds } from '../../schema/values.ts';
 import { Gate, GateCommand } from '../gate.ts';
 
 const ReplicaConfig = z.strictObject({

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { toInstant } from '../../../core/names.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
-import type { Fetched, LocalFetchPorts } from '../../fetched.ts';
-import type { NodeCheck } from '../../ledger.ts';
+import type { Fetched, LocalFetchPorts } from '../../contracts/fetched.ts';
+import type { NodeCheck } from '../../contracts/ledger.ts';
 import { readTip } from '../chain.ts';
 import { ChainParameters, KeysDocument } from '../document.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';

@@ -1,8 +1,8 @@
-import { isOlderVersion } from '../../../core/versions.ts';
-import type { Http } from '../../../io/http.ts';
-import { type Auth, createTokenProvider } from '../../../io/oauth.ts';
-import type { NodePorts } from '../../fetched.ts';
-import { toAuthWithLazySecret } from '../../login.ts';
+import { isOlderVersion } from '../../../core/parsing/versions.ts';
+import type { Http } from '../../../io/http/http.ts';
+import { type Auth, createTokenProvider } from '../../../io/http/oauth.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
+import { toAuthWithLazySecret } from '../../shared/login.ts';
 import type { SpliceNode } from '../schema.ts';
 import { ApiUnknown } from './errors.ts';
 

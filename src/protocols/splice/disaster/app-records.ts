@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { tryParseJson } from '../../../core/json.ts';
 import { formatSetId } from '../../../core/names.ts';
+import { tryParseJson } from '../../../core/parsing/json.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
 import { WALLETS_TABLE } from '../../canton/users.ts';
-import type { DumpCommandPorts } from '../../ledger-command.ts';
+import type { DumpCommandPorts } from '../../contracts/ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 
 /** What the validator app's database says about the parties of one namespace. Empty if it cannot be read. */

@@ -1,4 +1,4 @@
-import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
+import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
 
 type Deployment = NonNullable<SpliceNode['deployment']>;

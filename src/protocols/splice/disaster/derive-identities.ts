@@ -1,9 +1,9 @@
 import { formatSetId } from '../../../core/names.ts';
-import { quoteShellPath } from '../../../core/shell-quote.ts';
-import { toByteStream } from '../../../io/chunks.ts';
-import { sha256 } from '../../../io/digest.ts';
+import { quoteShellPath } from '../../../core/text/shell-quote.ts';
+import { sha256 } from '../../../io/crypto/digest.ts';
 import { NotADump } from '../../../io/postgres/errors.ts';
-import type { DumpCommandPorts, LedgerCommand } from '../../ledger-command.ts';
+import { toByteStream } from '../../../io/streams/chunks.ts';
+import type { DumpCommandPorts, LedgerCommand } from '../../contracts/ledger-command.ts';
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import type { RowSource } from './app-records.ts';

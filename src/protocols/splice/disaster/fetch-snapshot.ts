@@ -1,7 +1,7 @@
-import type { Http, HttpResponse } from '../../../io/http.ts';
-import { withRetry } from '../../../io/retry.ts';
-import type { NodePorts } from '../../fetched.ts';
-import { createJitteredPause, type RetryTiming, systemRetryTiming } from '../../retry.ts';
+import { withRetry } from '../../../io/async/retry.ts';
+import type { Http, HttpResponse } from '../../../io/http/http.ts';
+import type { NodePorts } from '../../contracts/fetched.ts';
+import { createJitteredPause, type RetryTiming, systemRetryTiming } from '../../shared/retry.ts';
 import { fetchAppVersion } from '../app-status.ts';
 import { NotAnAdministrator, ValidatorFailed } from '../identities-errors.ts';
 import { fetchAccessToken, supportsRollForwardRecovery, type ValidatorApi } from './api.ts';

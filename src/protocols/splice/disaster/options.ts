@@ -1,4 +1,4 @@
-import type { LedgerCommandOption } from '../../ledger-command.ts';
+import type { LedgerCommandOption } from '../../contracts/ledger-command.ts';
 
 /** Option to name the trusted keys directly, because the recovery machine may lack the config's signing key. */
 export const PUBLIC_KEY: LedgerCommandOption = {

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { Instant, NodeName } from '../../../core/names.ts';
-import type { LedgerRecords } from '../../ledger-records.ts';
+import type { LedgerRecords } from '../../contracts/ledger-records.ts';
 import { ParticipantIdTaken } from './errors.ts';
 
 /** A valid participant name. Canton allows no other characters. */

@@ -1,4 +1,4 @@
-import type { LedgerCommandPorts } from '../../ledger-command.ts';
+import type { LedgerCommandPorts } from '../../contracts/ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import type { AppRecords } from './app-records.ts';
 import { parsePartyHint } from './deployment.ts';

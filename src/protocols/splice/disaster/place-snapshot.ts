@@ -1,6 +1,6 @@
 import { formatKubectl } from '../../../core/restore/deployments.ts';
-import { quoteShellArg, quoteShellPath } from '../../../core/shell-quote.ts';
-import type { LedgerCommand, LedgerCommandPorts } from '../../ledger-command.ts';
+import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
+import type { LedgerCommand, LedgerCommandPorts } from '../../contracts/ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import {
   buildStartCommand,

@@ -2,8 +2,8 @@ import type { FactQuery } from '../../../core/sets/facts.ts';
 import { readSequencedTimestamps } from '../../canton/positions.ts';
 import { SEQUENCED_EVENT_QUERIES } from '../../canton/synchronizers.ts';
 import { toLogicalSynchronizerId } from '../../canton/upgrades.ts';
-import type { LedgerCommandPorts } from '../../ledger-command.ts';
-import { PositionUnclear } from '../../tables.ts';
+import type { LedgerCommandPorts } from '../../contracts/ledger-command.ts';
+import { PositionUnclear } from '../../shared/tables.ts';
 
 type OrUnknown<T> = T | { readonly unknown: string };
 

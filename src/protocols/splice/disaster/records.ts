@@ -3,7 +3,7 @@ import { Instant, NodeName, toInstant } from '../../../core/names.ts';
 import { Artifact } from '../../../core/sets/receipts.ts';
 import { DAY_MS } from '../../../core/time/day.ts';
 import { parseExactTime } from '../../../core/time/parse-time.ts';
-import type { LedgerRecords } from '../../ledger-records.ts';
+import type { LedgerRecords } from '../../contracts/ledger-records.ts';
 import { NoSnapshot, TimeRefused } from './errors.ts';
 
 /** Whether the participant had reached the confirmed time when the snapshot was taken. */

@@ -1,4 +1,4 @@
-import type { LedgerCommand } from '../../ledger-command.ts';
+import type { LedgerCommand } from '../../contracts/ledger-command.ts';
 import type { SpliceNode } from '../schema.ts';
 import { RemoveSnapshotJson } from './json.ts';
 import { listRemovableSnapshots } from './records.ts';

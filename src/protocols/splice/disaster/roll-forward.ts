@@ -1,15 +1,15 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import { getSynchronizerSerial, toLogicalSynchronizerId } from '../../canton/upgrades.ts';
 import type {
   LedgerCommand,
   LedgerCommandOptions,
   LedgerCommandPorts,
   LedgerCommandResult,
-} from '../../ledger-command.ts';
-import { systemRetryTiming } from '../../retry.ts';
-import { parseSecondsOption } from '../../values.ts';
+} from '../../contracts/ledger-command.ts';
+import { parseSecondsOption } from '../../schema/values.ts';
+import { systemRetryTiming } from '../../shared/retry.ts';
 import { fetchAppVersion } from '../app-status.ts';
 import { fetchScanFacts } from '../scan.ts';
 import type { SpliceNode } from '../schema.ts';

@@ -1,4 +1,4 @@
-import { formatCount } from '../../../core/format-count.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { NodeActivityJson } from '../../../features/console/contract.ts';
 import { formatTime } from '../format.ts';
 import { useView } from '../store.ts';

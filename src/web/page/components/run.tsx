@@ -1,4 +1,4 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { CaptureJson, NodeActivityJson, RunJson } from '../../../features/console/contract.ts';
 import { formatDuration, formatNumber, formatPercent, formatPosition } from '../format.ts';
 import { now } from '../store.ts';

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Confirmation } from '../../../core/findings.ts';
+import type { Confirmation } from '../../../core/checks/findings.ts';
 import type { SignatureJson } from '../../../features/console/contract.ts';
 import { formatRelativeTime, formatTime } from '../format.ts';
 import { now, state } from '../store.ts';

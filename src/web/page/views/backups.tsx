@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { FailedRuns } from '../components/failures.tsx';

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { downloadChainFile } from '../api.ts';
 import { ActionButton, Button, DownloadButton, SaveButton } from '../components/buttons.tsx';

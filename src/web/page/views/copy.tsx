@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { formatBytes } from '../../../core/format-bytes.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton, DownloadButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';

@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../core/format-bytes.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton } from '../components/buttons.tsx';
 import { Empty, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';

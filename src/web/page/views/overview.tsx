@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Recovery } from '../../../core/findings.ts';
-import { formatCount } from '../../../core/format-count.ts';
+import type { Recovery } from '../../../core/checks/findings.ts';
+import { formatCount } from '../../../core/text/format-count.ts';
 import type { ConsoleStateJson, NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Icon } from '../components/icon.tsx';

@@ -3,7 +3,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, jest, test } from '
 import { openSigner } from '../../../../src/features/shared/config.ts';
 import { openVault } from '../../../../src/features/shared/vaults.ts';
 import type { ChainSource } from '../../../../src/protocols/ethereum/nodes/chain-source.ts';
-import { systemRetryTiming } from '../../../../src/protocols/retry.ts';
+import { systemRetryTiming } from '../../../../src/protocols/shared/retry.ts';
 import { storeGenesisIfChanged } from '../../../../src/vault/chain/genesis.ts';
 import { readChainState } from '../../../../src/vault/chain/state.ts';
 import { type NetworkCli, openNetworkCli, withTimes } from '../../../support/chain/network-cli.ts';

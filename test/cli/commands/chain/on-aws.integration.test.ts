@@ -4,9 +4,9 @@ import { getDeploymentIfChainRunsOnAws } from '../../../../src/config/from-aws.t
 import type { EthereumNode } from '../../../../src/config/nodes.ts';
 import { isChainNode } from '../../../../src/config/order.ts';
 import { Config } from '../../../../src/config/schema.ts';
-import { getChainMachineName } from '../../../../src/core/deployed-names.ts';
-import { buildStateMachineArn } from '../../../../src/core/executions.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { getChainMachineName } from '../../../../src/core/aws/deployed-names.ts';
+import { buildStateMachineArn } from '../../../../src/core/aws/executions.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { type FakeStepFunctions, startFakeStepFunctions } from '../../../fakes/aws/step-functions.ts';
 import { type ChainCli, startChainCli } from '../../../support/chain/cli.ts';
 import { createHistoryRunner } from '../../../support/chain/toy-history.ts';

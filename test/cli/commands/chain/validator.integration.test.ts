@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
-import { generateAgeIdentity } from '../../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { indexBlocks } from '../../../fakes/chain/blocks.ts';
 import { type EthereumNodeOptions, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { buildToyChain } from '../../../support/chain/toy-chain.ts';

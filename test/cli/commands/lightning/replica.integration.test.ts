@@ -7,7 +7,7 @@ import type { CliContext, HandlerFactory } from '../../../../src/cli/command.ts'
 import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { generateAgeIdentity } from '../../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 
 let cwd: string;

@@ -12,7 +12,7 @@ import { Spool } from '../../../../src/features/lightning/plugin/spool.ts';
 import type { ReplicaStatus } from '../../../../src/features/lightning/ports.ts';
 import { type ReplicaServer, serveReplica } from '../../../../src/features/lightning/replica/server.ts';
 import { evaluateReplicaStatus } from '../../../../src/features/lightning/use-cases/status.ts';
-import { generateAgeIdentity } from '../../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { addsChannel, toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 

@@ -8,7 +8,7 @@ import type { Member } from '../../../../src/core/members/members.ts';
 import { createDestinationOpener } from '../../../../src/features/members/open-destination.ts';
 import { resolveDestination } from '../../../../src/features/members/resolve-destination.ts';
 import type { LoadedConfig } from '../../../../src/features/shared/config.ts';
-import { sha256 } from '../../../../src/io/digest.ts';
+import { sha256 } from '../../../../src/io/crypto/digest.ts';
 import { type FaultyS3, startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
 import { OWNER } from '../../../fakes/aws/s3-memory.ts';
 import { isAllowedAddOnly, NOW } from '../../../support/members/buckets.ts';

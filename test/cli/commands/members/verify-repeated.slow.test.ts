@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Vault } from '../../../../src/core/vault.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import type { MemoryVault } from '../../../fakes/memory-vault.ts';
 import type { HistoryFixture } from '../../../support/chain/toy-history.ts';
 import { runCli } from '../../../support/cli/cli.ts';

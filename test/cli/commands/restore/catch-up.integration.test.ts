@@ -2,7 +2,7 @@ import { cp, mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
 import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
 import { runCli } from '../../../support/cli/cli.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/g
 import { NodeName } from '../../../../src/core/names.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import { writeSecretFile } from '../../../../src/features/restore/shared/secret-files.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';

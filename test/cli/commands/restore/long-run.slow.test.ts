@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { cp, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
 import { startFaultyS3 } from '../../../fakes/aws/faulty-s3.ts';
 import { runCli } from '../../../support/cli/cli.ts';

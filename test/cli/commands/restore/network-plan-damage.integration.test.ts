@@ -9,7 +9,7 @@ import { Run } from '../../../../src/core/sets/run.ts';
 import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
 import { surveyNetwork } from '../../../../src/features/restore/plan/network/survey.ts';
 import { chooseRecovery } from '../../../../src/features/restore/plan/planner.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { recordCopyDrill } from '../../../../src/vault/copies/copy-drills.ts';

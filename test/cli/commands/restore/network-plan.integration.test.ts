@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName } from '../../../../src/core/names.ts';
 import type { Counter, KnownReading } from '../../../../src/core/sets/positions.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';

@@ -12,7 +12,7 @@ import { restoreSnapshots } from '../../../../src/features/restore/kinds/rds/sna
 import { markRestored, markUndone } from '../../../../src/features/restore/records/adoption.ts';
 import { pauseBackups } from '../../../../src/features/setup/take-over.ts';
 import { loadConfig } from '../../../../src/features/shared/config.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { getProtocol } from '../../../../src/protocols/registry.ts';
 import { createCachedRetainedSetsReader } from '../../../../src/vault/rotation/retained-sets.ts';
 import { findAdoptionPause } from '../../../../src/vault/sets/adoptions.ts';

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createDemoParticipant } from '../../../../src/cli/demo/network/participant.ts';
 import { Instant } from '../../../../src/core/names.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
-import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
-import { appendRestoreEntryForPlan } from '../../../../src/vault/restores.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
+import { createKeyFileSigner } from '../../../../src/local/keys/key-file-signer.ts';
+import { appendRestoreEntryForPlan } from '../../../../src/vault/records/restores.ts';
 import {
   addUser,
   buildActAsRight,

@@ -9,7 +9,7 @@ import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import type { Command } from '../../../../src/core/restore/plan.ts';
 import { requireToolFolder } from '../../../../src/io/postgres/tool-folder.ts';
 import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
-import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { hasBackrest } from '../../../support/postgres/pgbackrest.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';

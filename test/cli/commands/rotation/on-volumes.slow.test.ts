@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { appendEvent, queryValue, startVolumeDatabases } from '../../../support/sets/volume-databases.ts';

@@ -8,7 +8,7 @@ import {
   openExecutionsClientForNode,
   openExecutionsClientsForNodes,
 } from '../../../../src/features/backup/open-executions.ts';
-import type { TerminationSignal } from '../../../../src/features/shared/interrupted.ts';
+import type { TerminationSignal } from '../../../../src/features/shared/errors/interrupted.ts';
 import type { FakeExecution } from '../../../fakes/aws/step-functions.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { createExecutionSteps, DEPLOYMENT, startAwsFixture } from '../../../support/cli/on-aws.ts';

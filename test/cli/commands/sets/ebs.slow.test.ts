@@ -18,7 +18,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { isByHand } from '../../../../src/core/restore/steps.ts';
 import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { describeWithEmulator, findEmulatorBin } from '../../../support/emulators/emulator.ts';
 import { type Moto, startMoto } from '../../../support/emulators/moto.ts';

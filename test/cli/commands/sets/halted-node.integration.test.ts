@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createLeaseHolderId } from '../../../../src/local/holder.ts';
-import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { type Loopback, serve } from '../../../support/loopback.ts';
 

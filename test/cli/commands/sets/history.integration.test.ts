@@ -1,7 +1,7 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { LedgerHistoryJson } from '../../../../src/core/history/json.ts';
-import { createFolderJanitor } from '../../../../src/local/folder-vault.ts';
+import { createFolderJanitor } from '../../../../src/local/folder/folder-vault.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { createPruningNode, DAY_MS } from '../../../support/history/node.ts';
 import { useStatusFolder } from '../../../support/status-folder.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { VALIDATOR_APP_SCHEMA } from '../../../../src/cli/demo/network/schema.ts';
 import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { requireParticipantId } from '../../../../src/protocols/canton/positions.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { serve } from '../../../support/loopback.ts';

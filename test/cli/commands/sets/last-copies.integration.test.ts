@@ -1,8 +1,8 @@
 import { glob, rename, rm, truncate } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
-import { readEvidenceWithKeys } from '../../../../src/vault/evidence.ts';
+import { readEvidenceWithKeys } from '../../../../src/vault/records/evidence.ts';
 import { planRetention } from '../../../../src/vault/retention/retain.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { readTestTime } from '../../../support/clock.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { generateAgeIdentity } from '../../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { databaseCalls } from '../../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../../fakes/snapshots/state.ts';

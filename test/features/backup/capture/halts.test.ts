@@ -8,7 +8,7 @@ import {
   restartAbandonedServices,
   withServiceStopped,
 } from '../../../../src/features/backup/capture/halts.ts';
-import type { ServicePorts, StoppableService } from '../../../../src/protocols/fetched.ts';
+import type { ServicePorts, StoppableService } from '../../../../src/protocols/contracts/fetched.ts';
 import { describeOnLinux } from '../../../support/platform.ts';
 
 const of = { node: 'replica', component: 'state' } as Parameters<typeof withServiceStopped>[0];

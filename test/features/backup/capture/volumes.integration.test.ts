@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { PendingSnapshot } from '../../../../src/core/sets/volumes.ts';
 import { snapshotKubernetesVolumes } from '../../../../src/features/backup/capture/volumes.ts';
-import type { ClaimedVolume } from '../../../../src/protocols/volumes.ts';
+import type { ClaimedVolume } from '../../../../src/protocols/schema/volumes.ts';
 
 let folder = '';
 beforeEach(async () => {

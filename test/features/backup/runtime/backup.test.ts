@@ -8,8 +8,8 @@ import {
 } from '../../../../src/features/backup/capture/captures.ts';
 import { createBackupRuntime } from '../../../../src/features/backup/runtime/backup.ts';
 import type { Protocol } from '../../../../src/protocols/protocol.ts';
-import { readLatestLease } from '../../../../src/vault/leases.ts';
-import { listManifestSeqs } from '../../../../src/vault/manifests.ts';
+import { listManifestSeqs } from '../../../../src/vault/logs/manifests.ts';
+import { readLatestLease } from '../../../../src/vault/records/leases.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { buildToyRun, createToyCaptures, generateKeys, healthy, toyProtocol } from '../../../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../../../support/workflows.ts';

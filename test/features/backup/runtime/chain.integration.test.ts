@@ -1,9 +1,9 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import fc from 'fast-check';
-import { KmsUnavailable } from '../../../../src/core/kms.ts';
+import { KmsUnavailable } from '../../../../src/core/aws/kms.ts';
 import { readAgreement, readHistory } from '../../../../src/vault/chain/history.ts';
 import { verifyHistory } from '../../../../src/vault/chain/verify-history.ts';
-import { resolveTrustedKeys } from '../../../../src/vault/trust.ts';
+import { resolveTrustedKeys } from '../../../../src/vault/logs/trust.ts';
 import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { CHAIN_NODE, createHistoryFixture, type HistoryFixture } from '../../../support/chain/toy-history.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { App } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { createBackupStacks } from '../../../../lib/backup-stacks.ts';
-import { UNBUNDLED } from '../../../../lib/step-lambda.ts';
+import { createBackupStacks } from '../../../../lib/stacks/backup-stacks.ts';
+import { UNBUNDLED } from '../../../../lib/steps/step-lambda.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import {
   getFixedDashboardName,

@@ -6,7 +6,7 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { fetchLockModes } from '../../../../src/aws/account-before-deploy.ts';
+import { fetchLockModes } from '../../../../src/aws/account/account-before-deploy.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { createRetainedObjectLockCheck } from '../../../../src/features/doctor/deploy/lock.ts';

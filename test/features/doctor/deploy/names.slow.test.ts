@@ -4,8 +4,8 @@ import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client
 import { CreateSecretCommand, DeleteSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { CreateStateMachineCommand, DeleteStateMachineCommand, SFNClient } from '@aws-sdk/client-sfn';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createResourceExistenceChecks } from '../../../../src/aws/account-before-deploy.ts';
-import { createDashboardExistsCheck } from '../../../../src/aws/dashboards.ts';
+import { createResourceExistenceChecks } from '../../../../src/aws/account/account-before-deploy.ts';
+import { createDashboardExistsCheck } from '../../../../src/aws/account/dashboards.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import type { CheckFinding } from '../../../../src/core/checks/results.ts';
 import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { RetainedUnusable } from '../../../../src/aws/retained.ts';
+import { RetainedUnusable } from '../../../../src/aws/account/retained.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import { PLAIN_SETUP, renderRemedy } from '../../../../src/core/checks/remedy.ts';
 import { NetworkName } from '../../../../src/core/names.ts';
@@ -7,7 +7,7 @@ import { VaultUnavailable } from '../../../../src/core/vault.ts';
 import type { DeployContext } from '../../../../src/features/doctor/deploy/check.ts';
 import { catchAccessDeniedAsWarning } from '../../../../src/features/doctor/deploy/check.ts';
 import { createRetainedResourcesCheck } from '../../../../src/features/doctor/deploy/retained.ts';
-import { initOrAssertVaultNetwork } from '../../../../src/vault/format.ts';
+import { initOrAssertVaultNetwork } from '../../../../src/vault/logs/format.ts';
 import { updateMember } from '../../../../src/vault/members/members.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { fetchBucketProtectionSettings } from '../../../../src/aws/bucket-state.ts';
+import { fetchBucketProtectionSettings } from '../../../../src/aws/s3/bucket-state.ts';
 import { createS3Client } from '../../../../src/aws/s3/client.ts';
 import { parseConfigForCdkDeploy } from '../../../../src/config/for-deployment.ts';
 import { catchAccessDeniedAsWarning, type DeployContext } from '../../../../src/features/doctor/deploy/check.ts';

@@ -6,8 +6,8 @@ import { loadOrCreateKey } from '../../../../src/features/lightning/replica/repl
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import type { LogWriter } from '../../../../src/features/lightning/vault/log.ts';
 import { serveVaultReplica, type VaultServerOptions } from '../../../../src/features/lightning/vault/serve.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
-import { createKeyFileSigner } from '../../../../src/local/key-file-signer.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
+import { createKeyFileSigner } from '../../../../src/local/keys/key-file-signer.ts';
 
 /** Machines whose node `alice` waits for one vault. Each has a folder here. */
 export class MachinesFixture implements AsyncDisposable {

@@ -11,9 +11,9 @@ import { maintainVault, type VaultMaintenanceOptions } from '../../../../src/fea
 import { rebuildFromVault } from '../../../../src/features/lightning/vault/rebuild.ts';
 import { readLastVaultCheckResult } from '../../../../src/features/lightning/vault/report.ts';
 import { findShippingResumePoint } from '../../../../src/features/lightning/vault/resume.ts';
-import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/age.ts';
-import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
-import { getLightningKey } from '../../../../src/vault/layout.ts';
+import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
+import { createKeyFileSigner, generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
+import { getLightningKey } from '../../../../src/vault/layout/layout.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { add, LogFixture } from '../log/fixture.ts';
 import { toyWrites } from '../log/toy-writes.ts';

@@ -7,7 +7,7 @@ import type { ChainRequest } from '../../../../src/features/restore/contracts/ta
 import type { BlockImport } from '../../../../src/features/restore/ledgers/chain/client.ts';
 import { ClientFailed } from '../../../../src/features/restore/ledgers/chain/errors.ts';
 import { createLastBlockTracker } from '../../../../src/protocols/ethereum/blocks/last-block.ts';
-import { getChainFileKey } from '../../../../src/vault/layout.ts';
+import { getChainFileKey } from '../../../../src/vault/layout/layout.ts';
 import { replaceExports } from '../../../support/restore/replace-exports.ts';
 
 // The import, its data directory and the backup are real. The client and the other nodes answer from `seen`.

@@ -8,7 +8,7 @@ import {
   putBackNodeFiles,
 } from '../../../../src/features/restore/ledgers/chain/node-files.ts';
 import { listChainSteps } from '../../../../src/features/restore/ledgers/chain/steps.ts';
-import { listVaultSubfolderNames } from '../../../../src/vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../../../src/vault/logs/manifests.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
 import { KEYS } from '../../../support/chain/validators.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Vault } from '../../../../src/core/vault.ts';
 import { drillChain } from '../../../../src/features/restore/ledgers/chain/drill.ts';
 import { startProgram } from '../../../../src/io/process/program.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
 import { backUpChain } from '../../../support/chain/backup.ts';
 import { startClique } from '../../../support/chain/clique.ts';

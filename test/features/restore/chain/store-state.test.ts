@@ -6,7 +6,7 @@ import { getImportStepName } from '../../../../src/core/chain/recovery-time.ts';
 import { updateMark } from '../../../../src/features/restore/ledgers/chain/datadir.ts';
 import type { FoundState } from '../../../../src/features/restore/ledgers/chain/state-source.ts';
 import { createStateWriter } from '../../../../src/features/restore/ledgers/chain/store-state.ts';
-import { noEncryption } from '../../../../src/io/no-encryption.ts';
+import { noEncryption } from '../../../../src/io/crypto/no-encryption.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 

@@ -8,8 +8,8 @@ import {
 } from '../../../../src/features/restore/ledgers/chain/valid-history.ts';
 import { resolveChainManifestSelector } from '../../../../src/vault/chain/chain-set.ts';
 import { getCanonicalRecords, readHistory } from '../../../../src/vault/chain/history.ts';
-import { UnknownFormat } from '../../../../src/vault/documents.ts';
-import { getChainManifestKey } from '../../../../src/vault/layout.ts';
+import { getChainManifestKey } from '../../../../src/vault/layout/layout.ts';
+import { UnknownFormat } from '../../../../src/vault/logs/documents.ts';
 import { CountingVault } from '../../../fakes/counting-vault.ts';
 import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { createHistoryRunner, CHAIN_NODE as node } from '../../../support/chain/toy-history.ts';

@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { basename, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { generateAgeIdentity } from '../../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
-import { generateSigningKeyFile } from '../../../../src/local/key-file-signer.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
 import { createTempFolder } from '../../../support/chain/geth.ts';
 import { runCli } from '../../../support/cli/cli.ts';

@@ -6,8 +6,8 @@ import { toPointInTimePlan } from '../../../../src/core/restore/points.ts';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import type { Planning } from '../../../../src/features/restore/contracts/kind.ts';
 import type { RestorePlanRequest } from '../../../../src/features/restore/contracts/request.ts';
-import { sha256 } from '../../../../src/io/digest.ts';
-import { getManifestKey } from '../../../../src/vault/layout.ts';
+import { sha256 } from '../../../../src/io/crypto/digest.ts';
+import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 
 await loadCantonWorld();

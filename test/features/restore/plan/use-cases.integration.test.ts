@@ -13,7 +13,7 @@ import { RestoreCheckJson, toRestoreCheckJson } from '../../../../src/features/r
 import { readCheckablePlan } from '../../../../src/features/restore/shared/plan-file.ts';
 import { checkRestoredNetwork } from '../../../../src/features/restore/steps/check-restore.ts';
 import type { VaultContext } from '../../../../src/features/shared/context.ts';
-import { createFolderVault } from '../../../../src/local/folder-vault.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { createTestVaultContext, loadTestContext } from '../../../support/context.ts';
 import { assertMatchesSchema } from '../../../support/json-result.ts';

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { takeClosingBackup } from '../../../../src/features/restore/run/closing-backup.ts';
-import { generateAgeIdentity } from '../../../../src/io/age.ts';
+import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { createTempFolder } from '../../../support/chain/geth.ts';
 import { loadTestContext } from '../../../support/context.ts';
 import { serve } from '../../../support/loopback.ts';

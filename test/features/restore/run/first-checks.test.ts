@@ -4,7 +4,7 @@ import { NodeName, toInstant } from '../../../../src/core/names.ts';
 import { buildRestorePlan } from '../../../../src/core/restore/plan.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import type { Context } from '../../../../src/features/shared/context.ts';
-import { sha256 } from '../../../../src/io/digest.ts';
+import { sha256 } from '../../../../src/io/crypto/digest.ts';
 import { LoginRefused } from '../../../../src/io/postgres/errors.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { loadCheckedSet } from '../../../../src/vault/verify/verified-set.ts';

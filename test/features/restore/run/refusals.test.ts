@@ -10,16 +10,19 @@ import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import type { Step } from '../../../../src/features/restore/contracts/recovery.ts';
 import type { RunRequest } from '../../../../src/features/restore/run/run.ts';
-import { createDatabaseAccess } from '../../../../src/features/shared/database-access.ts';
+import { createDatabaseAccess } from '../../../../src/features/shared/logins/database-access.ts';
 import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
-import { getManifestKey } from '../../../../src/vault/layout.ts';
+import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 import type { CantonSetup, CantonWorld } from '../../../support/restore/canton-world.ts';
 import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
 
 const listDeletableResources = jest.fn<() => Promise<string[]>>();
 const readStackConfig = jest.fn<() => Promise<object>>();
-jest.unstable_mockModule('../../../../src/aws/stack-config.ts', () => ({ listDeletableResources, readStackConfig }));
+jest.unstable_mockModule('../../../../src/aws/deployment/stack-config.ts', () => ({
+  listDeletableResources,
+  readStackConfig,
+}));
 const World = await loadCantonWorld();
 const { RdsWorld } = await import('../../../support/restore/rds-world.ts');
 const { FailoverWorld } = await import('../../../support/restore/failover-world.ts');

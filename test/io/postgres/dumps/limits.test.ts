@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { MAX_DUMP_STATEMENT_BYTES, MAX_DUMP_STATEMENT_LINES } from '../../../../src/core/input-limits.ts';
+import { MAX_DUMP_STATEMENT_BYTES, MAX_DUMP_STATEMENT_LINES } from '../../../../src/core/parsing/input-limits.ts';
 import { createCopyRowReader, unescapeCopySlice } from '../../../../src/io/postgres/dumps/copy-text.ts';
 import { createInsertRowReader } from '../../../../src/io/postgres/dumps/insert-statement.ts';
 import { splitPlainDumpIntoParts } from '../../../../src/io/postgres/imports/scan-sql.ts';

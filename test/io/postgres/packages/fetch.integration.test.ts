@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { zstdCompressSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { configureProxyFromEnv } from '../../../../src/aws/proxy-handler.ts';
-import { sha256 } from '../../../../src/io/digest.ts';
+import { configureProxyFromEnv } from '../../../../src/aws/clients/proxy-handler.ts';
+import { sha256 } from '../../../../src/io/crypto/digest.ts';
 import {
   installPostgresUnlessCached,
   type PostgresRelease,

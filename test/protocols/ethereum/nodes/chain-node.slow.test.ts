@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createGuardedHttp, type Http } from '../../../../src/io/http.ts';
-import { createOriginAllowlist } from '../../../../src/io/http-guard.ts';
+import { createGuardedHttp, type Http } from '../../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../../src/io/http/http-guard.ts';
 import type { Client } from '../../../../src/protocols/ethereum/clients.ts';
 import { openChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { BlockFault } from '../../../fakes/chain/block-faults.ts';

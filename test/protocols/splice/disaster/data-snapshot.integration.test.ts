@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
-import type { LedgerCommandPorts } from '../../../../src/protocols/ledger-command.ts';
+import type { LedgerCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
 import { dataSnapshot as verb } from '../../../../src/protocols/splice/disaster/data-snapshot.ts';
 import { type DumpFacts, extractMigrationDump } from '../../../../src/protocols/splice/disaster/dump.ts';
 import { saveDataSnapshot } from '../../../../src/protocols/splice/disaster/fetch-snapshot.ts';

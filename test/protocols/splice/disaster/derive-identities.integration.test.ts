@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import { type DumpedRow, readDumpRows } from '../../../../src/io/postgres/dumped-rows.ts';
-import type { DumpCommandPorts } from '../../../../src/protocols/ledger-command.ts';
+import type { DumpCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
 import { deriveIdentities } from '../../../../src/protocols/splice/disaster/derive-identities.ts';
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import type { IdentitiesDump } from '../../../../src/protocols/splice/identities-schema.ts';

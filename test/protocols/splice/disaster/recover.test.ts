@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
-import type { DumpCommandPorts } from '../../../../src/protocols/ledger-command.ts';
+import type { DumpCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import type { Facts } from '../../../../src/core/sets/facts.ts';
-import type { LedgerCommandPorts } from '../../../../src/protocols/ledger-command.ts';
+import type { LedgerCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
 import { rollForward } from '../../../../src/protocols/splice/disaster/roll-forward.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { type CommandFixture, createCommandFixture } from '../../../support/command-fixture.ts';

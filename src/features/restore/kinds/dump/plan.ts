@@ -3,7 +3,7 @@ import { NoTarget, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
 import type { CurrentNames } from '../../../../core/restore/targets.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
-import { ForeignDatabase } from '../../../../protocols/position-reader.ts';
+import { ForeignDatabase } from '../../../../protocols/readers/position-reader.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';

@@ -1,5 +1,5 @@
 import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
-import { quoteShellArg } from '../../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import type {
   DatabasesPreviewed,

@@ -1,5 +1,5 @@
-import { formatBytes } from '../../../../core/format-bytes.ts';
 import type { LoadProgress } from '../../../../core/restore/progress.ts';
+import { formatBytes } from '../../../../core/text/format-bytes.ts';
 import type { IsolatedServer, LoadDump } from '../../../../io/postgres/servers/isolated.ts';
 import type { KindTest, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';

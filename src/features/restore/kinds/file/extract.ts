@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { getSetLedger } from '../../../../protocols/registry.ts';
 import type { VaultContext } from '../../../shared/context.ts';
+import { withRecording } from '../../../shared/evidence/recording.ts';
 import type { Json } from '../../../shared/json.ts';
-import { withRecording } from '../../../shared/recording.ts';
 import { createFenceStatement, type FenceConfirmation } from '../../shared/fence-statement.ts';
 import { assertFolderAbsentOrEmpty, unpackSecretFolder, writeSecretFile } from '../../shared/secret-files.ts';
 import { takeOverFromOldNode } from '../../shared/unpack-fence.ts';

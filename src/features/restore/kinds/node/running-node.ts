@@ -1,5 +1,4 @@
 import { toInstant } from '../../../../core/names.ts';
-import type { Finding } from '../../../../core/proof.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import {
   type FenceEvidence,
@@ -9,11 +8,12 @@ import {
   UNPROVED,
 } from '../../../../core/restore/takeover.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { openDecodedArtifactStream } from '../../../../vault/artifact.ts';
-import { getTakeoversPrefix } from '../../../../vault/layout.ts';
-import { findOtherHeir } from '../../../../vault/takeovers.ts';
+import type { Finding } from '../../../../core/verify/proof.ts';
+import { getTakeoversPrefix } from '../../../../vault/layout/layout.ts';
+import { readOrAddFinding } from '../../../../vault/logs/verify-log.ts';
+import { findOtherHeir } from '../../../../vault/records/takeovers.ts';
+import { openDecodedArtifactStream } from '../../../../vault/transfer/artifact.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import { readOrAddFinding } from '../../../../vault/verify-log.ts';
 import { findFenceError } from '../../shared/errors.ts';
 import { hasEncryptedArtifact } from '../../shared/open-artifact.ts';
 import { verifyCurrentSet } from '../../shared/planned-set.ts';

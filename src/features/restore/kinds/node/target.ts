@@ -1,14 +1,14 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { OldNode, Takeover } from '../../../../core/restore/takeover.ts';
 import { VaultUnavailable } from '../../../../core/vault.ts';
-import type { NodePorts } from '../../../../protocols/fetched.ts';
-import type { SetNode } from '../../../../protocols/node-schema.ts';
+import type { NodePorts } from '../../../../protocols/contracts/fetched.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../../../protocols/registry.ts';
-import { recordTakeover } from '../../../../vault/takeovers.ts';
+import type { SetNode } from '../../../../protocols/schema/node-schema.ts';
+import { recordTakeover } from '../../../../vault/records/takeovers.ts';
 import { GATE, withServiceStopped } from '../../../backup/capture/halts.ts';
 import { createHaltPorts, restartStoppedNodesOrWarn } from '../../../backup/halted-nodes.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
-import { createNodePorts } from '../../../shared/ledger-ports.ts';
+import { createNodePorts } from '../../../shared/ledgers/ledger-ports.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { NodePreviewed, NodeRestored } from '../../contracts/results.ts';
 import type { RestoreTarget, SetJob } from '../../contracts/target.ts';

@@ -11,7 +11,7 @@ import { listKeptSeqs } from '../../../../vault/sets/kept.ts';
 import { loadCheckedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
-import { getDatabaseRepositories } from '../../../shared/pgbackrest.ts';
+import { getDatabaseRepositories } from '../../../shared/inventory/pgbackrest.ts';
 import { openArtifactForRestore } from '../../shared/open-artifact.ts';
 import type { ConfiguredPart } from '../../survey/parts.ts';
 

@@ -6,7 +6,7 @@ import {
 } from '../../../../core/restore/server-steps.ts';
 import { guardSteps } from '../../../../core/restore/steps.ts';
 import { findConfiguredContext } from '../../../shared/context.ts';
-import { getDatabaseRepositories } from '../../../shared/pgbackrest.ts';
+import { getDatabaseRepositories } from '../../../shared/inventory/pgbackrest.ts';
 import type { KindSteps, Recovering } from '../../contracts/kind.ts';
 import type { RunCondition, Step } from '../../contracts/recovery.ts';
 import { requireStillDone } from '../../shared/conditions.ts';

@@ -3,7 +3,7 @@ import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { ServiceControl } from '../../../../core/restore/deployments.ts';
 import { formatRecoveryOptions, type LoggedServer } from '../../../../core/restore/server-steps.ts';
-import { quoteShellArg as quote } from '../../../../core/shell-quote.ts';
+import { quoteShellArg as quote } from '../../../../core/text/shell-quote.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import {
   canSetAside,

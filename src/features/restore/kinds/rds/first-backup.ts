@@ -1,7 +1,7 @@
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import { BACKING_UP } from '../../../../core/snapshots/rds.ts';
 import type { Context } from '../../../shared/context.ts';
-import { getStepMemory, getWaitStart, pauseOrYield } from '../../../shared/invocation.ts';
+import { getStepMemory, getWaitStart, pauseOrYield } from '../../../shared/system/invocation.ts';
 import type { PlannedSet } from '../../contracts/recovery.ts';
 import { RestoreTooSlow } from '../../shared/errors.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';

@@ -3,9 +3,9 @@ import { assertClockMatchesRds, type LogWindow } from '../../../../core/restore/
 import { explainUnacceptedSource, getSourceIds, isReplacementRecorded } from '../../../../core/restore/source-ids.ts';
 import { SourceUnusable } from '../../../../core/snapshots/rds.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
-import { readOpenReplacements } from '../../../../vault/rollbacks.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
+import { readOpenReplacements } from '../../../../vault/sets/rollbacks.ts';
 import { listSnapshotSources, type SnapshotSource } from '../../../backup/snapshot-sources.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { LogSource, TransactionLog } from '../../contracts/logs.ts';

@@ -3,7 +3,7 @@ import { buildRestoreTags, listRdsTargets, type SnapshotCopies } from '../../../
 import { advanceRenames } from '../../../../core/restore/rds-names.ts';
 import { BACKING_UP } from '../../../../core/snapshots/rds.ts';
 import type { BaseContext } from '../../../shared/context.ts';
-import { getStepMemory, getWaitStart, pauseOrYield } from '../../../shared/invocation.ts';
+import { getStepMemory, getWaitStart, pauseOrYield } from '../../../shared/system/invocation.ts';
 import { RestoreTooSlow } from '../../shared/errors.ts';
 import { getPollSeconds, MAX_LONG_WAIT_HOURS } from './snapshots.ts';
 

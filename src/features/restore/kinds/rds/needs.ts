@@ -19,10 +19,10 @@ import { findOutcome } from '../../../../core/restore/run-record.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { formatRdsAddress, type SourceSettings } from '../../../../core/snapshots/snapshots.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { sha256 } from '../../../../io/digest.ts';
+import { sha256 } from '../../../../io/crypto/digest.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../../shared/context.ts';
-import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../shared/rds-database.ts';
+import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../shared/databases/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { findSetNode } from '../../deployment/node.ts';
@@ -284,7 +284,7 @@ async function chooseSecret(
     if (ctx.stack !== undefined) notes.push('it has the passwords of the backup');
     return undefined;
   }
-  const { inspectSecret } = await import('../../../../aws/secret-states.ts');
+  const { inspectSecret } = await import('../../../../aws/secrets/secret-states.ts');
   const { answer } = await queryWithFallback(() => inspectSecret(secret, region), undefined);
   const fault = answer?.fault ?? (await readMasterLogin(ctx, secret));
   // Whoever only plans may not read the stack's secret.

@@ -4,9 +4,14 @@ import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
 import { createTargetInUseError } from '../../../../io/postgres/servers/database-server.ts';
-import { askRdsAddress, openRdsDatabase, type ReaderContext } from '../../../shared/database-readers.ts';
+import { askRdsAddress, openRdsDatabase, type ReaderContext } from '../../../shared/databases/database-readers.ts';
+import {
+  type RdsComponent,
+  resolveLoginOrReason,
+  toRdsComponent,
+  UNKNOWN_HOST,
+} from '../../../shared/databases/rds-database.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
-import { type RdsComponent, resolveLoginOrReason, toRdsComponent, UNKNOWN_HOST } from '../../../shared/rds-database.ts';
 import type { ReplacedInstanceClients } from '../../shared/outcomes.ts';
 import { omitPooledClients } from './proxies.ts';
 

@@ -1,7 +1,7 @@
 import type { Config } from '../../../../config/schema.ts';
+import type { SnapshotCopy } from '../../../../core/copies/copies.ts';
 import { queryWithFallback } from '../../../../core/errors.ts';
 import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/other-region.ts';
-import type { SnapshotCopy } from '../../../../core/snapshots/copies.ts';
 import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
@@ -10,7 +10,7 @@ import {
   readSnapshotCopyRecord,
   type UsableSnapshot,
 } from '../../../../vault/copies/usable-copy.ts';
-import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/manifests.ts';
+import { findNewestSetSeq, readManifest, type StoredManifest } from '../../../../vault/logs/manifests.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { findRdsComponent } from './choices.ts';
 

@@ -1,4 +1,4 @@
-import type { Permission } from '../../../../aws/permissions.ts';
+import type { Permission } from '../../../../aws/account/permissions.ts';
 import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
@@ -26,7 +26,7 @@ export async function inspectPermissions({ ctx, done }: RunState, plans: readonl
   const targets = new Set(plans.flatMap(listRdsTargets).map(([, target]) => target));
   await assertWithinQuotas(region, targets);
   await assertForeignKeysGranted(targets);
-  const { simulatePermissions } = await import('../../../../aws/permissions.ts');
+  const { simulatePermissions } = await import('../../../../aws/account/permissions.ts');
   const result = await simulatePermissions(region, [...targets].flatMap(listPermissions));
   if (typeof result === 'string') return toUnchecked(result);
   const title = `${result.principal} may restore these databases in RDS`;

@@ -21,7 +21,7 @@ import type { Facts } from '../../../../core/sets/facts.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
 import { COPYING, isOriginalComplete } from '../../../../core/snapshots/rds.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
-import { getStepMemory, getWaitStart, type Invocation } from '../../../shared/invocation.ts';
+import { getStepMemory, getWaitStart, type Invocation } from '../../../shared/system/invocation.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from '../../shared/errors.ts';
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';

@@ -5,12 +5,12 @@ import { describeTarget } from '../../../../core/restore/targets.ts';
 import { formatRdsAddress } from '../../../../core/snapshots/snapshots.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
-import { computePlanDigest } from '../../../../vault/restores.ts';
-import { readOpenReplacements } from '../../../../vault/rollbacks.ts';
+import { computePlanDigest } from '../../../../vault/records/restores.ts';
+import { readOpenReplacements } from '../../../../vault/sets/rollbacks.ts';
 import { loadConfig } from '../../../shared/config.ts';
 import { type Context, findConfiguredContext } from '../../../shared/context.ts';
-import { DatabaseUnseen } from '../../../shared/database-access.ts';
-import { isRunningInRds, toRdsComponent } from '../../../shared/rds-database.ts';
+import { isRunningInRds, toRdsComponent } from '../../../shared/databases/rds-database.ts';
+import { DatabaseUnseen } from '../../../shared/logins/database-access.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import type { KindSteps, Recovering } from '../../contracts/kind.ts';
 import type { PlannedSet, Recovery, RunCondition, RunState, Step, StepSource } from '../../contracts/recovery.ts';
@@ -190,7 +190,7 @@ async function compareNames(
   const stack =
     ctx.stack === undefined
       ? undefined
-      : await (await import('../../../shared/stack-config.ts')).refreshStackConfig(ctx.stack, ctx.configFile);
+      : await (await import('../../../shared/aws/stack-config.ts')).refreshStackConfig(ctx.stack, ctx.configFile);
   const { config } = await loadConfig(
     ctx.configFile,
     { cwd: ctx.resolvePath('.'), env: ctx.secrets.env },
@@ -334,7 +334,7 @@ function buildRetainStep(stack: string, { name }: RecoveredNode, restored: reado
       if (owner === undefined) unplaced.push(component);
       else stacks.add(owner);
     }
-    const { listDeletableResources } = await import('../../../../aws/stack-config.ts');
+    const { listDeletableResources } = await import('../../../../aws/deployment/stack-config.ts');
     const read = await Promise.all(
       [...stacks].map((each) => queryWithFallback(() => listDeletableResources(each), [])),
     );

@@ -7,9 +7,9 @@ import {
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
-import { computePlanDigest } from '../../../../vault/restores.ts';
+import { computePlanDigest } from '../../../../vault/records/restores.ts';
 import { readRestoreLog } from '../../../../vault/sets/backup-guard.ts';
-import { findRdsTarget } from '../../../shared/rds-database.ts';
+import { findRdsTarget } from '../../../shared/databases/rds-database.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import type { RdsUndone } from '../../contracts/results.ts';
 import type { SetJob } from '../../contracts/target.ts';

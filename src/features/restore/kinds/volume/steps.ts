@@ -7,7 +7,7 @@ import { CLAIM_FACT, getVolumeSnapshotId } from '../../../../core/sets/volumes.t
 import { findEbsVolume, parseEbsSnapshotId } from '../../../../core/sets/volumes-ebs.ts';
 import { listNonDatabaseComponents } from '../../../../protocols/registry.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
-import { getDatabaseVolumes, listNodeVolumes } from '../../../shared/node-snapshots.ts';
+import { getDatabaseVolumes, listNodeVolumes } from '../../../shared/inventory/node-snapshots.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import type { PlannedSet, Step } from '../../contracts/recovery.ts';
 import { requireStillDone } from '../../shared/conditions.ts';

@@ -4,8 +4,8 @@ import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../c
 import { describeReadinessProblem, isAnswered, readAppStatus } from '../../../../protocols/splice/app-status.ts';
 import type { SpliceNode } from '../../../../protocols/splice/schema.ts';
 import { describeRegistration } from '../../../../protocols/splice/wallet-users.ts';
-import { getRunnerId } from '../../../shared/database-access.ts';
-import { createHttpCalls, findAppProbe } from '../../../shared/ledger-ports.ts';
+import { createHttpCalls, findAppProbe } from '../../../shared/ledgers/ledger-ports.ts';
+import { getRunnerId } from '../../../shared/logins/database-access.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import { checkServicesHealthy } from '../../deployment/control.ts';
 import type { Service } from '../../deployment/deployment.ts';

@@ -5,7 +5,7 @@ import type { Vault } from '../../../../core/vault.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import { HELM_DATABASE } from '../../../../protocols/canton/other-databases.ts';
-import { readDocument } from '../../../../vault/documents.ts';
+import { readDocument } from '../../../../vault/logs/documents.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import type { LedgerNeeds } from '../../contracts/ledger.ts';
 import type { RunState, Step, StepSource } from '../../contracts/recovery.ts';

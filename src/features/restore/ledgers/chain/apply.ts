@@ -4,7 +4,7 @@ import type { ChainRecord } from '../../../../core/chain/chain.ts';
 import { getErrorCode, getErrorMessage } from '../../../../core/errors.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
-import { getChainFileKey } from '../../../../vault/layout.ts';
+import { getChainFileKey } from '../../../../vault/layout/layout.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
 import { type InstalledClient, requireCompatibleClientBinary } from './compatible-client.ts';

@@ -1,4 +1,4 @@
-import { openDecompressed } from '../../../../io/decompressed-file.ts';
+import { openDecompressed } from '../../../../io/compression/decompressed-file.ts';
 import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
 import { splitBlocks } from '../../../../protocols/ethereum/blocks/split-blocks.ts';
 import { ChainBroken } from '../../../../protocols/ethereum/errors.ts';

@@ -5,7 +5,7 @@ import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CheckedStep } from '../../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { pause } from '../../../../local/timers.ts';
-import { ignoreNodeError } from '../../../../protocols/answers.ts';
+import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { findChainConfig, listNamedNodes, type NamedNode, toNamedNode } from './survey.ts';

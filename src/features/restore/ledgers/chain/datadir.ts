@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { BlockNumber, BlockRef } from '../../../../core/chain/chain.ts';
 import { getErrorCode } from '../../../../core/errors.ts';
-import { tryParseJson } from '../../../../core/json.ts';
+import { tryParseJson } from '../../../../core/parsing/json.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { createFile, writeFileAtomically } from '../../../../io/system/replace-file.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';

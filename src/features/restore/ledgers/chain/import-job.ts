@@ -1,10 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BlockRef, type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
-import { decodeText } from '../../../../core/decode-text.ts';
 import type { SavedBlocks } from '../../../../core/restore/chain-plan.ts';
+import { decodeText } from '../../../../core/text/decode-text.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { sha256 } from '../../../../io/digest.ts';
+import { sha256 } from '../../../../io/crypto/digest.ts';
 import {
   chooseImportMethod,
   type ImportMethod,

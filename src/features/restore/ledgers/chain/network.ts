@@ -1,11 +1,11 @@
 import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { pause } from '../../../../local/timers.ts';
-import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import { toMilliseconds } from '../../../../protocols/ethereum/blocks/timestamp.ts';
 import { isQuorumWithoutConsensusEngine } from '../../../../protocols/ethereum/restore/import-method.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { getLowercasedGenesisConfig, normalizeRules } from '../../../../protocols/ethereum/restore/rules.ts';
+import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { checkNode } from './check.ts';
 import { readRestoredHead } from './datadir.ts';
 import { type Job, NO_DATADIR } from './job.ts';

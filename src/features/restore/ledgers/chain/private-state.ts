@@ -1,4 +1,4 @@
-import { formatCount } from '../../../../core/format-count.ts';
+import { formatCount } from '../../../../core/text/format-count.ts';
 import {
   detectTesseraLinkSetting,
   MAX_HASHES,

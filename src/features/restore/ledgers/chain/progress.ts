@@ -1,4 +1,4 @@
-import { formatBytes } from '../../../../core/format-bytes.ts';
+import { formatBytes } from '../../../../core/text/format-bytes.ts';
 import { formatSeconds } from '../../../../core/time/format-seconds.ts';
 
 const LINE_EVERY_MS = 10_000;

@@ -12,8 +12,8 @@ import type { Vault } from '../../../../core/vault.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
 import { getCanonicalRecords, readHistory } from '../../../../vault/chain/history.ts';
 import type { ChainState } from '../../../../vault/chain/state.ts';
+import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
-import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { explainPassingOver, findStates } from './state-source.ts';
 

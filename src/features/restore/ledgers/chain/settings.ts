@@ -5,13 +5,13 @@ import type { EthereumNode } from '../../../../config/nodes.ts';
 import { isChainNode } from '../../../../config/order.ts';
 import type { Config } from '../../../../config/schema.ts';
 import type { ChainRecord } from '../../../../core/chain/chain.ts';
-import { sha256 } from '../../../../io/digest.ts';
+import { sha256 } from '../../../../io/crypto/digest.ts';
 import { CLIENTS, type Client } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
 import type { VaultContext } from '../../../shared/context.ts';
-import { writeNewFile } from '../../../shared/new-file.ts';
-import { resolveProgramPath } from '../../../shared/paths.ts';
+import { writeNewFile } from '../../../shared/system/new-file.ts';
+import { resolveProgramPath } from '../../../shared/system/paths.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 
 /** Options for a client. Each replaces the value of the config. */

@@ -3,9 +3,9 @@ import { explainStateUnfit, type StateNeeds, type StoredState } from '../../../.
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Decryption } from '../../../../core/ports.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import { findColdKeys, toColdError } from '../../../../vault/access/cold.ts';
 import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 import { listTrustedStates } from '../../../../vault/chain/stored-states.ts';
-import { findColdKeys, toColdError } from '../../../../vault/cold.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { readConfigPublicKeys } from '../../../shared/signing-keys.ts';
 import { openVault } from '../../../shared/vaults.ts';

@@ -7,21 +7,21 @@ import {
   type StoredState,
 } from '../../../../core/chain/stored-state.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
-import { formatBytes } from '../../../../core/format-bytes.ts';
 import { toInstant } from '../../../../core/names.ts';
 import type { Clock, Encryption, Signer } from '../../../../core/ports.ts';
 import type { Artifact } from '../../../../core/sets/receipts.ts';
+import { formatBytes } from '../../../../core/text/format-bytes.ts';
 import { isSameVault, type Vault, type VaultJanitor } from '../../../../core/vault.ts';
 import { streamFolderAsTar } from '../../../../io/compression/pack.ts';
-import { sha256 } from '../../../../io/digest.ts';
-import { noEncryption } from '../../../../io/no-encryption.ts';
+import { sha256 } from '../../../../io/crypto/digest.ts';
+import { noEncryption } from '../../../../io/crypto/no-encryption.ts';
 import { parseClientVersion } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
-import { storeArtifact } from '../../../../vault/artifact.ts';
 import { createStateStem, listStates, removeStates } from '../../../../vault/chain/stored-states.ts';
-import { putSigned } from '../../../../vault/documents.ts';
-import { storeSignerPublicKey } from '../../../../vault/trust.ts';
+import { putSigned } from '../../../../vault/logs/documents.ts';
+import { storeSignerPublicKey } from '../../../../vault/logs/trust.ts';
+import { storeArtifact } from '../../../../vault/transfer/artifact.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { DrillStep } from '../../shared/drill-steps.ts';

@@ -6,11 +6,11 @@ import { isSubscribedToChain, wantsChainFiles } from '../../../../core/members/d
 import type { Conflict, SavedBlocks, Survivor } from '../../../../core/restore/chain-plan.ts';
 import { isSameVault, type Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { createFolderVault } from '../../../../local/folder-vault.ts';
-import { ignoreNodeError } from '../../../../protocols/answers.ts';
-import { toRpcEndpoint } from '../../../../protocols/ethereum/nodes/address.ts';
+import { createFolderVault } from '../../../../local/folder/folder-vault.ts';
 import { type LiveNode, openLiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { findLiveRulesDifferingFromGenesis } from '../../../../protocols/ethereum/restore/rules.ts';
+import { toRpcEndpoint } from '../../../../protocols/schema/rpc-address.ts';
+import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { readMembers } from '../../../../vault/members/members.ts';
 import { resolveRpcAddressSecrets } from '../../../backup/chain/source.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';

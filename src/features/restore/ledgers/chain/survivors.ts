@@ -3,8 +3,8 @@ import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Survivor } from '../../../../core/restore/chain-plan.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
+import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 
 /** The part of a node or a history that a comparison needs. */

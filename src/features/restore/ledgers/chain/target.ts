@@ -6,7 +6,7 @@ import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
-import { resolveProgramPath } from '../../../shared/paths.ts';
+import { resolveProgramPath } from '../../../shared/system/paths.ts';
 import { UsageError, warnOfIgnoredOptions } from '../../../shared/usage-error.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';

@@ -1,13 +1,13 @@
 import { join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { MASK } from '../../../../config/without-secrets.ts';
+import { MASK } from '../../../../config/yaml/without-secrets.ts';
 import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
 import type { Decryption } from '../../../../core/ports.ts';
 import { cannotTell, notDone } from '../../../../core/restore/steps.ts';
 import { succeeds } from '../../../../io/async/succeeds.ts';
-import { readTextFile } from '../../../../io/text-file.ts';
-import type { EthereumNode } from '../../../../protocols/ethereum/schema.ts';
+import { readTextFile } from '../../../../io/system/text-file.ts';
+import type { EthereumNode } from '../../../../protocols/schema/chain-node.ts';
 import { isGenesisStorable } from '../../../../vault/chain/genesis.ts';
 import { NODE_FILES, readIdentityRecords } from '../../../../vault/chain/identity.ts';
 import { isDeliveredCopy } from '../../../../vault/members/delivered-copy.ts';

@@ -1,24 +1,24 @@
 import { type ChainManifest, type ChainRecord, HistoryDamaged } from '../../../../core/chain/chain.ts';
-import { isColdFinding } from '../../../../core/cold.ts';
 import { ignoreError } from '../../../../core/errors.ts';
 import { formatSetId } from '../../../../core/names.ts';
-import type { Finding } from '../../../../core/proof.ts';
 import { listChainFaults, listColdKeys } from '../../../../core/restore/faults.ts';
-import { isDocument } from '../../../../core/thaw.ts';
+import { isDocument } from '../../../../core/storage/thaw.ts';
 import { ColdObject, type Vault } from '../../../../core/vault.ts';
+import { isColdFinding } from '../../../../core/verify/cold.ts';
+import type { Finding } from '../../../../core/verify/proof.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
+import { assertThawed, findColdKeys, toColdError } from '../../../../vault/access/cold.ts';
 import { isBlockDamage } from '../../../../vault/chain/block-evidence.ts';
 import { readChainManifestsNewestFirst } from '../../../../vault/chain/newest-history.ts';
 import { verifyHistory } from '../../../../vault/chain/verify-history.ts';
-import { assertThawed, findColdKeys, toColdError } from '../../../../vault/cold.ts';
-import { hashObject } from '../../../../vault/copies/cited-objects.ts';
-import { type Document, UnknownFormat } from '../../../../vault/documents.ts';
-import { readEvidenceWithKeys } from '../../../../vault/evidence.ts';
-import { readVaultFormat } from '../../../../vault/format.ts';
-import { getChainFileKey, isGenesisKey, parseKeyNumber } from '../../../../vault/layout.ts';
-import { listVaultSubfolderNames, NoSuchSet } from '../../../../vault/manifests.ts';
-import { resolveTrustedKeys } from '../../../../vault/trust.ts';
+import { hashObject } from '../../../../vault/files/cited-objects.ts';
+import { getChainFileKey, isGenesisKey, parseKeyNumber } from '../../../../vault/layout/layout.ts';
+import { type Document, UnknownFormat } from '../../../../vault/logs/documents.ts';
+import { readVaultFormat } from '../../../../vault/logs/format.ts';
+import { listVaultSubfolderNames, NoSuchSet } from '../../../../vault/logs/manifests.ts';
+import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
+import { readEvidenceWithKeys } from '../../../../vault/records/evidence.ts';
 import { assertKnownSigner, SetNotProven } from '../../shared/errors.ts';
 
 /** A chain's history without violations, up to its newest manifest. The bytes of its files are not read. */

@@ -14,7 +14,7 @@ import {
   WITNESS_NOTE,
   type Witness,
 } from '../../../lightning/wallet/witness.ts';
-import { FileNotWritten } from '../../../shared/new-file.ts';
+import { FileNotWritten } from '../../../shared/system/new-file.ts';
 import type { Run, RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { setAside, withFolderOwner } from '../../steps/wallet.ts';
 import { requireDown } from './conditions.ts';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import * as z from 'zod';
 import type { Command } from '../../../../core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { quoteShellArg } from '../../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import type { LightningRpc } from '../../../../protocols/lightning/rpc.ts';
 import { getSetLedger } from '../../../../protocols/registry.ts';
 import { formatLightningdArgsSuffix, listFolderArgs } from '../../../lightning/use-cases/local-node.ts';

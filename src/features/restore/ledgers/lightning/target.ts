@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { tryParseJson } from '../../../../core/json.ts';
+import { tryParseJson } from '../../../../core/parsing/json.ts';
 import { createLightningRpc, type LightningRpc } from '../../../../protocols/lightning/rpc.ts';
 import { StoredSettings } from '../../../../protocols/lightning/settings.ts';
 import {

@@ -3,10 +3,9 @@ import { existsSync } from 'node:fs';
 import { chmod, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { isListening } from '../../../../io/is-listening.ts';
+import { isListening } from '../../../../io/http/is-listening.ts';
 import { rewriteFile } from '../../../../io/system/replace-file.ts';
-import { ignoreNodeError } from '../../../../protocols/answers.ts';
-import type { NodePorts } from '../../../../protocols/fetched.ts';
+import type { NodePorts } from '../../../../protocols/contracts/fetched.ts';
 import {
   addFirstStartOptions,
   CONF_FILES,
@@ -17,7 +16,8 @@ import {
 } from '../../../../protocols/multichain/conf.ts';
 import type { KeysDocument } from '../../../../protocols/multichain/document.ts';
 import type { MultiChainNode } from '../../../../protocols/multichain/schema.ts';
-import { type NodeFiles, readNodeFiles } from '../../../../protocols/node-files.ts';
+import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
+import { type NodeFiles, readNodeFiles } from '../../../../protocols/shared/node-files.ts';
 import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
 import { unpackSecretFolder } from '../../shared/secret-files.ts';
 import { hasPart, openPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';

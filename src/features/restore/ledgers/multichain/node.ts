@@ -1,14 +1,14 @@
 import * as z from 'zod';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
-import { ignoreNodeError } from '../../../../protocols/answers.ts';
 import { readTip } from '../../../../protocols/multichain/chain.ts';
 import { type KeysDocument, parseKeysDocument } from '../../../../protocols/multichain/document.ts';
 import { SetBlockMissing, SurvivorAhead } from '../../../../protocols/multichain/restore/errors.ts';
 import { preflightRestore } from '../../../../protocols/multichain/restore/preflight.ts';
 import { createWalletRpc, isNodeReachable } from '../../../../protocols/multichain/rpc.ts';
 import { type MultiChainNode } from '../../../../protocols/multichain/schema.ts';
+import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
-import { createNodePorts } from '../../../shared/ledger-ports.ts';
+import { createNodePorts } from '../../../shared/ledgers/ledger-ports.ts';
 import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
 import { readPart } from '../../steps/wallet.ts';
 import { describeFreshFolder } from './folder.ts';

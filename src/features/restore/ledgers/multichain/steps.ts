@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { byHand, DONE, notDone } from '../../../../core/restore/steps.ts';
-import { quoteShellArg } from '../../../../core/shell-quote.ts';
+import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { readTip } from '../../../../protocols/multichain/chain.ts';
 import { getDataFolder, type MultiChainNode } from '../../../../protocols/multichain/schema.ts';
 import type { PlannedSet, Run, Step } from '../../contracts/recovery.ts';

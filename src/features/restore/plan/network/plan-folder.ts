@@ -6,12 +6,12 @@ import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts'
 import { findEarliestRestorePoint, type groupPointsByServer } from '../../../../core/restore/points.ts';
 import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import { type ListedStep, listDirections, toListedStep } from '../../../../core/restore/steps.ts';
-import { quoteShellPath } from '../../../../core/shell-quote.ts';
+import { quoteShellPath } from '../../../../core/text/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import { getWriteRemedy } from '../../../../io/file-errors.ts';
+import { getWriteRemedy } from '../../../../io/system/file-errors.ts';
 import type { CommandOptions, Context } from '../../../shared/context.ts';
-import { writeNewFile } from '../../../shared/new-file.ts';
+import { writeNewFile } from '../../../shared/system/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
 import { mergePreflightItems } from '../../shared/foreseen.ts';

@@ -1,7 +1,7 @@
-import { createViolation } from '../../../../core/proof.ts';
 import { addTransitiveReaders } from '../../../../core/restore/network-plan.ts';
 import { addPointInTimeStates, expandLostComponents } from '../../../../core/restore/points.ts';
 import { VaultUnavailable } from '../../../../core/vault.ts';
+import { createViolation } from '../../../../core/verify/proof.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import type { Backup } from '../../../../vault/sets/catalogue.ts';
 import { toVerifiedSet } from '../../../../vault/verify/verified-set.ts';

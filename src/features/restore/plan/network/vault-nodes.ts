@@ -17,8 +17,12 @@ import { getReadingIfKnown, type Invariant } from '../../../../core/sets/positio
 import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
-import { listManifestSeqsNewestFirst, listVaultSubfolderNames, readManifest } from '../../../../vault/manifests.ts';
-import { readRestoredOrTrustedEntries } from '../../../../vault/restores.ts';
+import {
+  listManifestSeqsNewestFirst,
+  listVaultSubfolderNames,
+  readManifest,
+} from '../../../../vault/logs/manifests.ts';
+import { readRestoredOrTrustedEntries } from '../../../../vault/records/restores.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';

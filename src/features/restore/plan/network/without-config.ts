@@ -1,5 +1,5 @@
 import { listNodesSourcesFirst } from '../../../../core/restore/fitting-sets.ts';
-import { listVaultSubfolderNames } from '../../../../vault/manifests.ts';
+import { listVaultSubfolderNames } from '../../../../vault/logs/manifests.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';

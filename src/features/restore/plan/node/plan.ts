@@ -1,7 +1,7 @@
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
-import { resolveTrustedKeys } from '../../../../vault/trust.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';

@@ -1,7 +1,7 @@
 import { LogMissing, orderForSettings, type Point } from '../../../../core/restore/points.ts';
-import { requireSetBySelector } from '../../../../vault/manifests.ts';
+import { requireSetBySelector } from '../../../../vault/logs/manifests.ts';
 import { type Context, findConfiguredContext, type VaultContext } from '../../../shared/context.ts';
-import { parseRequestTime } from '../../../shared/request-time.ts';
+import { parseRequestTime } from '../../../shared/requests/request-time.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { resolveBackedUpNode, resolveSurveyOptions, surveyWholeNode } from '../../survey/choose-set.ts';

@@ -1,10 +1,10 @@
 import { describeTarget, getTargetForm, goesIntoRunningNode } from '../../../../core/restore/targets.ts';
 import { type DrillRecord, splitCoverage } from '../../../../core/sets/drill.ts';
 import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
-import { quoteShellPath } from '../../../../core/shell-quote.ts';
+import { quoteShellPath } from '../../../../core/text/shell-quote.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { formatMilliseconds } from '../../../shared/format.ts';
-import { writeNewFile } from '../../../shared/new-file.ts';
+import { writeNewFile } from '../../../shared/system/new-file.ts';
 import { formatForkWarning, OTHER_NODES_TITLE } from '../../shared/wording.ts';
 import type { PlannedNode } from '../node/planned.ts';
 import {

@@ -1,12 +1,12 @@
 import * as z from 'zod';
-import { getRecoveryMachineName } from '../../../../core/deployed-names.ts';
+import { getRecoveryMachineName } from '../../../../core/aws/deployed-names.ts';
+import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '../../../../core/aws/executions.ts';
 import { type ErrorKind, queryWithFallback } from '../../../../core/errors.ts';
-import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '../../../../core/executions.ts';
-import { tryParseJson } from '../../../../core/json.ts';
+import { tryParseJson } from '../../../../core/parsing/json.ts';
 import { buildWorkflowInput, type WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { Context } from '../../../shared/context.ts';
-import { Interrupted } from '../../../shared/interrupted.ts';
+import { Interrupted } from '../../../shared/errors/interrupted.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { listRequestedNodes, type NodeChoice } from '../../contracts/request.ts';
 import { listLastRuns } from '../../records/journal.ts';
@@ -57,7 +57,7 @@ async function openWorkflow({ config: { aws, network } }: Context): Promise<Exec
       `${network} has no recovery workflow`,
       'Leave out --workflow. To deploy one, set the prop `recoveryWorkflow`, or `aws.recoveryWorkflow` in the config.',
     );
-  const { createDeploymentExecutionsClient } = await import('../../../../aws/executions.ts');
+  const { createDeploymentExecutionsClient } = await import('../../../../aws/deployment/executions.ts');
   return createDeploymentExecutionsClient(aws, getRecoveryMachineName(network));
 }
 

@@ -17,7 +17,7 @@ import {
   type WorkflowReport,
 } from '../../../../core/restore/workflow.ts';
 import type { Context } from '../../../shared/context.ts';
-import type { Invocation } from '../../../shared/invocation.ts';
+import type { Invocation } from '../../../shared/system/invocation.ts';
 import type { Recovery } from '../../contracts/recovery.ts';
 import { listRequestedNodes, type RestorePlanRequest } from '../../contracts/request.ts';
 import { NETWORK_PLAN_FILE } from '../../plan/network/plan-folder.ts';

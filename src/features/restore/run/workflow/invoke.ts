@@ -12,10 +12,10 @@ import {
 } from '../../../../core/restore/workflow.ts';
 import { buildNotification } from '../../../../core/restore/workflow-notification.ts';
 import type { InputOf, OutputOf } from '../../../../core/step.ts';
+import { fetchStackConfig } from '../../../shared/aws/stack-config.ts';
 import { loadConfig } from '../../../shared/config.ts';
 import { type BaseContext, createContext, type Environment } from '../../../shared/context.ts';
-import { Yielded } from '../../../shared/invocation.ts';
-import { fetchStackConfig } from '../../../shared/stack-config.ts';
+import { Yielded } from '../../../shared/system/invocation.ts';
 import { isOpenRun, type RunEntry } from '../../records/journal.ts';
 import { withScratchFolder } from '../plans.ts';
 import { abandon, carryOut, findOwnRun, type Job, runDryRun, toResumeInput } from './execution.ts';

@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { toCanonicalBytes } from '../../../../core/canonical.ts';
-import { tryParseJson } from '../../../../core/json.ts';
 import type { Sha256 } from '../../../../core/names.ts';
+import { tryParseJson } from '../../../../core/parsing/json.ts';
 import { RestorePlan } from '../../../../core/restore/plan.ts';
 import { RecoveryOptions, type RunRecord } from '../../../../core/restore/run-record.ts';
 import { RecoveryInputInvalid } from '../../../../core/restore/workflow.ts';
-import { sha256 } from '../../../../io/digest.ts';
+import { sha256 } from '../../../../io/crypto/digest.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
 import { CheckablePlan } from '../../shared/plan-file.ts';

@@ -1,8 +1,8 @@
-import { formatBytes } from '../../../../../core/format-bytes.ts';
 import type { ByteFilter } from '../../../../../core/ports.ts';
 import type { LeftOut } from '../../../../../core/restore/left-out.ts';
 import type { TargetState } from '../../../../../core/restore/state.ts';
 import type { EndReceipt } from '../../../../../core/sets/receipts.ts';
+import { formatBytes } from '../../../../../core/text/format-bytes.ts';
 import type { Vault } from '../../../../../core/vault.ts';
 import { parseConnection } from '../../../../../io/postgres/connection.ts';
 import { LoginRefused, NoSuchDatabase, WrongPassword } from '../../../../../io/postgres/errors.ts';
@@ -13,7 +13,7 @@ import { filterSupportedOptions } from '../../../../../io/postgres/servers/datab
 import type { ServerFacts } from '../../../../../io/postgres/servers/facts.ts';
 import { openSession } from '../../../../../io/postgres/sessions/session.ts';
 import { parseMajorVersion } from '../../../../../io/postgres/tool-folder.ts';
-import { IdentityNeeded } from '../../../../../vault/artifact.ts';
+import { IdentityNeeded } from '../../../../../vault/transfer/artifact.ts';
 import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
 import { NotReadyToRestore } from '../../../shared/errors.ts';
 import { openArtifactStart } from '../../../shared/open-artifact.ts';

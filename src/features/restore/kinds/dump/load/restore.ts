@@ -12,7 +12,7 @@ import {
 } from '../../../../../io/postgres/restore.ts';
 import { listUndumpedObjects } from '../../../../../io/postgres/restores/preflight.ts';
 import type { Renaming } from '../../../../../io/postgres/servers/database-server.ts';
-import { toRecordedPosition } from '../../../../../vault/manifests.ts';
+import { toRecordedPosition } from '../../../../../vault/logs/manifests.ts';
 import type { VerifiedSet, VerifySetOptions } from '../../../../../vault/verify/verified-set.ts';
 import { FenceMissing, PlanOutdated } from '../../../shared/errors.ts';
 import { openArtifactForRestore } from '../../../shared/open-artifact.ts';

@@ -1,5 +1,5 @@
-import { formatCount } from '../../../../../core/format-count.ts';
 import type { Clock } from '../../../../../core/ports.ts';
+import { formatCount } from '../../../../../core/text/format-count.ts';
 import {
   type DatabaseServer,
   openDatabaseServer,

@@ -8,7 +8,7 @@ import { type Backrest, createPgBackRestClient, type Stanza } from '../../../../
 import { listBackups } from '../../../../../io/postgres/wal/repository.ts';
 import { readKeptSetsNewestFirst } from '../../../../../vault/sets/kept.ts';
 import type { Context } from '../../../../shared/context.ts';
-import { loadEvidence } from '../../../../shared/repository-reads.ts';
+import { loadEvidence } from '../../../../shared/evidence/repository-reads.ts';
 
 interface SoundArchiveOptions {
   readonly timeline?: number | undefined;

@@ -11,8 +11,8 @@ import {
   formatMissingResources,
 } from '../../../../../protocols/canton-users/compare.ts';
 import { parseUsersDocument, type UsersDocument } from '../../../../../protocols/canton-users/document.ts';
-import { openDecodedArtifactStream } from '../../../../../vault/artifact.ts';
-import { readReceipts } from '../../../../../vault/manifests.ts';
+import { readReceipts } from '../../../../../vault/logs/manifests.ts';
+import { openDecodedArtifactStream } from '../../../../../vault/transfer/artifact.ts';
 import type { BaseContext, Context } from '../../../../shared/context.ts';
 import { openDecryption } from '../../../../shared/decryption.ts';
 import {

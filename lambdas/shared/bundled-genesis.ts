@@ -1,0 +1,35 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { LIST_FILE } from '../../src/core/members/list.ts';
+import type { Journal } from '../../src/core/ports.ts';
+import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
+import { describeGenesisFormError, parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
+import { createSealRules } from '../../src/protocols/ethereum/seals/seal-check.ts';
+import { findGenesisProblems } from '../../src/protocols/ethereum/seals/verify-genesis.ts';
+import type { ChainPorts } from './chain-ports.ts';
+import { GenesisList } from './deployed-chain.ts';
+
+type ChainOpener = ChainPorts['openChain'];
+
+/** Adds the genesis that is bundled with the Lambda's code, and its rules. An unusable one is only logged. */
+export function withBundledGenesis(openChain: ChainOpener, folder: string, journal: Journal): ChainOpener {
+  const file = join(folder, LIST_FILE);
+  if (!existsSync(file)) return openChain;
+  const { genesis } = GenesisList.parse(JSON.parse(readFileSync(file, 'utf8')));
+  const parsed = JSON.parse(genesis);
+  const consensus = parseConsensus(parsed);
+  return async (node) => {
+    const source = await openChain(node);
+    const why =
+      describeGenesisFormError(parsed) ??
+      (await findGenesisProblems(parsed, source.monitor.streamBlocks(0, 0)))[0]?.text;
+    if (why === undefined)
+      return {
+        ...source,
+        genesis,
+        sealRules: consensus && (await createSealRules(await createKeccak256(), consensus)),
+      };
+    journal.note('seals are not checked, and the genesis is not stored', { node, why });
+    return source;
+  };
+}

@@ -1,0 +1,22 @@
+import { ECSClient } from '@aws-sdk/client-ecs';
+import { type CaptureTrackers, combineCaptureTrackers } from '../../src/aws/sets/deployed-captures.ts';
+import { createDumpTracker } from '../../src/aws/sets/dump-tracker.ts';
+import { createFinishedCaptureTracker } from '../../src/aws/sets/lambda-captures.ts';
+import { createRdsTracker } from '../../src/aws/snapshots/captures.ts';
+import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
+import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
+import { createVaultPorts } from '../vault-ports.ts';
+
+/** Trackers with which `start-capture` confirms that earlier captures ended. Dumps need none: the vault has them. */
+export const createCaptureTrackers = (deps: Pick<RdsDeps, 'rds' | 'vault' | 'clock'>): CaptureTrackers => ({
+  identities: createFinishedCaptureTracker(),
+  rds: createRdsTracker(deps),
+});
+
+/** The ports of the steps that follow `start-capture`, for each kind of source. */
+export function createTrackingPorts(env: Parameters<typeof createVaultPorts>[0]) {
+  const ports = createVaultPorts(env);
+  const trackers = createCaptureTrackers({ ...ports, rds: createWorkflowRdsClient() });
+  const dump = createDumpTracker({ ...ports, ecs: new ECSClient() });
+  return { ...ports, captures: combineCaptureTrackers({ ...trackers, dump }) };
+}

@@ -1,0 +1,26 @@
+import { buildIsolatedRestoreTarget, type DrillNetwork } from '../../src/core/drills/copies.ts';
+import { formatSetId } from '../../src/core/names.ts';
+import type { RdsTarget } from '../../src/core/restore/rds.ts';
+import { isSnapshotReferenceKey } from '../../src/core/snapshots/janitor.ts';
+import type { Vault } from '../../src/core/vault.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
+import { NoSuchSet, readManifest } from '../../src/vault/logs/manifests.ts';
+import { readSnapshotReference } from '../../src/vault/sets/snapshot-reference.ts';
+
+/** Returns one restore target per snapshot of the set, in manifest order. Components may share a snapshot. */
+export async function loadDrillTargets(
+  vault: Vault,
+  node: string,
+  seq: number,
+  drillNetwork: DrillNetwork,
+): Promise<RdsTarget[]> {
+  const manifest = await readManifest(vault, node, seq);
+  if (manifest === undefined) throw new NoSuchSet(formatSetId(node, seq), []);
+  const cited = manifest.value.components.flatMap((each) => each.artifacts.filter(isSnapshotReferenceKey));
+  const artifacts = [...new Map(cited.map((artifact) => [artifact.key, artifact])).values()];
+  return Promise.all(
+    artifacts.map(async (artifact) =>
+      buildIsolatedRestoreTarget(await readSnapshotReference(vault, artifact), drillNetwork, sha256),
+    ),
+  );
+}

@@ -1,0 +1,82 @@
+import { Annotations } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import { describeMissingProbe, lacksProbe } from '../../src/config/aws/probes.ts';
+import type { AwsProblem } from '../../src/config/aws/problems.ts';
+import { toSnapshotLimits } from '../../src/config/aws/snapshots.ts';
+import { isSetNode } from '../../src/config/order.ts';
+import type { Config } from '../../src/config/schema.ts';
+import {
+  computeSnapshotBudgets,
+  describeBudgetOverrun,
+  describeQuotaRequest,
+  describeSnapshotBudget,
+  findQuotaRequest,
+  type SnapshotNode,
+} from '../../src/core/retention/snapshot-budget.ts';
+import { formatRetention, type RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+
+/** A note or warning that `cdk` prints. With `--strict`, a warning fails the synthesis. */
+export interface Remark {
+  /** The id with which an app can acknowledge the remark. */
+  readonly id: string;
+  readonly text: string;
+  readonly warns: boolean;
+}
+
+export function addRemarks(scope: Construct, remarks: readonly Remark[]): void {
+  for (const { id, text, warns } of remarks) Annotations.of(scope)[warns ? 'addWarningV2' : 'addInfoV2'](id, text);
+}
+
+/** Never an error, which would block the deployment of the other nodes too. */
+export const toRemark = ({ id, message, remedy }: Pick<AwsProblem, 'id' | 'message' | 'remedy'>): Remark => ({
+  id: `ledgerhold:${id}`,
+  text: `${message}. ${remedy}`,
+  warns: true,
+});
+
+/** A warning if parts of the config need the account and Region in `aws`, and are not deployed without them. */
+export function listMissingAwsSectionWarnings({ aws, secondVault, members = [] }: Config): Remark[] {
+  if (aws !== undefined) return [];
+  const { account, endpoint } = secondVault?.s3 ?? {};
+  const skipped = [
+    ...(account === undefined || endpoint !== undefined ? [] : ['second vault']),
+    ...(members.some((member) => 'account' in member) ? ['API of members'] : []),
+  ];
+  if (skipped.length === 0) return [];
+  const text = `the config has no \`aws\`, so this makes no ${skipped.join(' and no ')}: write \`aws: { account, region }\``;
+  return [{ id: 'ledgerhold:without-aws', text, warns: true }];
+}
+
+/** A note and not a warning, because an app that deploys with `--strict` must not need a probe. */
+export function listMissingProbeRemarks({ nodes }: Config): Remark[] {
+  const names = nodes
+    .filter(isSetNode)
+    .filter(lacksProbe)
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [{ ...toRemark({ id: 'no-probe', ...describeMissingProbe(names.join(', ')) }), warns: false }];
+}
+
+/** Reports the expected number of snapshots, as a warning if it exceeds the account's quota. */
+export const listSnapshotQuotaRemarks = (
+  { retention, aws }: Pick<Config, 'retention' | 'aws'>,
+  nodes: readonly SnapshotNode[],
+  effectiveRetention: RetentionPolicy | undefined,
+): Remark[] =>
+  computeSnapshotBudgets(nodes, effectiveRetention, toSnapshotLimits(aws?.snapshotQuota)).map((budget) => {
+    const usesDefault = retention === undefined && effectiveRetention !== undefined;
+    const by = usesDefault
+      ? `. The config has no \`retention\`, so it is { ${formatRetention(effectiveRetention)} }`
+      : '';
+    if (budget.failsOnDay === undefined) {
+      const request = findQuotaRequest(budget, aws?.region);
+      const advice = request === undefined ? '' : `. ${describeQuotaRequest(request)}`;
+      return {
+        id: `ledgerhold:${budget.kind}-snapshots`,
+        text: `${describeSnapshotBudget(budget)}${by}${advice}`,
+        warns: false,
+      };
+    }
+    const { text, remedy } = describeBudgetOverrun(budget, nodes, aws?.region);
+    return { id: `ledgerhold:${budget.kind}-snapshot-quota`, text: `${text}. ${remedy}`, warns: true };
+  });

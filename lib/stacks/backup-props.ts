@@ -1,0 +1,165 @@
+import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
+import { findLongCopyQueues } from '../../src/config/aws/copy-queue.ts';
+import { getRegionIfUsedInNames } from '../../src/config/aws/named-region.ts';
+import { groupNodesIntoStacks } from '../../src/config/aws/node-groups.ts';
+import { findAwsProblems } from '../../src/config/aws/problems.ts';
+import { listSharedServers } from '../../src/config/aws/shared-servers.ts';
+import {
+  getDeclaredQuotas,
+  getOwnRetentions,
+  getSnapshotRetention,
+  listRdsNodes,
+} from '../../src/config/aws/snapshots.ts';
+import { hasRdsSnapshotSources } from '../../src/config/aws/watched-nodes.ts';
+import { isChainNode } from '../../src/config/order.ts';
+import { findLongestSetAgeHours, getPruningWindows } from '../../src/config/restore/restore-policy.ts';
+import type { Config } from '../../src/config/schema.ts';
+import { explainAwsUnsupported, NotOnAws } from '../../src/config/sections/not-on-aws.ts';
+import { getErrorMessage } from '../../src/core/errors.ts';
+import { compactPruningWindows } from '../../src/core/sets/pruning-windows.ts';
+import { toLockPolicy } from '../../src/core/storage/object-lock.ts';
+import { listTimeZoneWarnings } from '../../src/core/time/zone-abbreviations.ts';
+import { createAgeEncryption } from '../../src/io/crypto/age.ts';
+import { getAlarmListeners } from '../alarms/topics.ts';
+import { getAwsTarget } from '../app/aws-target.ts';
+import { loadEarlierKeyFingerprints } from '../app/earlier-keys.ts';
+import {
+  listMissingAwsSectionWarnings,
+  listMissingProbeRemarks,
+  listSnapshotQuotaRemarks,
+  type Remark,
+  toRemark,
+} from '../app/remarks.ts';
+import type { ChainBackupProps } from '../chain/backup.ts';
+import { listChainNodes } from '../chain/nodes.ts';
+import { hasMembersWithAwsAccount } from '../members/list.ts';
+import { PropsInvalid } from '../props-invalid.ts';
+import { buildRecoveryScope } from '../recovery/scope.ts';
+import { getSecondVaultLocation } from '../storage/second-vault-location.ts';
+import type { GroupBackupProps } from './group-backup.ts';
+
+/** The backup props of one group of nodes, without the vault and watchdog, which the first group's backup creates. */
+export type GroupProps = Omit<GroupBackupProps, 'storage' | 'watch'> & { readonly group: number };
+
+/**
+ * Builds the props for each group of a config's nodes. Only the first group gets the network-wide props. If the config
+ * has no `retention`, nodes with snapshots get a default one. Throws `NotOnAws` or `PropsInvalid`.
+ */
+export function buildBackupProps(config: Config): readonly [GroupProps, ...GroupProps[]] {
+  // It names production's account and stacks.
+  if (config.rehearsal === true)
+    throw new PropsInvalid('this config is for a rehearsal', 'Deploy from the config or app of production.');
+  for (const node of config.nodes) {
+    const why = explainAwsUnsupported(node);
+    if (why !== undefined) throw new NotOnAws(node.name, why);
+  }
+  const { network, timeZone } = config;
+  const keep = getSnapshotRetention(config);
+  const retention = config.retention ?? (keep === undefined ? {} : { ...keep, onlyWithSnapshots: true as const });
+  const listeners = getAlarmListeners(config);
+  const lock = config.aws?.objectLock && toLockPolicy(config.aws.objectLock, 'deployed');
+  const groups = groupNodesIntoStacks(config);
+  const snapshots = groups.some(({ captures }) => hasRdsSnapshotSources(captures));
+  const secondVault = getSecondVaultLocation(config);
+  const copiedElsewhere = secondVault !== undefined;
+  const members = hasMembersWithAwsAccount(config);
+  const earlier = loadEarlierKeyFingerprints(config);
+  const { recipients, remarks: recipientRemarks } = listUsableRecipients(config);
+  const networkProps = {
+    firstChain: config.nodes.find(isChainNode)?.name,
+    snapshots,
+    snapshotQuotas: getDeclaredQuotas(config),
+    secondVault,
+    ...(config.aws?.recoveryWorkflow === true && { recovery: buildRecoveryScope(config) }),
+    retained: config.aws?.retained,
+    serverSideEncryption: config.aws?.serverSideEncryption,
+    readBackBytesPerDay: config.readBack?.perDay,
+    secondRetention: config.secondVault?.retention,
+    ownRetentions: groupOwnRetentions(config),
+    pruningWindows: compactPruningWindows(getPruningWindows(config.nodes)),
+    longestSetAgeHours: findLongestSetAgeHours(config.nodes),
+    namedRegion: getRegionIfUsedInNames(config),
+    ...(earlier.fingerprints.length > 0 && { earlierKeys: earlier.fingerprints }),
+  };
+  const networkRemarks = [
+    ...earlier.remarks,
+    ...recipientRemarks,
+    ...listTimeZoneWarnings(timeZone).map((text) => ({ id: 'ledgerhold:time-zone', text, warns: true })),
+    ...listMissingProbeRemarks(config),
+    ...listMissingAwsSectionWarnings(config),
+    ...listSnapshotQuotaRemarks(config, listRdsNodes(config), keep),
+    ...findLongCopyQueues(config).map((problem) => ({ ...toRemark(problem), warns: false })),
+  ];
+  // A node's problem is reported in its own stack, and all others in the first.
+  const problemsByGroup = Map.groupBy(findAwsProblems(config, { isDeploying: true }), ({ subject }) =>
+    Math.max(
+      0,
+      groups.findIndex(({ captures }) => Object.hasOwn(captures, subject)),
+    ),
+  );
+  const [first, ...others] = groups.map((nodes, index) => {
+    const shared = {
+      aws: getAwsTarget(config),
+      network,
+      timeZone,
+      group: index + 1,
+      retention,
+      listeners,
+      copiedElsewhere,
+      members,
+      recipients,
+      snapshotTags: config.aws?.tags,
+      sharedServers: listSharedServers(config, Object.keys(nodes.captures)),
+    };
+    const remarks = [...(problemsByGroup.get(index) ?? []).map(toRemark), ...(index === 0 ? networkRemarks : [])];
+    return { ...shared, ...(lock && { lock }), ...nodes, remarks, ...(index === 0 && networkProps) };
+  });
+  if (first === undefined) throw new RangeError('a network has at least one group of nodes, be it empty');
+  return [first, ...others];
+}
+
+/** What is left of Lambda's 4 KB for all variables, beside the pruning windows. */
+const MAX_OWN_RETENTIONS_LENGTH = 1400;
+
+/** Groups the nodes that have the same policy of their own. Throws `PropsInvalid`. */
+function groupOwnRetentions(config: Config): RetainPolicy['own'] {
+  const groups = Map.groupBy(getOwnRetentions(config), ([, keep]) => JSON.stringify(keep));
+  const own = [...groups.values()].map((group) => ({ nodes: group.map(([name]) => name), keep: group[0]?.[1] ?? {} }));
+  const { length } = JSON.stringify(own);
+  if (length > MAX_OWN_RETENTIONS_LENGTH)
+    throw new PropsInvalid(
+      `the nodes’ own \`retention\` takes ${length} characters, and the Lambda that applies it has room for ${MAX_OWN_RETENTIONS_LENGTH}`,
+      'Make the most common policy the network’s `retention`, and remove it from those nodes.',
+    );
+  return own.length === 0 ? undefined : own;
+}
+
+/** Builds the props for each chain of a config. Throws `RpcOutOfReach`. */
+export function buildChainProps(config: Config): Omit<ChainBackupProps, 'storage' | 'watch'>[] {
+  const { network, timeZone } = config;
+  const shared = { network, timeZone, members: hasMembersWithAwsAccount(config), aws: getAwsTarget(config) };
+  const groups = groupNodesIntoStacks(config).length;
+  return listChainNodes(config).map((chain, n) => ({ ...shared, chain, group: groups + 1 + n }));
+}
+
+/**
+ * The config's age recipients that a Lambda can encrypt to. Any other would fail every backup. It is only a warning,
+ * because configs with one have been deployed, and must go on updating.
+ */
+function listUsableRecipients({ encryption }: Pick<Config, 'encryption'>): {
+  readonly recipients: readonly string[] | undefined;
+  readonly remarks: readonly Remark[];
+} {
+  const usable: string[] = [];
+  const remarks: Remark[] = [];
+  for (const recipient of encryption === 'none' ? [] : (encryption.recipients ?? [])) {
+    try {
+      createAgeEncryption([recipient]);
+      usable.push(recipient);
+    } catch (error) {
+      const text = `${getErrorMessage(error)}, so it will open no backup. Correct \`encryption.recipients\`.`;
+      remarks.push({ id: 'ledgerhold:recipient', text, warns: true });
+    }
+  }
+  return { recipients: usable.length === 0 ? undefined : usable, remarks };
+}

@@ -1,0 +1,62 @@
+import { Stack } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import { type AwsTarget, addStackOutput, applyAwsTarget } from '../app/aws-target.ts';
+import { markPartAdded, type RequiredPart, warnOfMissingParts } from '../app/own-app.ts';
+import { addRemarks, type Remark } from '../app/remarks.ts';
+import { formatVpcEndpoints, listCaptureVpcEndpoints } from '../network/private-network.ts';
+import { PublishedConfig } from '../operator/published-config.ts';
+import type { Settings } from '../props.ts';
+import type { RecoveryScope } from '../recovery/scope.ts';
+import { RecoveryWorkflow } from '../recovery/workflow.ts';
+import { LedgerBackup, type LedgerBackupProps } from '../sets/ledger-backup.ts';
+
+export interface GroupBackupProps extends LedgerBackupProps {
+  /** Notes and warnings about these nodes, which `cdk` prints during synthesis. Default: none. */
+  readonly remarks?: readonly Remark[];
+  /** Account, Region and tags of the config. Default: those of the stack. */
+  readonly aws?: AwsTarget | undefined;
+  /** The other constructs that the config needs. `cdk` warns of each that the app lacks. Default: none. */
+  readonly requiredParts?: readonly RequiredPart[];
+  /** The config as it was written, which is published for `--stack` and stored in the vault. Default: none. */
+  readonly document?: Settings | undefined;
+  /** What the recovery workflow may restore. It needs `document`. Default: no workflow. */
+  readonly recovery?: RecoveryScope | undefined;
+}
+
+const NO_DOCUMENT: Remark = {
+  id: 'ledgerhold:no-document',
+  text: 'this backup stores no config, so `--stack` does not work, and a new machine cannot fetch one: give it the `document` of `backupsOf`, or keep a copy of the config outside the account',
+  warns: true,
+};
+
+/** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
+export class GroupBackup extends LedgerBackup {
+  constructor(scope: Construct, id: string, props: GroupBackupProps) {
+    super(scope, id, props, props.aws?.rolePath);
+    addRemarks(this, props.remarks ?? []);
+    applyAwsTarget(this, props.aws);
+    markPartAdded(this.storage, `group-${props.group ?? 1}`);
+    if (props.requiredParts !== undefined) warnOfMissingParts(this, this.storage, props.requiredParts);
+    const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
+    const forProbes = (props.probes ?? []).length > 0 ? ['lambda'] : [];
+    if (props.vpc !== undefined)
+      addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, [...listCaptureVpcEndpoints(hasDumps), ...forProbes]));
+    if (props.storage === undefined) this.#addConfigOutputs();
+    const { document, earlierKeys, recipients } = props;
+    if (document !== undefined) new PublishedConfig(this, 'Config', this, { document, earlierKeys, recipients });
+    else if (props.storage === undefined) addRemarks(this, [NO_DOCUMENT]);
+    if (props.recovery !== undefined) new RecoveryWorkflow(this, 'Recovery', this, props.recovery);
+  }
+
+  /** Adds stack outputs with the `ledgerhold.yaml` values that the CLI needs, ready to paste. */
+  #addConfigOutputs(): void {
+    const { bucket, network, signingKey, envelopeKey } = this.storage;
+    const { region } = Stack.of(this);
+    const values = {
+      VaultForConfig: `{ s3: { bucket: ${bucket.bucketName}, prefix: ${network}, region: ${region} } }`,
+      SigningForConfig: `{ kms: '${signingKey.keyArn}' }`,
+      EncryptionForConfig: `{ kms: '${envelopeKey.keyArn}' }`,
+    };
+    for (const [name, value] of Object.entries(values)) addStackOutput(this, name, value);
+  }
+}

@@ -1,0 +1,26 @@
+import { GetAccountSettingsCommand, LambdaClient } from '@aws-sdk/client-lambda';
+import { buildClientOptions } from '../clients/request-handler.ts';
+
+/** How many Lambda invocations an account may run at once in a Region. */
+export interface LambdaConcurrency {
+  readonly quota: number;
+  /** The part that no function has reserved. Our functions share it. */
+  readonly unreserved: number;
+}
+
+/** Resolves to the reason if Lambda does not tell, and never rejects. */
+export async function fetchLambdaConcurrency(region: string): Promise<LambdaConcurrency | string> {
+  const client = new LambdaClient(buildClientOptions(region, { socketTimeout: 10_000 }));
+  try {
+    const { AccountLimit: limits } = await client.send(new GetAccountSettingsCommand({}));
+    const unreserved = limits?.UnreservedConcurrentExecutions ?? limits?.ConcurrentExecutions;
+    if (unreserved === undefined) return 'the answer has no limit';
+
+    return { quota: limits?.ConcurrentExecutions ?? unreserved, unreserved };
+  } catch (error) {
+    const { name, message } = error as Error;
+    return `${name}: ${message}`;
+  } finally {
+    client.destroy();
+  }
+}

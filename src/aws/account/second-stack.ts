@@ -1,0 +1,51 @@
+import {
+  CloudFormationClient,
+  DeleteStackCommand,
+  paginateDescribeStacks,
+  UpdateTerminationProtectionCommand,
+  waitUntilStackDeleteComplete,
+} from '@aws-sdk/client-cloudformation';
+import { AlreadyExistsException, CreateAliasCommand, type KMSClient } from '@aws-sdk/client-kms';
+import { getNewVaultAlias } from '../../core/aws/deployed-names.ts';
+import { defineError, ignoreError } from '../../core/errors.ts';
+import { buildClientOptions } from '../clients/request-handler.ts';
+import { callKms } from '../kms/kms-errors.ts';
+
+export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'external');
+
+/**
+ * Deletes the stack that made this bucket as a second vault, and with it the first account's access. The bucket, its key
+ * and all copies stay. Resolves to the stack's name, or to undefined if there is none. Rejects with `SecondStackNotDeleted`.
+ */
+export async function deleteSecondVaultStack(region: string, bucket: string, signal: AbortSignal) {
+  const client = new CloudFormationClient(buildClientOptions(region));
+  try {
+    const pages = await Array.fromAsync(paginateDescribeStacks({ client }, {}));
+    const stack = pages
+      .flatMap(({ Stacks = [] }) => Stacks)
+      .filter(({ StackName = '', StackStatus }) => StackName.endsWith('-Second') && StackStatus !== 'DELETE_COMPLETE')
+      .find(({ Outputs = [] }) => Outputs.some(({ OutputValue }) => `${OutputValue}/`.startsWith(`s3://${bucket}/`)));
+    if (stack === undefined) return undefined;
+    const { StackName } = stack;
+    if (stack.StackStatus !== 'DELETE_IN_PROGRESS') {
+      await client.send(new UpdateTerminationProtectionCommand({ StackName, EnableTerminationProtection: false }));
+      await client.send(new DeleteStackCommand({ StackName }));
+    }
+    const waiting = { client, maxWaitTime: 1800, minDelay: 1, maxDelay: 10, abortSignal: signal };
+    await waitUntilStackDeleteComplete(waiting, { StackName });
+    return StackName;
+  } catch (cause) {
+    signal.throwIfAborted();
+    const message = `the stack of ${bucket} in ${region} is not deleted: ${(cause as Error).message.slice(0, 300)}`;
+    const remedy = 'Look at its events in CloudFormation, and run this again as an administrator of that account.';
+    throw new SecondStackNotDeleted(message, remedy, { cause });
+  } finally {
+    client.destroy();
+  }
+}
+
+/** Takes the alias without which the construct creates no vault in this account and Region. Safe to repeat. */
+export async function blockNewVault(kms: KMSClient, network: string, key: string): Promise<void> {
+  const command = new CreateAliasCommand({ AliasName: getNewVaultAlias(network), TargetKeyId: key });
+  await callKms(key, () => kms.send(command).catch(ignoreError(AlreadyExistsException)));
+}

@@ -1,0 +1,30 @@
+import { readFileSync } from 'node:fs';
+import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import { getProcessProxy } from '../../io/http/process-proxy.ts';
+
+/** Without these, the SDK waits for ever. */
+const DEFAULT_TIMEOUTS = { connectionTimeout: 5_000, socketTimeout: 60_000 };
+
+/** Created on first use, because parsing the certificates is slow and most commands call no AWS service. */
+let getSecureContext: (() => SecureContext) | undefined;
+
+/** Makes SDK clients trust the authorities in a PEM file too. Unlike the AWS CLI, the SDK ignores `AWS_CA_BUNDLE`. */
+export function trustCaBundle(file: string): void {
+  const bundle = readFileSync(file, 'utf8');
+  let created: SecureContext | undefined;
+  getSecureContext = () => (created ??= createSecureContext({ ca: [...getCACertificates(), bundle] }));
+}
+
+/** The `requestHandler` option of an SDK client: through the proxy, if there is one. Times in milliseconds. */
+export function createProxyAwareRequestHandler<Options extends object>(given: Options): Options {
+  const options: Options & { httpsAgent?: object } = { ...DEFAULT_TIMEOUTS, ...given };
+  if (getSecureContext !== undefined) options.httpsAgent = { ...options.httpsAgent, secureContext: getSecureContext() };
+  // This option accepts a handler too, but the SDK's type does not say so.
+  return (getProcessProxy()?.requestHandler(options) as Options | undefined) ?? options;
+}
+
+/** The options of an SDK client with that handler. Without a Region, the SDK picks one. */
+export const buildClientOptions = (region?: string, timeouts: object = {}) => ({
+  requestHandler: createProxyAwareRequestHandler(timeouts),
+  ...(region && { region }),
+});

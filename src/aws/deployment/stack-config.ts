@@ -1,0 +1,85 @@
+import { CloudFormationClient, DescribeStacksCommand, GetTemplateCommand } from '@aws-sdk/client-cloudformation';
+import { CONFIG_OUTPUT } from '../../core/aws/deployed-names.ts';
+import { defineError } from '../../core/errors.ts';
+import { buildClientOptions } from '../clients/request-handler.ts';
+
+/** There is no such stack, or it has not exactly one config. */
+export const NoStackConfig = defineError('NoStackConfig', 'usage');
+export const StackUnreadable = defineError('StackUnreadable', 'external');
+
+export interface StackConfig {
+  /** The ARN, which differs for stacks of one name in other accounts and Regions. */
+  readonly stackId: string;
+  /** JSON, which for a large network may have YAML aliases. */
+  readonly text: string;
+  readonly deployedAt: Date;
+  /** Such as `UPDATE_IN_PROGRESS`. */
+  readonly status: string;
+}
+
+const createClient = (name: string) =>
+  new CloudFormationClient(buildClientOptions(/^arn:[\w-]+:cloudformation:([\w-]+):/.exec(name)?.[1]));
+
+/** Reads the config that a stack has published, by its name or ARN. Rejects with `NoStackConfig` or `StackUnreadable`. */
+export async function readStackConfig(name: string): Promise<StackConfig> {
+  const client = createClient(name);
+  const { Stacks: [stack] = [] } = await client
+    .send(new DescribeStacksCommand({ StackName: name }))
+    .catch((cause: Error) => {
+      const where = 'Check AWS_PROFILE and AWS_REGION, or give the stack’s ARN.';
+      if (cause.name === 'ValidationError') throw new NoStackConfig(`there is no stack ${name}`, where, { cause });
+      const remedy = `${where} You need cloudformation:DescribeStacks. If the stack is lost, run \`ledgerhold init --vault URL\`.`;
+      throw new StackUnreadable(`the stack ${name} cannot be read: ${cause.message}`, remedy, { cause });
+    })
+    .finally(() => client.destroy());
+  const [only, another] = (stack?.Outputs ?? []).filter(({ OutputKey }) => OutputKey?.includes(CONFIG_OUTPUT));
+  if (another !== undefined) {
+    const remedy = `Save one of its outputs ${CONFIG_OUTPUT} as a file, and name that with --config.`;
+    throw new NoStackConfig(`the stack ${name} has several networks`, remedy);
+  }
+  if (stack?.StackId === undefined || only?.OutputValue === undefined) {
+    const remedy = 'Name the stack that has the vault. If this is the one, deploy it with this version of Ledgerhold.';
+    throw new NoStackConfig(`the stack ${name} has no config`, remedy);
+  }
+  const deployedAt = stack.LastUpdatedTime ?? stack.CreationTime ?? new Date(0);
+  return { stackId: stack.StackId, text: only.OutputValue, deployedAt, status: stack.StackStatus ?? '' };
+}
+
+/** The values of a stack's outputs whose keys contain `key`. Rejects with `StackUnreadable`. */
+export async function readStackOutputs(name: string, region: string, key: string): Promise<string[]> {
+  const client = new CloudFormationClient(buildClientOptions(region));
+  try {
+    const { Stacks: [stack] = [] } = await client.send(new DescribeStacksCommand({ StackName: name }));
+    const outputs = (stack?.Outputs ?? []).filter(({ OutputKey }) => OutputKey?.includes(key));
+    return outputs.flatMap(({ OutputValue }) => OutputValue ?? []);
+  } catch (cause) {
+    const remedy = 'You need cloudformation:DescribeStacks.';
+    throw new StackUnreadable(`the stack ${name} cannot be read: ${String(cause)}`, remedy, { cause });
+  } finally {
+    client.destroy();
+  }
+}
+
+const KEPT_TYPES = ['AWS::RDS::DBInstance', 'AWS::RDS::DBCluster', 'AWS::SecretsManager::Secret'];
+
+/** The databases and secrets that the deployed template does not retain. Rejects with `StackUnreadable`. */
+export async function listDeletableResources(name: string): Promise<string[]> {
+  const client = createClient(name);
+  try {
+    const { TemplateBody = '' } = await client.send(new GetTemplateCommand({ StackName: name }));
+    return Object.entries<Record<string, unknown>>(JSON.parse(TemplateBody).Resources).flatMap(
+      ([id, { Type, DeletionPolicy, UpdateReplacePolicy }]) => {
+        const isRetained = String(DeletionPolicy).startsWith('Retain') && UpdateReplacePolicy === 'Retain';
+        return isRetained || !KEPT_TYPES.includes(String(Type)) ? [] : `${id} of ${name}`;
+      },
+    );
+  } catch (cause) {
+    throw new StackUnreadable(
+      `the template of ${name} cannot be read: ${String(cause)}`,
+      'You need cloudformation:GetTemplate.',
+      { cause },
+    );
+  } finally {
+    client.destroy();
+  }
+}

@@ -1,0 +1,62 @@
+import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
+import { type KmsKeyStatus, KmsUnavailable } from '../../core/aws/kms.ts';
+import { ignoreError } from '../../core/errors.ts';
+import { memoize } from '../../io/async/memoize.ts';
+import { parseArnRegion } from '../clients/arn-client.ts';
+import { callKms, KmsKeyUnusable } from './kms-errors.ts';
+
+/** Rejects with `KmsKeyUnusable` or `KmsUnavailable`. */
+export const describeKey = async (client: KMSClient, KeyId: string) =>
+  (await callKms(KeyId, () => client.send(new DescribeKeyCommand({ KeyId })))).KeyMetadata;
+
+/** Returns a check for AWS managed keys, such as `aws/rds`. Other accounts can never use such a key. */
+export const createAwsManagedKeyCheck = (client: KMSClient) => async (kmsKey: string) =>
+  (await describeKey(client, kmsKey))?.KeyManager === 'AWS';
+
+/** "While the key state is Updating, you can use the keys in cryptographic operations" (UpdatePrimaryRegion, KMS). */
+const USABLE_STATES = ['Enabled', 'Updating'];
+
+/**
+ * Returns why a key is at risk, such as `PendingDeletion`, or undefined if it is usable. A key that we may not describe
+ * counts as at risk. Rejects with `KmsUnavailable`.
+ */
+export async function findKeyUnusableReason(client: KMSClient, keyArn: string): Promise<string | undefined> {
+  try {
+    const { KeyState = 'no state', DeletionDate } = (await describeKey(client, keyArn)) ?? {};
+    if (USABLE_STATES.includes(KeyState)) return undefined;
+    return DeletionDate === undefined ? KeyState : `${KeyState}, due ${DeletionDate.toISOString()}`;
+  } catch (error) {
+    if (error instanceof KmsKeyUnusable) return error.reason;
+    throw error;
+  }
+}
+
+const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
+
+/**
+ * Inspects a key that a node or an earlier config uses. The key may be in another Region, account or cloud.
+ * Caches one client per Region.
+ */
+export function createKeyInspector(options: KMSClientConfig = {}): (key: string) => Promise<KmsKeyStatus> {
+  const getClient = memoize(
+    (region?: string) => new KMSClient({ ...options, ...(region !== undefined && { region }) }),
+  );
+  return async (keyIdOrArn) => {
+    if (!AWS_KEY_PATTERN.test(keyIdOrArn)) return { unseen: 'it is not in AWS KMS' };
+    const region = parseArnRegion(keyIdOrArn);
+    const fault = await findKeyUnusableReason(getClient(region), keyIdOrArn).catch((error: unknown) => {
+      if (error instanceof KmsUnavailable) return error;
+      throw error;
+    });
+    if (fault instanceof KmsUnavailable) return { unseen: fault.message };
+    if (fault === undefined) return {};
+    // A key id without a Region may refer to a key in another Region.
+    const isElsewhere = fault === 'AccessDeniedException' || (region === undefined && fault === 'NotFoundException');
+    return isElsewhere ? { unseen: fault } : { fault };
+  };
+}
+
+/** Returns the ARN of the alias's target key. Undefined if the alias does not exist or access is denied. */
+export async function tryResolveKeyAliasToArn(client: KMSClient, alias: string): Promise<string | undefined> {
+  return (await describeKey(client, alias).catch(ignoreError(KmsKeyUnusable)))?.Arn;
+}

@@ -1,0 +1,22 @@
+import type { Assessment, Severity } from '../../core/checks/findings.ts';
+import type { Status } from '../../core/verify/verify-report.ts';
+import type { CommandResult } from '../command.ts';
+import type { ExitCode } from '../exit-codes.ts';
+
+/** The exit code and the JSON code for each result of a verification. */
+export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 'code'>>> = {
+  proven: { exit: 0, code: 'PROVEN' },
+  violated: { exit: 1, code: 'VIOLATED' },
+  unknown: { exit: 3, code: 'UNKNOWN' },
+};
+
+const isUndecided = (alarm: string, severity: Severity): boolean =>
+  severity === 'unknown' || (severity === 'warn' && alarm === 'CHECK_FAILED');
+
+/** The exit code for an assessment that needs attention. */
+export function getCheckExitCode({ findings, recovery }: Assessment): ExitCode {
+  const isCertain =
+    findings.some(({ alarm, severity }) => alarm !== undefined && !isUndecided(alarm, severity)) ||
+    recovery.some(({ restorable }) => restorable === 'no');
+  return isCertain ? 1 : 3;
+}

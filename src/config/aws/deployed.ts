@@ -1,0 +1,151 @@
+import { type AwsAlarm, type AwsRule, awsAlarms, getCloudWatchAlarmRule } from '../../core/alarms/alarms.ts';
+import { type Dimension, GAUGES } from '../../core/alarms/gauges.ts';
+import type { CaptureSource } from '../../core/aws/capture-sources.ts';
+import { listCaptureSecretArns } from '../../core/aws/capture-sources.ts';
+import type { Deployed } from '../../core/cost/cost.ts';
+import { sum } from '../../core/cost/month.ts';
+import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
+import { isChainNode } from '../order.ts';
+import type { Config } from '../schema.ts';
+import { planDrillTasks } from './drill-tasks.ts';
+import { getDrilledNodes } from './drilled-nodes.ts';
+import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
+import { hasKeysInDump } from './watched-nodes.ts';
+
+/** What the alarms of one stack monitor. */
+interface MonitoredStack {
+  /** Enabled nodes or chains, with the number of their components. */
+  readonly nodes: readonly {
+    readonly components: number;
+    readonly checksIdentities: boolean;
+    readonly secrets: boolean;
+    readonly replicated?: boolean;
+  }[];
+  readonly chain?: true;
+  /** Number of nodes that this stack runs drills for. */
+  readonly drilled?: number;
+  /** Alarms and alarm scopes that exist once in this stack, rather than once per node. */
+  readonly has: ReadonlySet<AwsRule['each'] | AwsAlarm>;
+}
+
+/**
+ * Counts the resources that AWS bills monthly in the stacks of both accounts. A test compares these counts with the
+ * constructs in `lib`.
+ */
+export function countDeployedResources(config: Config): Deployed {
+  const groups = groupNodesIntoStacks(config);
+  const sources = groups.flatMap(({ captures }) => Object.values(captures).flatMap((each) => Object.values(each)));
+  const chains = config.nodes.filter(isChainNode).length;
+  const members = (config.members ?? []).some((member) => 'account' in member);
+  const tested = [getDrilledNodes(config).length, planDrillTasks(config)?.nodes.length ?? 0];
+  const hasSecond = isSecondVaultCopiedOnAws(config);
+  const stacks: readonly MonitoredStack[] = [
+    ...groups.map((group, index) => ({
+      nodes: summarizeEnabledNodes(group),
+      has: getOncePerStackAlarms(index === 0, sources, config),
+    })),
+    ...Array.from({ length: chains }, () => CHAIN),
+    ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
+    ...(config.aws?.objectLock?.renew === true ? [LOCKS, ...(hasSecond ? [LOCKS] : [])] : []),
+    ...tested.flatMap((drilled) => (drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : [])),
+    ...(hasSecond && config.secondVault?.retention ? [{ nodes: [], has: new Set(['RETENTION_FAILED'] as const) }] : []),
+  ];
+  const alarms = sum(stacks, (stack) => sum(awsAlarms, (name) => countAlarms(name, stack)));
+  const secrets = sources.filter(isStoredAsSecret).length;
+  const nodes = stacks.flatMap((stack) => stack.nodes);
+  return {
+    // The second account has an alarm for copies that stop, two for its retention, two for its tests, and keys for its bucket and its alarms.
+    alarms:
+      alarms +
+      (hasSecond ? 1 : 0) +
+      (hasSecond && config.secondVault?.retention ? 2 : 0) +
+      (config.secondVault?.drills ? 2 : 0),
+    metrics:
+      countGaugesWithDimension('network') +
+      countGaugesWithDimension('node') * nodes.length +
+      nodes.filter(({ replicated }) => replicated === true).length +
+      stacks.slice(1).filter((stack) => stack.nodes.length > 0).length +
+      2 * stacks.flatMap((stack) => (stack.chain === true ? stack.nodes : [])).length +
+      sum(nodes, ({ components }) => components),
+    // One KMS key each for the bucket, data keys, signatures and alarms, and a fifth if there are secrets.
+    keys: (secrets > 0 ? 5 : 4) + (hasSecond ? 2 : 0),
+    secrets,
+  };
+}
+
+/** Whether the source is node identities or keys, which are copied to Secrets Manager. */
+export const isStoredAsSecret = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
+
+const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['nodes'] =>
+  nodes
+    .filter(({ enabled }) => enabled)
+    .map(({ run: { node, components }, replication }) => {
+      const hasIdentitiesSecret = Object.values(captures[node] ?? {}).some(isStoredAsSecret);
+      const secrets = hasIdentitiesSecret || listCaptureSecretArns(captures[node] ?? {}).length > 0;
+      const checksIdentities = hasIdentitiesSecret || hasKeysInDump(captures[node] ?? {});
+      return { components: components.length, checksIdentities, secrets, replicated: replication !== undefined };
+    });
+
+const LOCKS: MonitoredStack = { nodes: [], has: new Set(['locks'] as const) };
+const PER_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
+const CHAIN: MonitoredStack = {
+  nodes: [{ components: 1, checksIdentities: false, secrets: false }],
+  chain: true,
+  has: new Set(PER_WORKFLOW),
+};
+
+function getOncePerStackAlarms(
+  isFirstStack: boolean,
+  sources: readonly CaptureSource[],
+  config: Config,
+): MonitoredStack['has'] {
+  // A network of chains has no workflow in its first stack.
+  const has = new Set<AwsRule['each'] | AwsAlarm>(config.nodes.every(isChainNode) ? [] : PER_WORKFLOW);
+  if (!isFirstStack) return has;
+  for (const each of ['retention', 'RETENTION_FAILED', 'KEY_ENDANGERED', 'CHECK_FAILED', 'WATCHDOG_SILENT'] as const)
+    has.add(each);
+  has
+    .add('config')
+    .add('KEY_UNCONFIRMED')
+    .add('COUNTERPARTY_DISAGREES')
+    .add('POLICY_SHORTENED')
+    .add('READ_BACK_OVERDUE');
+  if (sources.some((source) => 'rds' in source)) has.add('SNAPSHOT_QUOTA');
+  if (isSecondVaultCopiedOnAws(config)) has.add('second vault');
+  return has;
+}
+
+function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: MonitoredStack): number {
+  const { each, metric } = getCloudWatchAlarmRule(name);
+  const watched = nodes.filter(({ checksIdentities, secrets }) => {
+    if (name === 'IDENTITIES_MISSING') return checksIdentities;
+    return name !== 'IDENTITY_UNREADABLE' || secrets;
+  });
+  if (name === 'NODE_WENT_BACK' && chain === true) return 0;
+  if (name === 'WATCHDOG_SILENT' && nodes.length > 0) return 1;
+  if (each === 'component') return sum(watched, ({ components }) => components);
+  if (each === 'node') return watched.length;
+  if (each === 'drilled node') return drilled;
+  if (each === 'replicated node') return nodes.filter(({ replicated }) => replicated === true).length;
+  if (each === 'chain') return chain === true ? nodes.length : 0;
+  return has.has(each) || has.has(name) ? ('names' in metric ? metric.names.length : 1) : 0;
+}
+
+/**
+ * Counts the gauges that are emitted once per value of `dimension`, such as once per node. Excludes those
+ * that only some nodes emit.
+ */
+const countGaugesWithDimension = (dimension: Dimension): number =>
+  Object.entries(GAUGES).filter(
+    ([name, { of }]) =>
+      of.at(-1) === dimension &&
+      ![
+        'ReplicationFaults',
+        'Replacements',
+        'ChainHalts',
+        'HistoryGaps',
+        'PolicyWaits',
+        'ReadBackWaits',
+        'WatchdogRuns',
+      ].includes(name),
+  ).length;

@@ -1,0 +1,46 @@
+import type { ReportPolicy } from '../../core/reports/report.ts';
+import { listChainCompanionNodes } from '../chain/payloads.ts';
+import { isChainNode } from '../order.ts';
+import { getPruningWindows } from '../restore/restore-policy.ts';
+import type { Config } from '../schema.ts';
+import { getInitialChainSettings, getIntervalSeconds } from '../sets/every.ts';
+import { getObjectives } from './objectives.ts';
+
+export const getReportPolicy = (config: Config): ReportPolicy => ({
+  network: config.network,
+  timeZone: config.timeZone,
+  nodes: [...config.nodes, ...listChainCompanionNodes(config)].map((node) => {
+    const chain = isChainNode(node) ? node : node.chain;
+    const retention = isChainNode(node) ? undefined : (node.retention ?? config.retention);
+    const objectives = config.nodes.includes(node) ? getObjectives(config, node) : undefined;
+    return {
+      node: node.name,
+      enabled: node.enabled,
+      everySeconds: getIntervalSeconds(node),
+      ...(chain && { chain: { node: chain.name, ...getInitialChainSettings(chain) } }),
+      ...(retention && { retention }),
+      ...(objectives && { objectives }),
+    };
+  }),
+  hasSecondVault: config.secondVault !== undefined,
+  ...(config.readBack?.perDay === 0 && { isReadBackOff: true }),
+  ...(config.aws?.drills && { restoreTestDays: config.aws.drills.every }),
+  disabledMembers: (config.members ?? []).flatMap(({ id, enabled }) => (enabled ? [] : [id])),
+  ...(hasLongRetention(config) && { assessesRetention: true, pruningWindows: getPruningWindows(config.nodes) }),
+  ...getLocks(config),
+});
+
+/** Whether the config has a key for retention that release 0.6.0 lacks, as it lacks the control. */
+function hasLongRetention({ retention = {}, nodes }: Config): boolean {
+  const { within, monthly, yearly, history } = retention;
+  const hasOwn = nodes.some((node) => !isChainNode(node) && node.retention !== undefined);
+  return hasOwn || (within ?? monthly ?? yearly ?? history) !== undefined;
+}
+
+/** `aws.objectLock` counts only with `renew`, for the same reason. */
+function getLocks(config: Config): Pick<ReportPolicy, 'locks'> {
+  const { aws } = config;
+  const settings = aws === undefined ? config.vault.s3?.objectLock : aws.objectLock;
+  if (settings === undefined || (aws !== undefined && settings.renew !== true)) return {};
+  return { locks: { days: Math.min(settings.records, settings.artifacts), renew: settings.renew === true } };
+}

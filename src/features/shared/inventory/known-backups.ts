@@ -1,0 +1,57 @@
+import { getChainCompanionNode } from '../../../config/chain/payloads.ts';
+import type { AnyNode } from '../../../config/nodes.ts';
+import { isChainNode } from '../../../config/order.ts';
+import { ignoreError, ignoreViolation, LedgerholdError } from '../../../core/errors.ts';
+import { getVaultId, type Vault } from '../../../core/vault.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import type { NodeLog } from '../../../vault/audit/backups.ts';
+import { findLostKnownBackups, type KnownBackup } from '../../../vault/audit/losses.ts';
+import { getManifestLog, readHeadManifest } from '../../../vault/logs/manifest-log.ts';
+import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
+import type { LoadedConfig } from '../config.ts';
+import type { Context } from '../context.ts';
+import { createStateStore } from '../state.ts';
+
+/** A node's newest backup by `getVaultId`, so that a new address is no loss. */
+const openStore = (ctx: LoadedConfig, node: string) =>
+  createStateStore<Readonly<Record<string, KnownBackup>>>(ctx, `newest-${node}.json`);
+
+/** The state folder may be another user's, or a crash may have cut the file. */
+const readStore = (ctx: LoadedConfig, node: string) =>
+  openStore(ctx, node)
+    .read()
+    .catch(() => undefined);
+
+/** The logs of manifests that these nodes write. */
+export const listNodeLogs = (nodes: readonly AnyNode[]): NodeLog[] =>
+  nodes
+    .flatMap((node) => [node, getChainCompanionNode(node) ?? []].flat())
+    .map((node) => ({ name: node.name, kind: isChainNode(node) ? 'chain' : 'sets' }));
+
+/** The newest backups that this machine has stored in the vault. */
+export async function readKnownBackups(ctx: LoadedConfig, vault: Vault, nodes: readonly NodeLog[]) {
+  const stored = await mapConcurrent(nodes, ({ name }) => readStore(ctx, name));
+  return stored.flatMap((byVault) => byVault?.[getVaultId(vault)] ?? []);
+}
+
+/**
+ * Notes the nodes' newest backups in the state folder. A backup that the vault has lost stays noted, so that a new one
+ * does not end the alarm, unless the vault `isCaughtUp`. A failure leaves the earlier note.
+ */
+export async function rememberNewestBackups(
+  ctx: Context,
+  nodes: readonly NodeLog[],
+  { isCaughtUp = false } = {},
+): Promise<void> {
+  const vault = await ctx.openVault();
+  const readTrust = async () => resolveTrustedKeys(vault, await ctx.readTrustedKeys());
+  const remember = async ({ name, kind }: NodeLog) => {
+    const known = isCaughtUp ? [] : await readKnownBackups(ctx, vault, [{ name, kind }]);
+    if ((await findLostKnownBackups(vault, known, readTrust)).length > 0) return;
+    const head = await readHeadManifest(vault, getManifestLog({ kind }), name).catch(ignoreViolation);
+    if (head === undefined) return;
+    const newest = { name, kind, seq: head.value.seq, sha256: head.sha256 };
+    await openStore(ctx, name).write({ ...(await readStore(ctx, name)), [getVaultId(vault)]: newest });
+  };
+  await mapConcurrent(nodes, (node) => remember(node).catch(ignoreError(LedgerholdError)));
+}

@@ -1,0 +1,133 @@
+import { isDeepStrictEqual } from 'node:util';
+import { runsOnAws } from '../../../config/from-aws.ts';
+import { isChainNode } from '../../../config/order.ts';
+import type { Config } from '../../../config/schema.ts';
+import { ignoreError, ignoreViolation, LedgerholdError } from '../../../core/errors.ts';
+import { listData } from '../../../core/kinds/kinds.ts';
+import { getAgeSeconds } from '../../../core/time/age.ts';
+import type { RecordedSchedule } from '../../../core/time/recorded-schedule.ts';
+import { ColdObject, type Vault } from '../../../core/vault.ts';
+import { memoizeFirstCall } from '../../../io/async/memoize.ts';
+import { filterConcurrent } from '../../../vault/access/concurrency.ts';
+import type { NodeLog } from '../../../vault/audit/backups.ts';
+import { listExistingNodes, type NodeSources } from '../../../vault/audit/nodes.ts';
+import { readRecordedSchedule } from '../../../vault/checks/schedules.ts';
+import { getManifestLog, readHeadManifest, SETS } from '../../../vault/logs/manifest-log.ts';
+import { resolveGivenOrOwnKeys, type Trust } from '../../../vault/logs/trust.ts';
+import { readStoredConfigs, type StoredConfig, shareNode } from '../../../vault/records/configs.ts';
+import { readKeptSetsNewestFirst } from '../../../vault/sets/kept.ts';
+import type { Context } from '../context.ts';
+import { listNodeLogs, readKnownBackups } from './known-backups.ts';
+
+/**
+ * - `scheduled`: this config backs it up. A chain in the config always counts, because the vault can enable it.
+ * - `retired`: it has `enabled: false`, or has left the config, and nobody backs it up.
+ * - `elsewhere`: another machine backs it up, with another config.
+ */
+export type NodeStanding = 'scheduled' | 'retired' | 'elsewhere';
+
+/** The other machine may be down for a weekend. */
+const LEAST_SILENCE_SECONDS = 3 * 86_400;
+
+const isSilent = (lastBackupAt: string, schedule: RecordedSchedule | undefined, now: Date): boolean =>
+  getAgeSeconds(lastBackupAt, now) > Math.max(LEAST_SILENCE_SECONDS, schedule?.maxLossSeconds ?? 0);
+
+const resolveTrust = async (ctx: Context, vault: Vault): Promise<Trust> =>
+  resolveGivenOrOwnKeys(vault, (await ctx.readTrustedKeys().catch(ignoreError(LedgerholdError))) ?? []);
+
+export const isInConfig = (config: Config, name: string): boolean =>
+  listNodeLogs(config.nodes).some((node) => node.name === name);
+
+/** Creates the function that tells a node's standing. It reads nothing for a node of the config. */
+export function createStandingReader(ctx: Context, vault: Vault): (node: NodeLog) => Promise<NodeStanding> {
+  const { config } = ctx;
+  const scheduled = listNodeLogs(config.nodes.filter((node) => node.enabled || isChainNode(node)));
+  const readTrust = memoizeFirstCall(() => resolveTrust(ctx, vault));
+  const readConfigs = memoizeFirstCall(async () => readStoredConfigs(vault, await readTrust()));
+
+  return async (node) => {
+    if (scheduled.some(({ name }) => name === node.name)) return 'scheduled';
+    if (isInConfig(config, node.name)) return 'retired';
+
+    const head = await readHeadManifest(vault, getManifestLog(node), node.name)
+      .catch(ignoreViolation)
+      .catch(ignoreError(ColdObject));
+    if (head === undefined) return 'retired';
+
+    const [takenHere] = await readKnownBackups(ctx, vault, [node]);
+    if (takenHere?.sha256 === head.sha256) return 'retired';
+
+    const trust = await readTrust();
+    if (!trust.has(head.value.signer)) return 'elsewhere';
+
+    const now = ctx.clock.now();
+    const { schedule } = (await readRecordedSchedule({ vault, network: config.network, trust }, node.name, now)) ?? {};
+    const isTurnedOff = schedule?.enabled === false && schedule.chain === undefined;
+    if (isTurnedOff || isSilent(head.value.sealedAt, schedule, now)) return 'retired';
+
+    const { verified } = await readConfigs();
+    return isOfAnotherConfig(config, verified, schedule?.chain ?? node.name, head.value.sealedAt)
+      ? 'elsewhere'
+      : 'retired';
+  };
+}
+
+/** Whether the vault shows a running schedule that is not this config's. An outdated config calls such a node retired. */
+export async function hasScheduleElsewhere(ctx: Context, vault: Vault, node: NodeLog): Promise<boolean> {
+  const head = await readHeadManifest(vault, SETS, node.name);
+  const [takenHere] = await readKnownBackups(ctx, vault, [node]);
+  if (head === undefined || takenHere?.sha256 === head.sha256) return false;
+
+  const now = ctx.clock.now();
+  const reader = { vault, network: ctx.config.network, trust: await resolveTrust(ctx, vault) };
+  const { schedule } = (await readRecordedSchedule(reader, node.name, now)) ?? {};
+
+  // A standby that disables the node records its schedule as off, so that record alone proves nothing.
+  const isRunning = (each: RecordedSchedule | undefined): boolean =>
+    each?.enabled === true && !isSilent(head.value.sealedAt, each, now);
+  return isRunning(head.value.schedule) || isRunning(schedule);
+}
+
+/** A stored config that shares a node with this one is its earlier version, unless both have been in use at once. */
+function isOfAnotherConfig(
+  config: Config,
+  newestFirst: readonly StoredConfig[],
+  node: string,
+  lastBackupAt: string,
+): boolean {
+  const naming = newestFirst.find(({ nodes }) => nodes.some((name) => name === node));
+  if (naming === undefined) return false;
+
+  const own = { nodes: config.nodes.map(({ name }) => name) };
+  if (!shareNode(naming, own)) return true;
+
+  const isOwn = ({ nodes }: StoredConfig) => isDeepStrictEqual(nodes, own.nodes);
+  const newer = newestFirst.slice(0, newestFirst.indexOf(naming));
+  return newer.some((stored) => isOwn(stored) && stored.storedAt < lastBackupAt);
+}
+
+/** The retired ones among the nodes that the sources name. */
+export async function listRetiredNodes(ctx: Context, vault: Vault, sources: NodeSources): Promise<NodeLog[]> {
+  const readStanding = createStandingReader(ctx, vault);
+
+  // A node that cannot be read stays watched, so that its own checks report the error.
+  return filterConcurrent(await listExistingNodes(sources), async (node) => {
+    const standing = await readStanding(node).catch(ignoreError(LedgerholdError));
+    return standing === 'retired' || standing === undefined;
+  });
+}
+
+/** Whether the deployed stack applies a node's retention. It does so for every node that has left its config. */
+export function isRetainedOnAws(config: Config, name: string): boolean {
+  if (!isInConfig(config, name)) return config.aws !== undefined;
+  return config.nodes.some((node) => node.name === name && runsOnAws(config, node));
+}
+
+/** Whether a node that has left a deployed config still has backups in RDS. */
+export async function hasRetiredSnapshots(config: Config, vault: Vault, name: string): Promise<boolean> {
+  if (config.aws === undefined || isInConfig(config, name)) return false;
+
+  for await (const { manifest } of readKeptSetsNewestFirst(vault, name))
+    if (listData(manifest.value, 'aws').length > 0) return true;
+  return false;
+}

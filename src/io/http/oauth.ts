@@ -1,0 +1,214 @@
+import { createHmac, createPrivateKey, type KeyObject } from 'node:crypto';
+import * as oauth from 'oauth4webapi';
+import * as z from 'zod';
+import { defineError, type LedgerholdError } from '../../core/errors.ts';
+import { isLoopbackHost } from '../../core/parsing/loopback.ts';
+import type { Http, HttpResponse } from './http.ts';
+
+/**
+ * How a client authenticates, with the names from OAuth's registry: a secret in the body or in the
+ * `Authorization` header, or a token signed with its private key.
+ */
+type ClientMethod = 'client_secret_post' | 'client_secret_basic' | 'private_key_jwt';
+
+/** Login of a program at an OAuth 2 server (client credentials, RFC 6749 §4.4). */
+interface ClientCredentials {
+  readonly tokenUrl: string;
+  readonly clientId: string;
+  /** Read only when a token is needed. For `private_key_jwt`, the private key in PEM. */
+  readonly clientSecret: () => Promise<string>;
+  /** Default: `client_secret_post`. */
+  readonly method?: ClientMethod | undefined;
+  /** The server's id for the private key. */
+  readonly keyId?: string | undefined;
+  readonly audience?: string | undefined;
+  readonly scope?: string | undefined;
+}
+
+/** For a validator without authentication: it accepts any token that is signed with the word `unsafe`. */
+interface UnsafeAuth {
+  readonly unsafe: { readonly user: string; readonly audience: string };
+}
+
+export type Auth = ClientCredentials | UnsafeAuth;
+
+/** Resolves to a token for the `Authorization: Bearer` header. */
+export type TokenProvider = (signal?: AbortSignal) => Promise<string>;
+
+/** A token is not used in the last minute before it expires, so that it does not expire during a call. */
+const EXPIRY_MARGIN_MS = 60_000;
+
+/**
+ * Gets tokens for calls to `url`, and reuses each until shortly before it expires. Throws `UnsafeAuthRefused`. A call
+ * rejects with `CredentialsRefused`, `TokenServerFailed`, `NotAToken`, or an error of `http`. No error has a secret.
+ */
+export function createTokenProvider(auth: Auth, url: string, http: Http, now: () => Date): TokenProvider {
+  if ('unsafe' in auth) {
+    const called = URL.parse(url);
+    if (called === null || !isLocalHost(called.hostname)) throw new UnsafeAuthRefused(called?.origin ?? 'this URL');
+    return async () => signJwtWithWellKnownSecret(auth.unsafe.user, auth.unsafe.audience, now());
+  }
+  let cached = { token: '', until: 0 };
+  let lastUsedAt = 0;
+  return async (signal) => {
+    const time = now().getTime();
+    // After the clock has gone back, the token's age is unknown.
+    if (time >= cached.until || time < lastUsedAt) cached = await fetchToken(auth, http, now, signal);
+    lastUsedAt = time;
+    return cached.token;
+  };
+}
+
+/** This machine, or a name without a domain, as a service has in the network of its containers. */
+const isLocalHost = (hostname: string): boolean => isLoopbackHost(hostname) || /^[\w-]+$/.test(hostname);
+
+/** Returns a warning if `auth` uses self-signed test tokens (secret `unsafe`), which anybody can forge. */
+export function getUnsafeAuthWarning(auth: object): string | undefined {
+  if (!('unsafe' in auth)) return undefined;
+  return (
+    'This validator accepts tokens that anybody can make (auth: unsafe): everybody who reaches its port can get its keys. ' +
+    'Turn on authentication before the validator has anything of value.'
+  );
+}
+
+async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, signal: AbortSignal | undefined) {
+  const server = { issuer: new URL(auth.tokenUrl).origin, token_endpoint: auth.tokenUrl };
+  const client = { client_id: auth.clientId };
+  const requestedAt = now().getTime();
+  const parameters = Object.entries({ audience: auth.audience, scope: auth.scope }).filter(hasDefinedValue);
+  const response = await oauth.clientCredentialsGrantRequest(server, client, await createClientAuth(auth), parameters, {
+    [oauth.customFetch]: (url, { method, headers, body }) =>
+      http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(
+        consumeAsResponse,
+      ),
+    // Turns off the OAuth library's HTTPS check: our HTTP client enforces which origins may use plain HTTP.
+    [oauth.allowInsecureRequests]: true,
+  });
+  const { status } = response;
+  const where = server.issuer + new URL(auth.tokenUrl).pathname;
+  const body: unknown = await response.json().catch(() => undefined);
+  const granted = TokenResponse.safeParse(body);
+  if (status !== 200 || !granted.success) throw toTokenError(where, auth.clientId, status, body);
+  const { access_token, expires_in } = granted.data;
+  return { token: access_token, until: requestedAt + expires_in * 1000 - EXPIRY_MARGIN_MS };
+}
+
+/**
+ * A successful token response (RFC 6749 §5.1). The library's own parser also covers other grant types, and would
+ * double what the library adds to a Lambda's bundle.
+ */
+const TokenResponse = z.object({
+  access_token: z.string().regex(/^[\x21-\x7e]+$/),
+  token_type: z.string().regex(/^bearer$/i),
+  /** Some servers write the number as text. */
+  expires_in: z.coerce.number().min(0).default(0),
+});
+
+async function createClientAuth({
+  method,
+  clientSecret,
+  keyId,
+  tokenUrl,
+}: ClientCredentials): Promise<oauth.ClientAuth> {
+  const secret = await clientSecret();
+  if (method === 'client_secret_basic') return oauth.ClientSecretBasic(secret);
+  if (method !== 'private_key_jwt') return oauth.ClientSecretPost(secret);
+  return oauth.PrivateKeyJwt(
+    { key: importSigningKey(secret), ...(keyId !== undefined && { kid: keyId }) },
+    {
+      [oauth.modifyAssertion]: (header, payload) => {
+        // The token's audience is the token endpoint's URL, as RFC 7523 §3 allows: the server's issuer id is unknown.
+        payload['aud'] = tokenUrl;
+        // Servers expect the name from RFC 8037.
+        if (header['alg'] === 'Ed25519') header['alg'] = 'EdDSA';
+      },
+    },
+  );
+}
+
+/** WebCrypto algorithms by `asymmetricKeyType`, followed by the curve name for EC keys. */
+const KEY_ALGORITHMS: Readonly<Record<string, Parameters<KeyObject['toCryptoKey']>[0]>> = {
+  rsa: { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' },
+  'ec prime256v1': { name: 'ECDSA', namedCurve: 'P-256' },
+  'ec secp384r1': { name: 'ECDSA', namedCurve: 'P-384' },
+  'ec secp521r1': { name: 'ECDSA', namedCurve: 'P-521' },
+  ed25519: { name: 'Ed25519' },
+};
+
+function importSigningKey(pem: string): oauth.CryptoKey {
+  let key: KeyObject;
+  try {
+    key = createPrivateKey(pem);
+  } catch {
+    // Without the cause, which may quote the key.
+    throw new ClientKeyUnusable('it is not a private key in PEM without a password');
+  }
+  const { asymmetricKeyType = '', asymmetricKeyDetails } = key;
+  const type = [asymmetricKeyType, asymmetricKeyDetails?.namedCurve].filter((part) => part !== undefined).join(' ');
+  const algorithm = KEY_ALGORITHMS[type];
+  if (algorithm === undefined) throw new ClientKeyUnusable(`it has the type ${type}`);
+  return key.toCryptoKey(algorithm, false, ['sign']);
+}
+
+const hasDefinedValue = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
+
+export function consumeAsResponse({ status, headers, body }: HttpResponse): Response {
+  const text = body.toString();
+  body.fill(0);
+  return new Response([204, 205].includes(status) ? null : text, { status, headers: [...headers] });
+}
+
+/** Errors from RFC 6749 §5.2, and some from providers. No other text from the server is repeated. */
+const KnownError = z.enum([
+  'invalid_request',
+  'invalid_client',
+  'invalid_grant',
+  'unauthorized_client',
+  'unsupported_grant_type',
+  'invalid_scope',
+  'invalid_target',
+  'access_denied',
+]);
+const ErrorResponse = z.object({ error: KnownError });
+
+function toTokenError(tokenEndpointLabel: string, clientId: string, status: number, body: unknown): LedgerholdError {
+  if (status === 200) return new NotAToken(tokenEndpointLabel);
+  if (status === 429 || status >= 500) return new TokenServerFailed(tokenEndpointLabel, status);
+  const reason = ErrorResponse.safeParse(body).data?.error ?? 'unknown reason';
+  return new CredentialsRefused(`${tokenEndpointLabel} refused client '${clientId}' (HTTP ${status}, ${reason})`);
+}
+
+/**
+ * Signs a token as `get-token.py` in Splice's compose deployment does: HS256 with the claims `iat`, `aud` and `sub`.
+ */
+function signJwtWithWellKnownSecret(sub: string, aud: string, issuedAt: Date): string {
+  const encodeJsonAsBase64url = (part: unknown) => Buffer.from(JSON.stringify(part)).toString('base64url');
+  const signed = `${encodeJsonAsBase64url({ alg: 'HS256', typ: 'JWT' })}.${encodeJsonAsBase64url({ iat: Math.floor(issuedAt.getTime() / 1000), aud, sub })}`;
+  return `${signed}.${createHmac('sha256', 'unsafe').update(signed).digest('base64url')}`;
+}
+
+export const CredentialsRefused = defineError('CredentialsRefused', 'usage', (message: string) => [
+  message,
+  "Check the node's auth in the config: tokenUrl, client id, client secret, audience, scope, and method: " +
+    'some servers, such as Okta, want client_secret_basic.',
+]);
+
+export const ClientKeyUnusable = defineError('ClientKeyUnusable', 'usage', (why: string) => [
+  `the private key for the token server cannot be used: ${why}`,
+  'Give an RSA, P-256, P-384, P-521 or Ed25519 key as auth.privateKey, in PEM.',
+]);
+
+export const TokenServerFailed = defineError('TokenServerFailed', 'external', (where: string, status: number) => [
+  `the token server ${where} answered ${status}`,
+  'Check that server. The same call may succeed later.',
+]);
+
+export const NotAToken = defineError('NotAToken', 'violation', (where: string) => [
+  `the token server ${where} answered 200, but without a bearer token`,
+  'Check auth.tokenUrl: it must be the token endpoint, not the login page for people.',
+]);
+
+export const UnsafeAuthRefused = defineError('UnsafeAuthRefused', 'usage', (origin: string) => [
+  `auth: unsafe is only for a validator on this machine or in the same network of containers (localhost, *.localhost, 127.0.0.1, or a name without a dot), not for ${origin}`,
+  'Turn on authentication at that validator, and give tokenUrl, clientId and clientSecret.',
+]);

@@ -1,0 +1,46 @@
+import type { DatabaseReader } from '../../core/aws/probe.ts';
+import type { QueryFacts } from '../../core/ports.ts';
+import { type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
+import { DatabaseUnavailable } from '../../io/postgres/errors.ts';
+import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
+import { openSession } from '../../io/postgres/sessions/session.ts';
+import { openSnapshotWithoutNotes } from '../../io/postgres/sessions/snapshot.ts';
+import { queryCommitments } from '../canton/commitments.ts';
+import { queryInventory, queryInventoryNotes } from '../canton/inventory.ts';
+import { querySynchronizers } from '../canton/synchronizers.ts';
+import { queryUsers } from '../canton/users.ts';
+import type { Protocol } from '../protocol.ts';
+import { listServerDatabases } from './server-databases.ts';
+
+/** Answers the fixed questions over a connection from this process. Each question opens and closes its own. */
+export function createDirectReader(
+  source: PostgresSource,
+  { positions, restore }: Pick<Protocol, 'positions' | 'restore'>,
+  environment: Readonly<Record<string, string | undefined>>,
+): DatabaseReader {
+  const read = async <T>(work: (query: QueryFacts) => Promise<T>): Promise<T> => {
+    await using snapshot = await openSnapshotWithoutNotes(parseConnection(source), { environment });
+    return await work(snapshot.queryFacts);
+  };
+  return {
+    readPositions: () => read((query) => query(positions.queries.concat(positions.processed?.query ?? []))),
+    readWaitProgress: (waitId) => read((query) => query(restore.waits?.find(({ id }) => id === waitId)?.queries ?? [])),
+    readInventory: () => read(queryInventory),
+    readSynchronizers: () => read(querySynchronizers),
+    readNotes: () => read(queryInventoryNotes),
+    readUsers: () => read(queryUsers),
+    readCommitments: async () => {
+      await using session = await openSession(parseConnection(source), { environment });
+      return await queryCommitments(session);
+    },
+    countChangedRows: async () => {
+      const { database } = parseConnection(source);
+      const rows = await withDatabaseServer(source, { environment }, (server) => server.countChangedRows(database));
+      if (rows !== undefined) return rows;
+      throw new DatabaseUnavailable(`the statistics of ${database} cannot be read`, 'Check that it accepts logins.');
+    },
+    listServerDatabases: () => listServerDatabases(source, { environment }),
+    listClients: () =>
+      withDatabaseServer(source, { environment }, (server) => server.listClients(parseConnection(source).database)),
+  };
+}

@@ -1,0 +1,62 @@
+import * as z from 'zod';
+import { REGION_NAME } from '../../core/aws/partitions.ts';
+import { defineExactlyOneSchema } from './values.ts';
+
+const startAndStop = {
+  start: z.string().min(1).describe('Shell command that starts it in the background'),
+  stop: z.string().min(1).describe('Shell command that stops it, and succeeds if it is stopped already'),
+};
+
+const EcsName = z.string().regex(/^[\w-]{1,255}$/, { error: 'write the name that ECS shows, not an ARN' });
+
+/** How the node is deployed. `restore run` stops and starts it this way. */
+export const Deployment = defineExactlyOneSchema({
+  compose: z.strictObject({
+    dir: z.string().describe('Folder with start.sh and stop.sh'),
+    postgresService: z.string().default('postgres-splice'),
+    start: z.string().default('./start.sh').describe('Command that starts the node, with its arguments'),
+    stop: z.string().default('./stop.sh'),
+    files: z
+      .array(z.string().min(1))
+      .min(1)
+      .optional()
+      .describe('Its compose files. Default: those that `start` names'),
+    project: z.string().min(1).optional().describe('Its project name. Default: the one that `start` names'),
+  }),
+  kubernetes: z.strictObject({
+    namespace: z.string(),
+    deployments: z.array(z.string()).min(1).describe('Deployments to scale to 0 before a restore, and to 1 after it'),
+    context: z.string().optional(),
+    postgres: z
+      .array(z.string())
+      .min(1)
+      .optional()
+      .describe('StatefulSets of its PostgreSQL, with one pod each. Stopped while their volumes are replaced'),
+  }),
+  ecs: z.strictObject({
+    cluster: EcsName,
+    services: z.array(EcsName).min(1).describe('Services to scale to 0 before a restore, and back after it'),
+    apps: z.array(EcsName).min(1).optional().describe('Services of its apps, which start after the others'),
+    region: z
+      .string()
+      .regex(REGION_NAME, { error: 'write a Region, such as eu-central-1' })
+      .optional()
+      .describe('Default: aws.region, or else that of your AWS profile'),
+  }),
+  systemd: z.strictObject({
+    units: z.array(z.string().min(1)).min(1).describe('The units of the node and its apps'),
+    postgres: z.string().min(1).optional().describe('The unit of its PostgreSQL'),
+    user: z.boolean().optional().describe('They are this user’s units'),
+    sudo: z.boolean().optional().describe('true: call systemctl by sudo. false: a polkit rule allows these units'),
+    holdDir: z
+      .string()
+      .min(1)
+      .optional()
+      .describe('Folder for the files that keep the units from starting during a recovery'),
+  }),
+  commands: z.strictObject({
+    ...startAndStop,
+    dir: z.string().default('.').describe('Folder in which the commands run'),
+    postgres: z.strictObject(startAndStop).optional().describe('The same for its PostgreSQL'),
+  }),
+});

@@ -1,0 +1,16 @@
+import type { Vault } from '../../core/vault.ts';
+
+/** A plain object that passes every call on to `vault`. Spread it to replace some of them. */
+export const forwardVault = (vault: Vault): Vault => ({
+  url: vault.url,
+  ...(vault.server !== undefined && { server: vault.server }),
+  putOnce: (...args) => vault.putOnce(...args),
+  writeOnce: (...args) => vault.writeOnce(...args),
+  get: (...args) => vault.get(...args),
+  read: (...args) => vault.read(...args),
+  stat: (...args) => vault.stat(...args),
+  list: (...args) => vault.list(...args),
+  ...(vault.guessFolders && { guessFolders: vault.guessFolders }),
+  ...(vault.versions && { versions: vault.versions }),
+  ...(vault.onFileCheck && { onFileCheck: vault.onFileCheck }),
+});

@@ -1,0 +1,25 @@
+import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
+import { expect, test } from '@jest/globals';
+import { mockClient } from 'aws-sdk-client-mock';
+import { openProbe } from '../../../src/aws/deployment/probe.ts';
+
+const credentials = { accessKeyId: 'key', secretAccessKey: 'secret' };
+const lambda = new LambdaClient({ region: 'eu-central-1', endpoint: 'http://127.0.0.1:9', credentials });
+
+test('the probe’s client waits until Lambda stops throttling', async () => {
+  mockClient(lambda)
+    .on(InvokeCommand)
+    .rejectsOnce({ name: 'TooManyRequestsException', message: 'Rate exceeded' })
+    .resolves({ Payload: Buffer.from('{"answer":[]}') as never });
+  const probe = openProbe({ network: 'acme', node: 'bank' }, lambda);
+  expect(await probe.openDatabase('participant', 'ledger').listClients()).toEqual([]);
+});
+
+test('a client’s text says whether it writes only if the probe has no field for that', async () => {
+  const client = { text: 'canton (user a, writing now)', mayWrite: true, ours: false };
+  const answer = [client, { ...client, text: 'canton (user a)' }, { ...client, isWriting: false }];
+  mockClient(lambda).resolves({ Payload: Buffer.from(JSON.stringify({ answer })) as never });
+
+  const database = openProbe({ network: 'acme', node: 'bank' }, lambda).openDatabase('participant', 'ledger');
+  expect((await database.listClients()).map(({ isWriting }) => isWriting)).toEqual([true, false, false]);
+});

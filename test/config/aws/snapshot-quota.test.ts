@@ -1,0 +1,101 @@
+import { expect, test } from '@jest/globals';
+import { findLongCopyQueues } from '../../../src/config/aws/copy-queue.ts';
+import { findAwsProblems } from '../../../src/config/aws/problems.ts';
+import { listSharedServers } from '../../../src/config/aws/shared-servers.ts';
+import { computeCopyBudgets, getSnapshotRetention } from '../../../src/config/aws/snapshots.ts';
+import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { computeRdsSnapshotBudgets } from '../../../src/features/backup/snapshot-budget.ts';
+
+/** Each node has a server for its app, and all share one for their participants. */
+function buildFleet(count: number, { aws = {}, node = {}, more = {} } = {}) {
+  const nodes = Array.from({ length: count }, (_, n) => ({
+    name: `node-${n}`,
+    protocol: 'canton',
+    every: '4 hours',
+    components: { wallet: { role: 'app', rds: `wallet-${n}` }, participant: { rds: 'shared' } },
+    ...node,
+  }));
+  const document = {
+    network: 'acme',
+    aws: { account: '111111111111', region: 'eu-central-1', ...aws },
+    nodes,
+    ...more,
+  };
+  return parseConfigForCdkDeploy('ledgerhold.yaml', JSON.stringify(document));
+}
+
+test.each([
+  [1, { keepLast: 12, daily: 14, weekly: 4 }],
+  [2, { keepLast: 6, daily: 7 }],
+  [3, { keepLast: 6, daily: 3 }],
+  [7, { keepLast: 3, daily: 2 }],
+  [8, { keepLast: 2 }],
+  [11, { keepLast: 2 }],
+  [12, { keepLast: 1 }],
+])('neither restore tests nor `snapshotQuota` change the default retention of %s nodes', (count, keep) => {
+  for (const snapshotQuota of [undefined, 5, 5000]) {
+    const config = buildFleet(count, { aws: { snapshotQuota, drills: { every: '30 days' } } });
+    expect(getSnapshotRetention(config)).toEqual(keep);
+  }
+});
+
+test('the quota that `plan` asks for ends its warning', () => {
+  const [before] = computeRdsSnapshotBudgets(buildFleet(30));
+  const snapshotQuota = before?.request?.quota;
+
+  expect(before?.overrun?.remedy).toContain(`snapshotQuota: ${snapshotQuota}`);
+  expect(computeRdsSnapshotBudgets(buildFleet(30, { aws: { snapshotQuota } }))).toEqual([
+    { kind: 'instance', most: before?.most, limit: snapshotQuota },
+  ]);
+});
+
+test('the second account has a quota of its own', () => {
+  const s3 = { bucket: 'copies', account: '222222222222', region: 'eu-west-1' };
+  const compute = (snapshotQuota?: number) =>
+    computeCopyBudgets(buildFleet(1, { aws: { snapshotQuota: 900 }, more: { secondVault: { s3, snapshotQuota } } }));
+
+  expect([...compute(), ...compute(400)]).toMatchObject([{ limit: 100 }, { limit: 400 }]);
+});
+
+test.each([0, -1, 1.5, 'many', { instance: 300 }])('the quota %j is refused', (snapshotQuota) => {
+  expect(() => buildFleet(1, { aws: { snapshotQuota } })).toThrow(/snapshotQuota/);
+});
+
+test('a group of nodes learns of all nodes on its shared servers, and of no other server', () => {
+  expect(listSharedServers(buildFleet(2), ['node-1'])).toEqual([
+    [
+      { node: 'node-0', component: 'participant' },
+      { node: 'node-1', component: 'participant' },
+    ],
+  ]);
+  expect(listSharedServers(buildFleet(1), ['node-0'])).toEqual([]);
+});
+
+test.each([
+  [12, { every: '1 hour' }, []],
+  [13, { every: '1 hour' }, [/Raise `every`.*another server.*dumps/]],
+  [13, { maxSpread: '1 hour' }, [/Raise `maxSpread`/]],
+])('%s nodes with %j on one server get a warning only if their turns do not fit', (count, node, remedies) => {
+  const problems = findAwsProblems(buildFleet(count, { node })).filter(({ id }) => id === 'shared-server');
+  expect(problems.map(({ remedy }) => remedy)).toEqual(remedies.map((each) => expect.stringMatching(each)));
+});
+
+test.each([
+  [40, 'rds', '4 hours', []],
+  [100, 'rds', '4 hours', [/Raise `every` to 12 hours/]],
+  [100, 'rds', '12 hours', []],
+  [60, 'rdsCluster', '24 hours', []],
+  [100, 'rdsCluster', '24 hours', [/^Divide the nodes/]],
+])('%i nodes with two of `%s` every %s are told if their copies wait too long', (count, key, every, remedies) => {
+  const nodes = Array.from({ length: count }, (_, n) => ({
+    name: `node-${n}`,
+    protocol: 'canton',
+    every,
+    components: { wallet: { role: 'app', [key]: `wallet-${n}` }, participant: { [key]: `participant-${n}` } },
+  }));
+  const secondVault = { s3: { bucket: 'copies', account: '222222222222', region: 'eu-west-1' } };
+
+  const problems = findLongCopyQueues(buildFleet(0, { more: { nodes, secondVault } }));
+
+  expect(problems.map(({ remedy }) => remedy)).toEqual(remedies.map((each) => expect.stringMatching(each)));
+});

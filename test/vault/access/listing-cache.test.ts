@@ -1,0 +1,33 @@
+import { expect, test } from '@jest/globals';
+import { createListingCache } from '../../../src/vault/access/listing-cache.ts';
+import { CountingVault } from '../../fakes/counting-vault.ts';
+
+test.each([1, 3, 5, 9])('cached listings are complete after a first page of %i keys', async (expected) => {
+  const stored = new CountingVault();
+  const keys = [1, 2, 3, 4, 5].map((n) => `a/${n}`);
+  for (const key of keys) stored.overwrite(key, Buffer.from(key));
+  const { vault, runPass } = createListingCache(stored);
+  await runPass(async () => {
+    for (const after of ['a/1', '', ...keys]) {
+      const listed = await Array.fromAsync(vault.list('a/', after, expected), ({ key }) => key);
+      expect(listed).toEqual(keys.filter((key) => key > after));
+    }
+    stored.overwrite('a/6', Buffer.from('new'));
+    expect(await vault.stat('a/6')).toMatchObject({ size: 3 });
+  });
+  await stored.remove('a/2');
+  expect(await vault.stat('a/2')).toBeUndefined();
+});
+
+test('passes share format.json once it exists, until the documents are forgotten', async () => {
+  const stored = new CountingVault();
+  const { vault, runPass, forgetDocuments } = createListingCache(stored);
+  const readFormat = async () => (await runPass(() => vault.get('format.json')))?.length;
+  expect(await readFormat()).toBeUndefined();
+  stored.overwrite('format.json', Buffer.from('{}'));
+  expect(await readFormat()).toBe(2);
+  await stored.remove('format.json');
+  expect(await readFormat()).toBe(2);
+  forgetDocuments();
+  expect(await readFormat()).toBeUndefined();
+});
