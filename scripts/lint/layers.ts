@@ -1,5 +1,6 @@
 import { isBuiltin } from 'node:module';
 import { matchesGlob } from 'node:path';
+import { checkOrder } from './orders.ts';
 
 interface Layer {
   /** The files that the rule is for. The first layer that matches a file decides. */
@@ -10,43 +11,6 @@ interface Layer {
   readonly types?: readonly string[];
   readonly allowsPackage: (name: string) => boolean;
 }
-
-/** A feature may import those before it. */
-export const FEATURES = [
-  'shared',
-  'lightning',
-  'members',
-  'verify',
-  'backup',
-  'restore',
-  'keys',
-  'setup',
-  'checks',
-  'status',
-  'doctor',
-  'reports',
-  'prune',
-  'serve',
-  'console',
-] as const;
-
-/** A folder of `src/features/restore` may import those before it. */
-export const RESTORE_FOLDERS = [
-  'contracts',
-  'shared',
-  'survey',
-  'failover',
-  'deployment',
-  'records',
-  'loop',
-  'kinds',
-  'steps',
-  'ledgers',
-  'plan',
-  'apply',
-  'run',
-  'drill',
-] as const;
 
 const isSdk = (name: string): boolean => /^@(aws-sdk|smithy)\//.test(name);
 const isCdk = (name: string): boolean => /^(aws-cdk-lib|constructs|cdk-nag)(\/|$)/.test(name);
@@ -61,18 +25,9 @@ const CORE = selectFolders('core');
 const IO = [...CORE, ...selectFolders('io')];
 const VAULT = [...IO, ...selectFolders('protocols', 'vault')];
 const BELOW_FEATURES = [...VAULT, ...selectFolders('config', 'aws', 'local', 'stores')];
+const FEATURES = [...BELOW_FEATURES, ...selectFolders('features')];
 /** The table of vault kinds, without the code that opens them. */
 const KINDS = ['src/stores/{address,kind,kinds}.ts', 'src/stores/*/kind.ts'];
-
-const listFeatureImports = (feature: (typeof FEATURES)[number]): string[] => [
-  ...BELOW_FEATURES,
-  ...FEATURES.slice(0, FEATURES.indexOf(feature) + 1).map((name) => `src/features/${name}/**`),
-];
-
-const listRestoreImports = (folder: (typeof RESTORE_FOLDERS)[number]): string[] => [
-  ...listFeatureImports('restore').slice(0, -1),
-  ...RESTORE_FOLDERS.slice(0, RESTORE_FOLDERS.indexOf(folder) + 1).map((name) => `src/features/restore/${name}/**`),
-];
 
 const LAYERS: readonly Layer[] = [
   { files: 'src/core/**', imports: CORE, allowsPackage: isPure },
@@ -99,35 +54,22 @@ const LAYERS: readonly Layer[] = [
   // These two run the Lambdas' steps on one machine.
   {
     files: 'src/features/backup/runtime/{backup,chain}.ts',
-    imports: [...listFeatureImports('backup'), 'lambdas/*/{contract,run}.ts'],
+    imports: [...FEATURES, 'lambdas/*/{contract,run}.ts'],
     allowsPackage: isOrdinary,
   },
   // The second account reads a restored database as the Lambdas do: without the node's login.
   {
     files: 'src/features/restore/kinds/rds/test.ts',
-    imports: [...listRestoreImports('kinds'), 'lambdas/drill-{check/evaluate,read/run}.ts'],
+    imports: [...FEATURES, 'lambdas/drill-{check/evaluate,read/run}.ts'],
     allowsPackage: isOrdinary,
   },
-  ...RESTORE_FOLDERS.map((folder) => ({
-    files: `src/features/restore/${folder}/**`,
-    imports: listRestoreImports(folder),
-    // A contract names what its implementations take and return, such as each kind's options and result.
-    types: folder === 'contracts' ? ['src/features/restore/**'] : [],
-    allowsPackage: isOrdinary,
-  })),
-  // A new folder needs its place in that order.
-  { files: 'src/features/restore/**', imports: [], allowsPackage: () => false },
   // The plugin runs next to lightningd on small machines, so it loads little.
   {
     files: 'src/features/lightning/{log,plugin,replica,restore,vault}/**',
     imports: [...IO, ...selectFolders('vault', 'features/lightning')],
     allowsPackage: isOrdinary,
   },
-  ...FEATURES.map((feature) => ({
-    files: `src/features/${feature}/**`,
-    imports: listFeatureImports(feature),
-    allowsPackage: isOrdinary,
-  })),
+  { files: 'src/features/**', imports: FEATURES, allowsPackage: isOrdinary },
   // The page runs in a browser, so it takes only types and pure rules from the rest.
   {
     files: 'src/web/page/**',
@@ -191,7 +133,13 @@ export function checkImport({ file, target, isPackage, isTypeOnly }: Import): st
   const layer = LAYERS.find(({ files }) => matchesGlob(file, files));
   if (layer === undefined) return undefined;
   if (isPackage) return layer.allowsPackage(target) ? undefined : `${layer.files} may not import ${target}.`;
+
   const allowed = [...layer.imports, ...(isTypeOnly ? (layer.types ?? []) : [])];
-  if (allowed.some((pattern) => matchesGlob(target, pattern))) return undefined;
-  return `${layer.files} may not import ${target}, only ${layer.imports.join(', ')}.`;
+  const isAllowed = allowed.some((pattern) => matchesGlob(target, pattern));
+  if (!isAllowed) return `${layer.files} may not import ${target}, only ${layer.imports.join(', ')}.`;
+
+  // A contract names what its implementations take and return, such as each kind's options and result.
+  const isTypeOfContract =
+    isTypeOnly && file.startsWith('src/features/restore/contracts/') && target.startsWith('src/features/restore/');
+  return isTypeOfContract ? undefined : checkOrder(file, target);
 }

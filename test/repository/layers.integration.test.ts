@@ -10,13 +10,13 @@ const CDK = 'aws-cdk-lib';
 
 /** A file, what it may import, and what it may not. Targets that end in `.ts` are paths from the root. */
 const LAYERS: readonly (readonly [file: string, allowed: readonly string[], forbidden: readonly string[]])[] = [
-  ['src/core/sets/x.ts', ['src/core/a.ts', 'zod', 'canonicalize'], ['node:fs', 'src/io/a.ts', SDK, CDK]],
-  ['src/io/x.ts', ['src/core/a.ts', 'node:fs', 'pg'], ['src/protocols/a.ts', 'src/vault/a.ts', SDK, CDK]],
+  ['src/core/sets/x.ts', ['src/core/names.ts', 'zod', 'canonicalize'], ['node:fs', 'src/io/a.ts', SDK, CDK]],
+  ['src/io/http/x.ts', ['src/core/a.ts', 'node:fs', 'pg'], ['src/protocols/a.ts', 'src/vault/a.ts', SDK, CDK]],
   ['src/protocols/toy/x.ts', ['src/io/a.ts', 'node:crypto'], ['src/aws/a.ts', 'src/vault/a.ts', 'src/cli/a.ts', SDK]],
-  ['src/vault/x.ts', ['src/protocols/a.ts', 'src/io/a.ts'], ['src/local/a.ts', 'src/aws/a.ts', SDK]],
-  ['src/config/x.ts', ['src/protocols/a.ts', 'yaml'], ['src/io/a.ts', 'src/features/shared/a.ts', SDK, CDK]],
-  ['src/aws/x.ts', ['src/vault/a.ts', SDK], ['src/local/a.ts', 'lib/a.ts', 'src/protocols/a.ts', CDK]],
-  ['src/local/x.ts', ['src/protocols/a.ts', 'src/vault/a.ts'], ['src/aws/a.ts', 'lambdas/step/run.ts', SDK]],
+  ['src/vault/sets/x.ts', ['src/protocols/a.ts', 'src/io/a.ts'], ['src/local/a.ts', 'src/aws/a.ts', SDK]],
+  ['src/config/aws/x.ts', ['src/protocols/a.ts', 'yaml'], ['src/io/a.ts', 'src/features/shared/a.ts', SDK, CDK]],
+  ['src/aws/s3/x.ts', ['src/vault/a.ts', SDK], ['src/local/a.ts', 'lib/a.ts', 'src/protocols/a.ts', CDK]],
+  ['src/local/disk/x.ts', ['src/protocols/a.ts', 'src/vault/a.ts'], ['src/aws/a.ts', 'lambdas/step/run.ts', SDK]],
   [
     'src/features/backup/x.ts',
     ['src/features/verify/a.ts', 'src/config/a.ts', 'src/aws/a.ts', 'src/local/a.ts'],
@@ -32,23 +32,32 @@ const LAYERS: readonly (readonly [file: string, allowed: readonly string[], forb
   ['src/features/backup/runtime/backup.ts', ['lambdas/step/run.ts'], ['lambdas/step/handler.ts']],
   ['src/features/lightning/plugin/x.ts', ['src/vault/a.ts'], ['src/protocols/a.ts', 'src/features/shared/a.ts']],
   [
-    'src/cli/x.ts',
+    'src/cli/commands/x.ts',
     ['src/features/serve/a.ts', 'src/core/a.ts', 'commander'],
     ['src/vault/a.ts', 'src/aws/a.ts', 'src/local/a.ts', 'src/io/a.ts', 'lib/a.ts', SDK, CDK],
   ],
   ['src/cli/demo/network/x.ts', ['src/io/a.ts'], ['src/cli/a.ts', 'src/vault/a.ts', SDK]],
   ['src/unlisted/x.ts', [], ['src/core/a.ts']],
+  // The order of the folders within a layer.
+  ['src/core/text/x.ts', ['src/core/errors.ts', 'src/core/text/a.ts'], ['src/core/ports.ts', 'src/core/sets/a.ts']],
+  ['src/io/process/x.ts', ['src/io/async/a.ts'], ['src/io/postgres/a.ts']],
+  ['src/vault/logs/x.ts', ['src/vault/layout/a.ts'], ['src/vault/chain/a.ts']],
+  ['src/vault/unlisted.ts', [], ['src/vault/layout/a.ts']],
+  ['src/protocols/other/x.ts', ['src/protocols/canton/a.ts'], ['src/protocols/toy/a.ts', 'src/protocols/registry.ts']],
+  ['src/features/shared/errors/x.ts', ['src/features/shared/json.ts'], ['src/features/shared/inventory/a.ts']],
+  ['lambdas/shared/x.ts', ['lambdas/serve.ts'], ['lambdas/step/contract.ts']],
+  ['lib/storage/x.ts', ['lib/permissions/a.ts'], ['lib/copies/a.ts']],
   ['lambdas/step/contract.ts', ['src/core/a.ts', 'zod'], ['src/vault/a.ts', 'node:fs', SDK, CDK]],
   ['lambdas/step/run.ts', ['lambdas/step/a.ts', 'src/vault/a.ts'], ['src/aws/a.ts', 'src/local/a.ts', SDK]],
   ['lambdas/step/handler.ts', ['src/aws/a.ts', SDK], ['lib/a.ts', 'src/features/shared/a.ts', 'src/local/a.ts', CDK]],
-  ['lib/x.ts', ['lambdas/step/contract.ts', 'src/config/a.ts', CDK], ['lambdas/step/run.ts', 'src/aws/a.ts', SDK]],
+  ['lib/sets/x.ts', ['lambdas/step/contract.ts', 'src/config/a.ts', CDK], ['lambdas/step/run.ts', 'src/aws/a.ts', SDK]],
 ];
 
 /** Other files, and the rule that each line breaks, if any. */
 const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: string])[]>> = {
-  'src/cli/types.ts': [["export type { A } from '../vault/a.ts';"]],
-  'src/vault/reader.ts': [
-    ["import { listSetObjects } from './sets/open-log.ts';", 'no-backup-listings'],
+  'src/cli/render/types.ts': [["export type { A } from '../../vault/a.ts';"]],
+  'src/vault/checks/reader.ts': [
+    ["import { listSetObjects } from '../sets/open-log.ts';", 'no-backup-listings'],
     ['export const list = (vault: Vault) => [listSetObjects, vault.list("sets/a/runs/")];', 'no-backup-listings'],
     ['export const listHolds = (vault: Vault) => vault.list("holds/a/");'],
   ],
@@ -58,8 +67,8 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ['export const environment = process.env;', 'no-restricted-globals'],
     ['export const network = fetch;', 'no-restricted-globals'],
   ],
-  'src/core/cycle-a.ts': [["import type { B } from './cycle-b.ts';", 'no-cycle'], ['export type A = B[];']],
-  'src/core/cycle-b.ts': [["import type { A } from './cycle-a.ts';", 'no-cycle'], ['export type B = { a: A };']],
+  'src/core/sets/cycle-a.ts': [["import type { B } from './cycle-b.ts';", 'no-cycle'], ['export type A = B[];']],
+  'src/core/sets/cycle-b.ts': [["import type { A } from './cycle-a.ts';", 'no-cycle'], ['export type B = { a: A };']],
   'src/core/folded.ts': [
     ['export const object = { ...{ a: 1, b: 2 }, c: 3 };', 'no-folding'],
     ['export const array = [...[1, 2], 3];', 'no-folding'],
@@ -83,6 +92,11 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ["export const e = plan.format === 'ledgerhold/chain-restore-plan/1';", 'no-variant-names'],
     ["export const f = plan.format === 'ledgerhold/network-restore-plan/1';"],
   ],
+  'src/features/restore/contracts/types.ts': [
+    ["export type { A } from '../plan/a.ts';"],
+    ["export type { B } from '../../status/b.ts';", 'layers'],
+  ],
+  'src/core/text/types.ts': [["export type { A } from '../sets/a.ts';", 'layers']],
   'src/features/restore/drill/drill-on-aws.ts': [["import '../../../core/kinds/rds.ts';", 'no-variant-names']],
   'src/features/restore/kinds/rds/own.ts': [["export const a = target.kind === 'rds';"]],
   'test/match.ts': [
