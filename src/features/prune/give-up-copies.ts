@@ -25,7 +25,7 @@ import { openVault } from '../shared/vaults.ts';
 import type { PruneContext } from './context.ts';
 import { toReadResults } from './find-damage.ts';
 
-interface Pass extends PruneContext {
+interface GiveUpPass extends PruneContext {
   readonly second: Vault;
   readonly trust: Trust;
   readonly dryRun: boolean;
@@ -51,7 +51,7 @@ export async function giveUpDamagedCopies(
   if (secondVault === undefined) return [];
 
   const trust = await resolveTrustedKeys(ctx.vault, await readConfigPublicKeys(ctx, await openSigner(ctx)));
-  const pass: Pass = { ...ctx, second: await openVault(secondVault, ctx), trust, dryRun };
+  const pass: GiveUpPass = { ...ctx, second: await openVault(secondVault, ctx), trust, dryRun };
 
   const notes: string[] = [];
   const copies = await listDamagedCopies(pass, node);
@@ -61,7 +61,10 @@ export async function giveUpDamagedCopies(
   return notes;
 }
 
-async function listDamagedCopies({ vault, second, trust, clock, config }: Pass, node: string): Promise<DamagedCopy[]> {
+async function listDamagedCopies(
+  { vault, second, trust, clock, config }: GiveUpPass,
+  node: string,
+): Promise<DamagedCopy[]> {
   const evidence = await readEvidence({ vault, network: config.network, trust }, node, clock.now());
   const audited = await readAuditRecord({ vault: second, firstVault: vault, role: 'second' }, trust);
   const accepted = await readAcceptedLosses(vault, node, trust);
@@ -84,7 +87,7 @@ async function listDamagedCopies({ vault, second, trust, clock, config }: Pass, 
 }
 
 /** Reads the copy again, because it may have been repaired. Resolves to the rest of the note. */
-async function giveUpCopy(pass: Pass, { manifest, recorded }: DamagedCopy): Promise<string> {
+async function giveUpCopy(pass: GiveUpPass, { manifest, recorded }: DamagedCopy): Promise<string> {
   const givenUp = `is damaged in the second vault, and ${pass.dryRun ? 'would be' : 'is'} given up there, which ends the alarm`;
   const files = await inspectCopy(pass, manifest);
 
@@ -101,7 +104,7 @@ async function giveUpCopy(pass: Pass, { manifest, recorded }: DamagedCopy): Prom
   return files.damaged.length === 0 ? 'is whole again in the second vault' : givenUp;
 }
 
-async function inspectCopy(pass: Pass, manifest: Manifest): Promise<InspectedFiles | VaultUnavailable> {
+async function inspectCopy(pass: GiveUpPass, manifest: Manifest): Promise<InspectedFiles | VaultUnavailable> {
   const { second, signal } = pass;
   logProgress(pass, `reading every byte of ${formatSetId(manifest.node, manifest.seq)} in the second vault`);
 
@@ -117,7 +120,7 @@ async function inspectCopy(pass: Pass, manifest: Manifest): Promise<InspectedFil
 }
 
 async function recordInspection(
-  pass: Pass,
+  pass: GiveUpPass,
   manifest: Manifest,
   files: InspectedFiles,
   recorded: readonly string[],
@@ -142,7 +145,7 @@ async function recordInspection(
   if (lost.length > 0) await accept(pass, manifest, [...new Set([...lost, ...recorded])]);
 }
 
-async function accept(pass: Pass, manifest: Manifest, lost: readonly string[]): Promise<void> {
+async function accept(pass: GiveUpPass, manifest: Manifest, lost: readonly string[]): Promise<void> {
   const defects = lost.map((about) => ({ about }));
   await acceptLoss({ ...pass, signer: await openSigner(pass) }, { manifest, defects }, await readCallerName(pass));
 }

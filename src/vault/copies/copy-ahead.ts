@@ -9,7 +9,7 @@ import { getLeasesPrefix, getSignatureKey } from '../layout/layout.ts';
 import type { ManifestFields, ManifestLog } from '../logs/manifest-log.ts';
 import { CopiesDiffer, copyObjects, MAX_AHEAD_BYTES, type ObjectToCopy, readAhead, sumSizes } from './copy-object.ts';
 import { mayArriveEarly, OBJECTS_AT_ONCE } from './copy-order.ts';
-import { type BackupToCopy, isOfSlot, listMissingObjects, type Pass } from './copy-pass.ts';
+import { type BackupToCopy, type CopyPass, isOfSlot, listMissingObjects } from './copy-pass.ts';
 
 type ReadBackup = Omit<BackupToCopy, 'cited' | 'leases'>;
 type Log = Pick<ManifestLog<ManifestFields>, 'getRunsPrefix'>;
@@ -22,7 +22,7 @@ const BACKUPS_PER_BATCH = 32;
  * copied first, side by side, so that only large files, manifests and leases are left for each backup's turn.
  */
 export async function* prepareBackups(
-  pass: Pass,
+  pass: CopyPass,
   log: Log,
   seqs: readonly number[],
   read: (seq: number) => Promise<ReadBackup | undefined>,
@@ -63,7 +63,7 @@ async function addCitedObjects(from: Vault, backups: readonly ReadBackup[]): Pro
 }
 
 /** An object that is missing, damaged or different is left for its backup's turn, which reports it. */
-async function copySmallObjects(pass: Pass, backups: readonly BackupToCopy[]): Promise<void> {
+async function copySmallObjects(pass: CopyPass, backups: readonly BackupToCopy[]): Promise<void> {
   const files = backups.flatMap(({ cited, manifest }) => cited.filter((each) => isOfSlot(each, manifest.value.slot)));
   const isMissing = async ({ key }: CitedObject): Promise<boolean> => (await pass.findCopy(key)) === undefined;
   const missing = await filterConcurrent(
@@ -86,7 +86,7 @@ async function copySmallObjects(pass: Pass, backups: readonly BackupToCopy[]): P
 }
 
 /** A chain's run also has the observations of the validators, which no manifest cites. */
-async function copyObservations(pass: Pass, log: Log, backups: readonly BackupToCopy[]): Promise<void> {
+async function copyObservations(pass: CopyPass, log: Log, backups: readonly BackupToCopy[]): Promise<void> {
   const list = async ({ manifest: { value } }: BackupToCopy): Promise<ObjectToCopy[]> => {
     if (!('agreement' in value)) return [];
     return listMissingObjects(pass, log.getRunsPrefix(value.node, value.slot), (key) => key !== value.agreement.key);
@@ -94,7 +94,7 @@ async function copyObservations(pass: Pass, log: Log, backups: readonly BackupTo
   await copyObjects(pass, (await mapConcurrent(backups, list, OBJECTS_AT_ONCE)).flat());
 }
 
-async function addLeases(pass: Pass, backup: BackupToCopy): Promise<BackupToCopy> {
+async function addLeases(pass: CopyPass, backup: BackupToCopy): Promise<BackupToCopy> {
   const { node, slot, seq } = backup.manifest.value;
   // The newest backup's lease may not have ended yet.
   if (seq === pass.heads.ours) return backup;

@@ -18,11 +18,11 @@ import { prepareBackups } from './copy-ahead.ts';
 import { type CopyContext, copyObjectOrMarkDamaged, copyWithSignature, skipIfCold } from './copy-object.ts';
 import {
   type BackupCopyContext,
+  type CopyPass,
   copyCitedObjects,
   copyClosingDocuments,
   copySignedDocument,
   createPass,
-  type Pass,
   removeLeftover,
 } from './copy-pass.ts';
 
@@ -77,7 +77,10 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
 }
 
 /** A cold manifest or tombstone needs a thaw only if the copy lacks it. */
-function skipColdBackups<T>(pass: Pass, read: (seq: number) => Promise<T>): (seq: number) => Promise<T | undefined> {
+function skipColdBackups<T>(
+  pass: CopyPass,
+  read: (seq: number) => Promise<T>,
+): (seq: number) => Promise<T | undefined> {
   return (seq) =>
     read(seq).catch(async (error: unknown) => {
       const isCopied = error instanceof ColdObject && (await pass.findCopy(error.key)) !== undefined;

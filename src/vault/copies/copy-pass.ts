@@ -43,7 +43,7 @@ export interface BackupToCopy {
 }
 
 /** The copy of one log. */
-export interface Pass extends BackupCopyContext {
+export interface CopyPass extends BackupCopyContext {
   readonly heads: LogComparison;
   /** Looks an object up in `to`, as it was when its folder was first listed. */
   readonly findCopy: (key: string) => Promise<StoredObject | undefined>;
@@ -51,7 +51,7 @@ export interface Pass extends BackupCopyContext {
   readonly visited: Set<string>;
 }
 
-export function createPass(context: BackupCopyContext, heads: LogComparison, nodePrefix: string): Pass {
+export function createPass(context: BackupCopyContext, heads: LogComparison, nodePrefix: string): CopyPass {
   const listOnce = memoize((prefix: string) => listByKey(context.to, prefix));
   const findCopy = async (key: string): Promise<StoredObject | undefined> => {
     const folder = /^sets\/[^/]+\/(?:pieces\/|runs\/[^/]+\/)/.exec(key)?.[0];
@@ -65,7 +65,7 @@ const listByKey = async (vault: Vault, prefix: string): Promise<Map<string, Stor
   new Map(await Array.fromAsync(vault.list(prefix), (object) => [object.key, object] as const));
 
 /** Copies or compares what a manifest cites. Resolves to the keys that neither vault has. */
-export async function copyCitedObjects(pass: Pass, { manifest, cited }: BackupToCopy): Promise<string[]> {
+export async function copyCitedObjects(pass: CopyPass, { manifest, cited }: BackupToCopy): Promise<string[]> {
   const { seq, slot } = manifest.value;
   const isNew = seq > pass.heads.theirs;
   const copiedManifest = isNew ? undefined : await pass.findCopy(manifest.key);
@@ -97,13 +97,13 @@ export const isOfSlot = ({ key }: CitedObject, slot: string): boolean =>
  * A file that arrived without its manifest may be of another backup: a vault that comes back from an older image uses
  * the same keys again, often for files of the same size. Resolves to true if the key is free now.
  */
-async function removeIfLeftover(pass: Pass, cited: CitedObject, copy: StoredObject): Promise<boolean> {
+async function removeIfLeftover(pass: CopyPass, cited: CitedObject, copy: StoredObject): Promise<boolean> {
   const readsBytes = copy.size < (pass.large?.atLeast ?? Infinity);
   if (!(await hasChanged(pass.to, cited, copy, readsBytes, pass.signal))) return false;
   return removeLeftover(pass, cited.key);
 }
 
-async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, manifest: StoredObject | undefined) {
+async function compareCopy(pass: CopyPass, cited: CitedObject, copy: StoredObject, manifest: StoredObject | undefined) {
   // Where large objects bypass this process, it has no time to read them either.
   const isSuspect =
     manifest !== undefined && wasWrittenAfter(copy, manifest) && copy.size < (pass.large?.atLeast ?? Infinity);
@@ -112,7 +112,7 @@ async function compareCopy(pass: Pass, cited: CitedObject, copy: StoredObject, m
 }
 
 /** The leases come last, because one that says "sealed" needs its manifest. */
-export async function copyClosingDocuments(pass: Pass, { manifest, leases }: BackupToCopy): Promise<void> {
+export async function copyClosingDocuments(pass: CopyPass, { manifest, leases }: BackupToCopy): Promise<void> {
   const { node, seq, slot } = manifest.value;
   await copySignedDocument(pass, manifest, seq <= pass.heads.theirs);
   if (leases !== undefined) await copyObjects(pass, leases);
@@ -121,7 +121,7 @@ export async function copyClosingDocuments(pass: Pass, { manifest, leases }: Bac
 
 /** Copies a manifest or tombstone with its signature. One that was copied before is put back or compared. */
 export async function copySignedDocument(
-  pass: Pass,
+  pass: CopyPass,
   document: Document<{ readonly signer: string }>,
   wasCopied: boolean,
 ): Promise<void> {
@@ -140,7 +140,7 @@ export async function copySignedDocument(
   if (pass.recheck === 'documents') await compareSignedCopy(pass, document).catch(ignoreError(ColdObject));
 }
 
-async function compareSignedCopy(pass: Pass, document: Document<{ readonly signer: string }>): Promise<void> {
+async function compareSignedCopy(pass: CopyPass, document: Document<{ readonly signer: string }>): Promise<void> {
   const { key, sha256 } = document;
   const signatureKey = getSignatureKey(key, sha256);
 

@@ -12,7 +12,7 @@ import { openTaskState, type TaskState } from '../records/task-state.ts';
 /** The read of a larger backup stores its position after this many bytes, so that the next run continues there. */
 export const BYTES_PER_CHECKPOINT = 10e9;
 
-const Checkpoint = z.strictObject({
+const ReadCheckpoint = z.strictObject({
   role: VaultRole,
   seq: z.int().min(1),
   /** The digest of the list of files, and how many of them were whole. */
@@ -22,22 +22,22 @@ const Checkpoint = z.strictObject({
   part: z.strictObject({ modifiedMs: z.int(), offset: z.int().min(1), hash: z.string() }).optional(),
   at: Instant,
 });
-type Checkpoint = z.infer<typeof Checkpoint>;
-type Part = NonNullable<Checkpoint['part']>;
+type ReadCheckpoint = z.infer<typeof ReadCheckpoint>;
+type Part = NonNullable<ReadCheckpoint['part']>;
 
 /** Null while no backup of the node is partly read. */
-export type ProgressLog = TaskState<Checkpoint | null>;
+export type ProgressLog = TaskState<ReadCheckpoint | null>;
 
 export const openProgressLog = (writer: Omit<EvidenceWriter, 'by'>, node: string): ProgressLog =>
-  openTaskState({ vault: writer.vault, name: `${node}.read-back`, keys: writer }, Checkpoint.nullable(), null);
+  openTaskState({ vault: writer.vault, name: `${node}.read-back`, keys: writer }, ReadCheckpoint.nullable(), null);
 
 /** Ignores a checkpoint that is so old that the bytes before it are due again. */
-export async function readCheckpoint(progress: ProgressLog, now: Date): Promise<Checkpoint | undefined> {
+export async function readCheckpoint(progress: ProgressLog, now: Date): Promise<ReadCheckpoint | undefined> {
   const checkpoint = await progress.read();
   return checkpoint !== null && getAgeSeconds(checkpoint.at, now) <= STALE_SECONDS.read ? checkpoint : undefined;
 }
 
-export interface LargeRead extends VaultPorts, Pick<Checkpoint, 'role' | 'seq'> {
+export interface LargeRead extends VaultPorts, Pick<ReadCheckpoint, 'role' | 'seq'> {
   readonly progress: ProgressLog;
   readonly signal: AbortSignal;
   /** The most that this run may read. */
