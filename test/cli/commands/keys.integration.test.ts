@@ -212,9 +212,10 @@ describe('doctor', () => {
       (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8')).replace('none', `{ recipients: [${recipient}] }`),
     );
     const texts = async () => JSON.stringify((await cli('doctor')).json()['findings']);
-    expect(await texts()).not.toContain('lies beside');
+    const warning = 'a decryption key, is stored next to the backups';
+    expect(await texts()).not.toContain(warning);
     await writeFile(join(cwd, 'my-key.txt'), '# created: today\nAGE-SECRET-KEY-1QQQQ\n');
     await chmod(join(cwd, 'my-key.txt'), 0o600);
-    expect(await texts()).toContain('my-key.txt, a decryption key, is stored next to the backups');
+    expect(await texts()).toContain(`my-key.txt, ${warning}`);
   });
 });

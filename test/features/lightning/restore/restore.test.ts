@@ -28,6 +28,8 @@ describe('the state that may be restored', () => {
 
   test('a restored Lightning database is never older than any acknowledged write', () => {
     const places = fc.subarray<RestoreSourceName>(['replica', 'spool', 'vault']);
+    // The property holds for any refusal, so the inputs must include states that are restored.
+    let restored = 0;
     fc.assert(
       fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
         const reports: SourceReport[] = [
@@ -37,13 +39,17 @@ describe('the state that may be restored', () => {
         ];
         const judged = decideIfNewestStateRestorable(reports, lost);
         if (judged.kind !== 'newest') return;
+
+        restored += 1;
         expect(spool).not.toHaveProperty('away');
         for (const each of reports) {
           if ('away' in each) expect(lost).toContain(each.place);
           else expect(each.newest ?? 0).toBeLessThanOrEqual(judged.version);
         }
       }),
+      { numRuns: 1000 },
     );
+    expect(restored).toBeGreaterThan(20);
   });
 
   test('a Lightning restore is refused if a write is in neither the replica nor the node’s local buffer', () => {
