@@ -97,7 +97,7 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test.each(['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth'])(
+  test.each(['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh'])(
     'an off-site vault written by an earlier release (%s) still verifies',
     async (release) => {
       expect((await verify(release, 'second')).json()).toMatchObject({ code: 'PROVEN' });
@@ -113,6 +113,7 @@ describe('what the releases stored', () => {
     ['eighth', 'reports/report-20261231T143810Z-96c8be9b.html'],
     ['ninth', 'reports/report-20270101T021348Z-5bc763e7.html'],
     ['tenth', 'reports/report-20270102T053832Z-2668cdff.html'],
+    ['eleventh', 'reports/report-20270103T042913Z-08620e2c.html'],
   ])('a signed compliance report from an earlier release (%s) still verifies', async (release, report) => {
     const args = ['verify', '--report', report, '--public-key', 'public-key.pem'];
     expect((await runCli(args, { cwd: join(folder, release), now })).exit).toBe(0);
@@ -152,6 +153,7 @@ describe('what the releases stored', () => {
     ['eighth/restore.json', RestorePlan],
     ['ninth/restore.json', RestorePlan],
     ['tenth/restore.json', RestorePlan],
+    ['eleventh/restore.json', RestorePlan],
   ])('the restore plan %s of an earlier release is still read with all its fields', (file, schema) => {
     const plan = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Record<string, unknown>;
     expect(schema.parse(plan)).toMatchObject(plan);
@@ -202,7 +204,7 @@ describe('what the releases stored', () => {
     },
   );
 
-  test.each(['third', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth'])(
+  test.each(['third', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh'])(
     'a Lightning replica of the %s release is restored up to its last database change',
     async (release) => {
       const [row] = await queryReplica(release, 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");

@@ -11,7 +11,7 @@ import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 /** Members and second accounts upgrade late, so this release must read what today's code writes. */
-const PREVIOUS_RELEASE = '8acd5f307';
+const PREVIOUS_RELEASE = '2ab4ee63e';
 
 const ROOT = join(import.meta.dirname, '../..');
 const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd: ROOT }).status === 0;

@@ -72,6 +72,7 @@ describe('a restore test passes on what a release stored', () => {
       ['eighth', 'unfinished'],
       ['ninth', 'unfinished'],
       ['tenth', 'unfinished'],
+      ['eleventh', 'unfinished'],
     ])('of the %s, with the steps of its stored config', async (release, site) => {
       unpackRelease(release, folder);
       expect(await runTest(join(folder, site))).toMatchObject({

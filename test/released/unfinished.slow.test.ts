@@ -40,6 +40,7 @@ const OPEN_RECOVERIES = [
   { release: 'eighth', startedAt: '2026-12-31T16:31:59.944Z' },
   { release: 'ninth', startedAt: '2027-01-01T04:14:30.603Z' },
   { release: 'tenth', startedAt: '2027-01-02T07:36:44.896Z' },
+  { release: 'eleventh', startedAt: '2027-01-03T08:12:47.266Z' },
 ];
 
 /** The gate continues those of the oldest and the newest release. */
@@ -70,7 +71,7 @@ describeWithPostgres('a recovery that a release left open', () => {
     await once(stack.adopt(forwarder, (each) => void each.close()).listen(PORT, '127.0.0.1'), 'listening');
     const url = server.url('participant');
     // These plans were made while the server was down, and ask for this role.
-    if (['eighth', 'ninth', 'tenth'].includes(release))
+    if (['eighth', 'ninth', 'tenth', 'eleventh'].includes(release))
       execFileSync(join(server.tools, 'psql'), [server.url('postgres'), '-c', 'CREATE ROLE canton LOGIN CREATEDB']);
     const { cwd, run, now } = await unpack(
       release,

@@ -3,10 +3,22 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const RELEASED = join(import.meta.dirname, '../fixtures/released');
-export const RELEASES = ['first', 'second', 'third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth'];
+export const RELEASES = [
+  'first',
+  'second',
+  'third',
+  'fourth',
+  'fifth',
+  'sixth',
+  'seventh',
+  'eighth',
+  'ninth',
+  'tenth',
+  'eleventh',
+];
 
 /** The clock for commands on what the releases stored: just after the last of it. Move it when you record a release. */
-export const getTimeAfterReleases = (): Date => new Date('2027-01-02T07:40:00Z');
+export const getTimeAfterReleases = (): Date => new Date('2027-01-03T08:20:00Z');
 
 export function unpackRelease(release: string, folder: string): void {
   mkdirSync(folder, { recursive: true });
