@@ -50,7 +50,7 @@ const CHANGES = [
 ];
 
 /** `next`: the first change that the release had not made. `repeated`: the steps that run again for the final plan. */
-const POINTS = [
+const POINTS: { point: string; next: string; repeated: string[] }[] = [
   { point: 'waiting-for-log', next: 'RestoreDBInstanceToPointInTime', repeated: ['verify', 'pause-backups'] },
   { point: 'restoring', next: 'ModifyDBInstance', repeated: [] },
   { point: 'renaming', next: 'rename to ledger', repeated: [] },
@@ -73,7 +73,7 @@ function fillBucket({ objects }: S3Memory, vault: string, modified: Date): void 
   }
 }
 
-function replaceResources<T>(resources: Map<string, unknown>, recorded: Record<string, T>): void {
+function replaceResources(resources: Map<string, object>, recorded: Record<string, object>): void {
   resources.clear();
   for (const [id, resource] of Object.entries(recorded))
     resources.set(id, { ...resource, course: holdStatus('available', 100) });
