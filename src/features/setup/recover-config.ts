@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { listRegionalValues, moveToSecondAccount } from '../../config/aws/second-account.ts';
 import { isSetNode } from '../../config/order.ts';
 import { findPlaceholders } from '../../config/placeholders.ts';
-import type { Config, VaultLocation } from '../../config/schema.ts';
+import type { VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences } from '../../config/secrets.ts';
 import { formatConfig } from '../../config/yaml/format.ts';
 import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
@@ -18,10 +18,10 @@ import { getBucketSettings, withBucketSettings } from '../../stores/kinds.ts';
 import { listNestedVaultPrefixes } from '../../vault/files/uncited.ts';
 import { findVaultNetwork } from '../../vault/logs/format.ts';
 import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
-import { isFingerprint, listKeyFingerprints, resolveTrustedKeys, toFingerprint } from '../../vault/logs/trust.ts';
+import { listKeyFingerprints, resolveTrustedKeys } from '../../vault/logs/trust.ts';
 import { isDeliveredCopy } from '../../vault/members/delivered-copy.ts';
 import { readStoredConfigs, type StoredConfig } from '../../vault/records/configs.ts';
-import { findNewestManifest, readManifestsNewestFirst } from '../../vault/sets/newest.ts';
+import { findNewestManifest } from '../../vault/sets/newest.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { openDecryption } from '../shared/decryption.ts';
 import type { Json } from '../shared/json.ts';
@@ -29,24 +29,24 @@ import { readPublicKeys } from '../shared/signing-keys.ts';
 import { writeNewFile } from '../shared/system/new-file.ts';
 import { resolveUserPath } from '../shared/system/paths.ts';
 import { UsageError } from '../shared/usage-error.ts';
-import { formatVaultLocation, isReadOnly, openVault, parseVaultLocation } from '../shared/vaults.ts';
-import { writeCdkApp } from './create-aws-config.ts';
+import { formatVaultLocation, getAsOf, isReadOnly, openVault, parseVaultLocation } from '../shared/vaults.ts';
 import {
-  assertConfigAbsent,
-  PROTOCOLS_WITH_EXAMPLE,
-  RECIPIENT_PLACEHOLDER,
-  readExample,
-  writeGitignore,
-  writeNewConfig,
-} from './create-config.ts';
+  adaptConfig,
+  type Draft,
+  type FoundConfig,
+  findUsableSigning,
+  listEarlierFingerprints,
+} from './adapt-config.ts';
+import { writeCdkApp } from './create-aws-config.ts';
+import { assertConfigAbsent, writeGitignore, writeNewConfig } from './create-config.ts';
 import { createSigningKeys, readRecipients } from './create-keys.ts';
+import { draftFromExample } from './example-config.ts';
 import { readStoredGenesisFiles, writeMissingGenesisFiles } from './genesis-files.ts';
 import type { RecoveredConfigJson } from './json.ts';
 import { isRenamedConfig } from './renamed-config.ts';
 import { reviewStoredConfig } from './review-config.ts';
 import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
 import { readBackedUpInstallations } from './splice-installations.ts';
-import { describeStoredChain } from './stored-chain.ts';
 import { writeRecoveryPage } from './write-page.ts';
 
 /** No key that the user gave verifies the vault's config. */
@@ -69,85 +69,139 @@ export interface RecoverRequest {
 
 export type RecoveredConfig = Json<typeof RecoveredConfigJson>;
 
-type Draft = Pick<
-  Config,
-  'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing' | 'retention' | 'nodes'
->;
+/** All that was read from the vault before the first file is written. */
+interface Source extends FoundConfig {
+  readonly vault: Vault;
+  /** Undefined if the draft is an example. */
+  readonly stored: StoredConfig | undefined;
+  readonly isDecrypted: boolean;
+  readonly review: RecoveredConfig['review'];
+}
+
+/** The new config, and the files that belong to it. */
+interface Written {
+  readonly file: string;
+  /** Resolves a path of the config. */
+  readonly path: (path: string) => string;
+  readonly text: string;
+  readonly config: Draft;
+  readonly keys: RecoveredConfig['keys'];
+  /** The genesis files that the vault provides, by their path in the config. */
+  readonly geneses: ReadonlyMap<string, string>;
+  readonly unit: Pick<RecoveredConfig, 'unit'>;
+}
 
 /**
  * Writes the config on a new machine: the one that is stored in the vault, or else an example for its node. Creates a
  * signing key if there is none, but never a decryption key. Writes nothing to the vault, and overwrites no file but the page.
  */
 export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): Promise<RecoveredConfig> {
-  const { configFile, publicKey, identity, rehearsal = false } = request;
+  const { configFile, publicKey, rehearsal = false } = request;
   if (publicKey === undefined) {
     const remedy = 'Add --public-key FILE, or the fingerprint from your recovery page. Never take it from the vault.';
     throw new UsageError('a stored config is used only if your own public key verifies it', remedy);
   }
+
   const file = ctx.resolvePath(configFile);
   const path = (each: string) => resolveUserPath(dirname(file), each);
   await assertConfigAbsent(file, 'Run this in an empty folder, also after a rehearsal.');
+
   const publicKeys = await readPublicKeys(publicKey, ctx.resolvePath);
-  const recipients =
-    identity === undefined || identity === 'kms' ? [] : await readRecipients(ctx.resolvePath(identity));
-  const { location, vault, network } = await findVault(parseVaultLocation(request.vault, ctx.resolvePath('.')));
-  const { stored, isDecrypted, review } = (await chooseStoredConfig(ctx, vault, publicKeys, request)) ?? {};
-  const isMemberCopy = stored === undefined && (await isDeliveredCopy(vault));
-  const { secondVault, retention, ...draft }: Draft =
-    stored === undefined
-      ? await draftFromExample(vault, network, request.node, { recipients, publicKeys })
-      : parse(stored.text);
-  const expected = draft.encryption === 'none' ? undefined : draft.encryption.recipients;
-  if (recipients.length > 0 && expected?.some((each) => recipients.includes(each)) === false) {
-    const message = `${identity} is not the key of any recipient of the config (${expected.join(', ')}), so it may open no backup`;
-    ctx.report({ type: 'warning', message });
-  }
-  const storedLocation = await findStoredLocation([draft.vault, secondVault], vault, path);
-  const isSecondVault = secondVault !== undefined && storedLocation === secondVault;
-  const settings = getBucketSettings(location);
-  const moved = isSecondVault ? moveToSecondAccount({ ...draft, secondVault }) : undefined;
-  const asOf = settings?.asOf;
-  if (asOf !== undefined && moved === undefined && existsSync(path('signing-key.pem')))
-    throw new UsageError(`${path('signing-key.pem')} may be the stolen key`, 'Run this in an empty folder.');
+  const source = await readSource(ctx, request, publicKeys, path);
+  assertStolenKeyAbsent(source, path);
+
   await writeGitignore(file);
-  const { keyFile, earlier: older = [] } = draft.signing;
-  const hasSigner = moved !== undefined || (asOf === undefined && (keyFile === undefined || existsSync(path(keyFile))));
-  const keys = hasSigner || rehearsal ? [] : await createSigningKeys(dirname(file));
-  const { earlier: _, ...signing } = {
-    earlier: undefined,
-    ...(moved?.signing ?? (hasSigner ? draft.signing : { keyFile: './signing-key.pem' })),
-  };
-  const earlier = [...new Set([...publicKeys.map(toFingerprint), ...older.filter(isFingerprint)])];
-  const config = {
-    ...(rehearsal && { rehearsal }),
-    ...draft,
-    // A second vault may have many backups that the first one's rule would delete within the hour.
-    ...(retention && !isSecondVault && { retention }),
-    ...moved,
-    ...(isSecondVault && { nodes: draft.nodes.map(withoutRetention) }),
-    // The stored config says what an address cannot, such as the bucket's owner and its credentials.
-    vault: {
-      ...(settings
-        ? withBucketSettings(location, { ...(storedLocation && getBucketSettings(storedLocation)), ...settings })
-        : location),
-      ...(isMemberCopy && { readOnly: true }),
-    },
-    // A stolen key must not get into a config, and the thief may have written to the other vault too.
-    ...(secondVault && !isSecondVault && asOf === undefined && { secondVault }),
-    signing: asOf === undefined ? { ...signing, earlier } : signing,
-  } as Draft;
-  const geneses = await readStoredGenesisFiles(config.nodes, vault, publicKeys);
+  const usableSigning = findUsableSigning(source, path);
+  const needsNewKey = usableSigning === undefined && !rehearsal;
+  const keys = needsNewKey ? await createSigningKeys(dirname(file)) : [];
+
+  const config = adaptConfig(source, { usableSigning, rehearsal });
+  const geneses = await readStoredGenesisFiles(config.nodes, source.vault, publicKeys);
   // On the other machines, a file would hide every later genesis that the vault receives.
-  if (!rehearsal && !isMemberCopy) await writeMissingGenesisFiles(geneses, path);
+  if (!rehearsal && !source.isMemberCopy) await writeMissingGenesisFiles(geneses, path);
+
   const text = formatConfig(config);
   // What was decrypted is for its owner only.
-  await (isDecrypted ? writeNewFile : writeNewConfig)(file, text);
-  if (moved !== undefined && !rehearsal) await writeCdkApp(file);
+  await (source.isDecrypted ? writeNewFile : writeNewConfig)(file, text);
+  if (source.moved !== undefined && !rehearsal) await writeCdkApp(file);
+  const unit = await writeUnitIfServed(ctx, request, config, path);
+
+  const written = { file, path, text, config, keys, geneses, unit };
+  return { ...describeRecovery(ctx, request, source, written), page: await writePage(request, source, written) };
+}
+
+/** Finds the vault, and takes its config or drafts one. Writes no file. */
+async function readSource(
+  ctx: BaseContext,
+  request: RecoverRequest,
+  publicKeys: readonly string[],
+  path: (path: string) => string,
+): Promise<Source> {
+  const { identity, node } = request;
+  const hasIdentityFile = identity !== undefined && identity !== 'kms';
+  const recipients = hasIdentityFile ? await readRecipients(ctx.resolvePath(identity)) : [];
+
+  const { location, vault, network } = await findVault(parseVaultLocation(request.vault, ctx.resolvePath('.')));
+  const { stored, isDecrypted = false, review } = (await chooseStoredConfig(ctx, vault, publicKeys, request)) ?? {};
+  const isMemberCopy = stored === undefined && (await isDeliveredCopy(vault));
+  const draft: Draft =
+    stored === undefined
+      ? await draftFromExample(vault, network, node, { recipients, publicKeys })
+      : parse(stored.text);
+  warnOfForeignIdentity(ctx, draft, identity, recipients);
+
+  const storedLocation = await findStoredLocation([draft.vault, draft.secondVault], vault, path);
+  const isSecondVault = draft.secondVault !== undefined && storedLocation === draft.secondVault;
+
+  return {
+    draft,
+    publicKeys,
+    location,
+    storedLocation,
+    isSecondVault,
+    isMemberCopy,
+    asOf: getAsOf(location),
+    moved: isSecondVault ? moveToSecondAccount(draft) : undefined,
+    vault,
+    stored,
+    isDecrypted,
+    review,
+  };
+}
+
+/** `recipients` are those of the file `identity`. */
+function warnOfForeignIdentity(
+  ctx: BaseContext,
+  { encryption }: Draft,
+  identity: string | undefined,
+  recipients: readonly string[],
+): void {
+  const expected = encryption === 'none' ? undefined : encryption.recipients;
+  if (expected === undefined || recipients.length === 0) return;
+  if (expected.some((each) => recipients.includes(each))) return;
+
+  const message = `${identity} is not the key of any recipient of the config (${expected.join(', ')}), so it may open no backup`;
+  ctx.report({ type: 'warning', message });
+}
+
+/** An existing key file is never overwritten, so the new config would sign with it. */
+function assertStolenKeyAbsent({ asOf, moved }: Source, path: (path: string) => string): void {
+  const replacesStolenKey = asOf !== undefined && moved === undefined;
+  if (replacesStolenKey && existsSync(path('signing-key.pem')))
+    throw new UsageError(`${path('signing-key.pem')} may be the stolen key`, 'Run this in an empty folder.');
+}
+
+function describeRecovery(
+  ctx: BaseContext,
+  { rehearsal = false }: RecoverRequest,
+  { location, isSecondVault, isMemberCopy, stored, review, asOf, moved }: Source,
+  { file, path, text, config, keys, geneses, unit }: Written,
+): Omit<RecoveredConfig, 'page'> {
   return {
     file,
     vault: formatVaultLocation(location, path),
     isSecondVault,
-    ...(await writeUnitIfServed(ctx, request, config, path)),
+    ...unit,
     ...(isMemberCopy && { isMemberCopy }),
     ...(rehearsal && { isRehearsal: true }),
     storedAt: stored?.storedAt ?? null,
@@ -161,14 +215,20 @@ export async function recoverConfig(ctx: BaseContext, request: RecoverRequest): 
       moved: { account: moved.aws.account, region: moved.aws.region, outdated: listRegionalValues(config) },
     }),
     placeholderLines: [...new Set(findPlaceholders(file, text).map(({ line }) => line))],
-    page: await writeRecoveryPage({
-      configFile,
-      path,
-      config,
-      installations: await readBackedUpInstallations(vault, config.nodes),
-      fingerprint: rehearsal ? earlier[0] : config.signing.kms && earlier[0],
-    }),
   };
+}
+
+/** A rehearsal creates no key, and a key in KMS may not exist yet. In both cases the page names the user's key. */
+async function writePage(
+  { configFile, rehearsal = false }: RecoverRequest,
+  source: Source,
+  { config, path }: Written,
+): Promise<string> {
+  const installations = await readBackedUpInstallations(source.vault, config.nodes);
+  const namesUserKey = rehearsal || config.signing.kms !== undefined;
+  const fingerprint = namesUserKey ? listEarlierFingerprints(source)[0] : undefined;
+
+  return writeRecoveryPage({ configFile, path, config, installations, fingerprint });
 }
 
 async function writeUnitIfServed(
@@ -300,38 +360,6 @@ async function decryptConfig(
     return { why: error.message };
   }
 }
-
-/** For a vault without a config: the example of the node's ledger, with all that the vault says. */
-async function draftFromExample(
-  vault: Vault,
-  network: string,
-  node: string | undefined,
-  { recipients, publicKeys }: Readonly<Record<'recipients' | 'publicKeys', readonly string[]>>,
-) {
-  const names = [...(await listVaultSubfolderNames(vault, 'chain')), ...(await listVaultSubfolderNames(vault))];
-  const name = names.find((each) => each === (node ?? each));
-  if (name === undefined)
-    throw new UsageError(
-      `${vault.url} has no backup${node === undefined ? '' : ` of ${node}`}`,
-      `Its nodes: ${names.join(', ') || 'none'}.`,
-    );
-  const newest = (await readManifestsNewestFirst(vault, name).next()).value;
-  const { example } = await readExample(
-    PROTOCOLS_WITH_EXAMPLE.find((each) => each === (newest?.value.protocol ?? 'ethereum')) ?? 'canton',
-  );
-  // The example's retention would delete backups by a rule that nobody chose.
-  const { retention: _, members: __, nodes, ...rest } = parse(example);
-  const encryption = { recipients: recipients.length > 0 ? recipients : [RECIPIENT_PLACEHOLDER] };
-  const described = { ...nodes[0], name, ...(await describeStoredChain(vault, name, publicKeys)) };
-  return { ...rest, network, ...(rest.encryption !== 'none' && { encryption }), nodes: [described] };
-}
-
-const withoutRetention = (node: object): object =>
-  Object.fromEntries(
-    Object.entries(node)
-      .filter(([key]) => key !== 'retention')
-      .map(([key, value]) => [key, key === 'archive' ? withoutRetention(value) : value]),
-  );
 
 /** The variables and files that the config names, and that this machine lacks. */
 function listMissingInputs(config: Draft, env: BaseContext['childEnv'], path: (file: string) => string): string[] {
