@@ -45,73 +45,110 @@ export function formatRecoveredConfig(
   identity: string | undefined,
   trusted: readonly string[] = [],
 ): string[] {
-  const { file, vault, isSecondVault, storedAt, nodes, keys, omitted, missing, placeholderLines, page } = recovered;
-  const { asOf, moved, isMemberCopy = false } = recovered;
-  const [signingKey, publicKey] = keys;
+  const { file, nodes, asOf, placeholderLines } = recovered;
+  const origin = formatConfigOrigin(recovered);
+  const placeholders = placeholderLines.length === 0 ? [] : [formatPlaceholderAdvice(placeholderLines, basename(file))];
+
+  const nodeOption = nodes.length > 1 ? ['--node', 'NAME'] : [];
+  const access = { ...(identity && { identity }), ...(asOf && { publicKey: trusted }) };
+  const formatRestore = (subcommand: string) => `  ${formatCommand(['restore', subcommand, ...nodeOption], access)}`;
+
+  if (recovered.isRehearsal === true)
+    return [origin, REHEARSAL_NOTE, '', ...placeholders, ...formatRehearsalSteps(recovered, formatRestore('test'))];
+
   const takeOver = `  ${formatCommand(['init', '--take-over'])}`;
   // After an attack, the backup that is chosen deserves a look first.
-  const verb = asOf ? 'plan' : 'run';
-  const formatRestore = (subcommand: string) =>
-    `  ${formatCommand(['restore', subcommand, ...(nodes.length > 1 ? ['--node', 'NAME'] : [])], { ...(identity && { identity }), ...(asOf && { publicKey: trusted }) })}`;
-  const wrote =
-    storedAt === null
-      ? `Wrote ${basename(file)} from an example, because ${vault} has no verified config. Describe ${nodes[0]} in it.`
-      : `Wrote ${basename(file)}: the config of ${storedAt} from ${vault}, verified with your public key.`;
-  const placeholders = placeholderLines.length === 0 ? [] : [formatPlaceholderAdvice(placeholderLines, basename(file))];
-  if (recovered.isRehearsal === true)
-    return [
-      wrote,
-      'This is a rehearsal: only tests, dry runs and reading work, and this machine writes nothing to the vault.',
-      '',
-      ...placeholders,
-      ...(missing.length + omitted.length === 0
-        ? []
-        : [`A real recovery would also need these, which this machine lacks: ${[...missing, ...omitted].join(', ')}.`]),
-      'Restore the newest backup into a temporary server:',
-      formatRestore('test'),
-      ...(nodes.length > 1 ? [`NAME is one of: ${nodes.join(', ')}.`] : []),
-    ];
+  const restore = formatRestore(asOf ? 'plan' : 'run');
   return [
-    wrote,
-    ...(isMemberCopy
-      ? [
-          'That is a member’s copy. The config only reads it (`vault.readOnly`), so deliveries go on.',
-          'Give your own node as `monitor`, and remove the validators that you cannot reach.',
-        ]
-      : []),
-    ...(isSecondVault
-      ? [
-          'That was your second vault. It is the only one of this config, so add another `secondVault`.',
-          'The config has no `retention`, so that its older backups stay. Add one when you no longer need them.',
-        ]
-      : []),
-    ...(asOf === undefined
-      ? []
-      : [
-          `It reads only what was stored before ${asOf}, and does not name the stolen key. To back up again, fill a new vault: see docs/attack.md.`,
-        ]),
-    ...(omitted.length === 0
-      ? []
-      : [`Add these from the copy that you have kept, because they can hold secrets: ${omitted.join(', ')}.`]),
+    origin,
+    ...formatVaultNotes(recovered),
+    ...formatOmittedNote(recovered),
     ...formatUnitNote(recovered),
-    ...(signingKey?.isNew === true && !isMemberCopy
-      ? [
-          `${signingKey.name} is new. Give ${publicKey?.name} to all who verify, and keep the new ${basename(page)} offline.`,
-        ]
-      : []),
+    ...formatNewKeyNote(recovered),
     '',
     ...placeholders,
-    ...(missing.length === 0 ? [] : [`The config needs these, and this machine lacks them: ${missing.join(', ')}.`]),
-    ...(moved?.outdated.length
-      ? [`Replace these with resources in ${moved.account}, ${moved.region}: ${moved.outdated.join(', ')}.`]
-      : []),
-    ...(moved && asOf ? ['First shut the thief out:', takeOver] : []),
-    ...(moved && !asOf ? ['Take the vault over, and deploy the backups in this account:', takeOver, DEPLOY] : []),
-    `Check the addresses of ${nodes.join(', ')} in the config. Then restore:`,
-    formatRestore(verb),
-    ...(moved && asOf
-      ? ['When the nodes run, and the config names their databases, back them up in this account:', DEPLOY]
-      : []),
+    ...formatMissingInputs(recovered),
+    ...formatRecoverySteps(recovered, { takeOver, restore }),
+  ];
+}
+
+const REHEARSAL_NOTE =
+  'This is a rehearsal: only tests, dry runs and reading work, and this machine writes nothing to the vault.';
+
+const formatConfigOrigin = ({ file, vault, storedAt, nodes }: RecoveredConfig): string =>
+  storedAt === null
+    ? `Wrote ${basename(file)} from an example, because ${vault} has no verified config. Describe ${nodes[0]} in it.`
+    : `Wrote ${basename(file)}: the config of ${storedAt} from ${vault}, verified with your public key.`;
+
+function formatRehearsalSteps({ nodes, missing, omitted }: RecoveredConfig, restoreTest: string): string[] {
+  const lacking = [...missing, ...omitted];
+  return [
+    ...(lacking.length === 0
+      ? []
+      : [`A real recovery would also need these, which this machine lacks: ${lacking.join(', ')}.`]),
+    'Restore the newest backup into a temporary server:',
+    restoreTest,
+    ...(nodes.length > 1 ? [`NAME is one of: ${nodes.join(', ')}.`] : []),
+  ];
+}
+
+/** How the config differs from the stored one because of the vault in which it was found. */
+function formatVaultNotes({ isMemberCopy = false, isSecondVault, asOf }: RecoveredConfig): string[] {
+  const notes: string[] = [];
+  if (isMemberCopy)
+    notes.push(
+      'That is a member’s copy. The config only reads it (`vault.readOnly`), so deliveries go on.',
+      'Give your own node as `monitor`, and remove the validators that you cannot reach.',
+    );
+  if (isSecondVault)
+    notes.push(
+      'That was your second vault. It is the only one of this config, so add another `secondVault`.',
+      'The config has no `retention`, so that its older backups stay. Add one when you no longer need them.',
+    );
+  if (asOf !== undefined)
+    notes.push(
+      `It reads only what was stored before ${asOf}, and does not name the stolen key. To back up again, fill a new vault: see docs/attack.md.`,
+    );
+  return notes;
+}
+
+const formatOmittedNote = ({ omitted }: RecoveredConfig): string[] =>
+  omitted.length === 0
+    ? []
+    : [`Add these from the copy that you have kept, because they can hold secrets: ${omitted.join(', ')}.`];
+
+function formatNewKeyNote({ keys, page, isMemberCopy = false }: RecoveredConfig): string[] {
+  const [signingKey, publicKey] = keys;
+  if (signingKey?.isNew !== true || isMemberCopy) return [];
+
+  return [
+    `${signingKey.name} is new. Give ${publicKey?.name} to all who verify, and keep the new ${basename(page)} offline.`,
+  ];
+}
+
+function formatMissingInputs({ missing, moved }: RecoveredConfig): string[] {
+  const lines: string[] = [];
+  if (missing.length > 0) lines.push(`The config needs these, and this machine lacks them: ${missing.join(', ')}.`);
+  if (moved !== undefined && moved.outdated.length > 0)
+    lines.push(`Replace these with resources in ${moved.account}, ${moved.region}: ${moved.outdated.join(', ')}.`);
+  return lines;
+}
+
+/** In another account, the backups are deployed before the restore. After an attack, they are deployed last. */
+function formatRecoverySteps(
+  { nodes, moved, asOf }: RecoveredConfig,
+  { takeOver, restore }: Readonly<Record<'takeOver' | 'restore', string>>,
+): string[] {
+  const restoreSteps = [`Check the addresses of ${nodes.join(', ')} in the config. Then restore:`, restore];
+  if (moved === undefined) return restoreSteps;
+  if (!asOf) return ['Take the vault over, and deploy the backups in this account:', takeOver, DEPLOY, ...restoreSteps];
+
+  return [
+    'First shut the thief out:',
+    takeOver,
+    ...restoreSteps,
+    'When the nodes run, and the config names their databases, back them up in this account:',
+    DEPLOY,
   ];
 }
 
