@@ -1,0 +1,96 @@
+import { defineError, queryWithFallback } from '../../../../core/errors.ts';
+import { isInAccountAndRegion } from '../../../../core/restore/other-region.ts';
+import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../shared/databases/rds-database.ts';
+import { findSetNode } from '../../deployment/node.ts';
+import type { Planning } from './planning.ts';
+
+/** A restore in RDS cannot use a key or a secret. */
+export const NeedUnusable = defineError('NeedUnusable', 'refused');
+
+/** Undefined if the database keeps the key of its backup. RDS needs that one in any case. */
+export async function chooseKey(
+  { target, notes }: Planning,
+  own: string | undefined,
+  wanted = own,
+): Promise<string | undefined> {
+  const { component, kind } = target.snapshot;
+  if (wanted !== own && !/^arn:[\w-]+:kms:[\w-]+:\d{12}:key\//.test(wanted ?? ''))
+    throw new NeedUnusable(
+      `${wanted} is not the ARN of a KMS key`,
+      'Give --use key=arn:aws:kms:REGION:ACCOUNT:key/ID.',
+    );
+  const inspect = (await import('../../../../aws/open.ts')).openKeyInspector();
+  for (const key of new Set([own ?? [], wanted ?? []].flat())) {
+    const { fault, unseen = fault } = await inspect(key);
+    if (/^(Disabled|Pending|Unavailable|NotFound)/.test(fault ?? ''))
+      throw new NeedUnusable(
+        `RDS cannot restore ${component} without the key ${key}: ${fault}`,
+        `Enable it as docs/runbooks/key-endangered.md says, or choose another ${key === own ? 'backup with --set' : 'with --use key=ARN'}.`,
+      );
+    if (unseen !== undefined) notes.push(`not checked: whether the key ${key} is enabled`);
+  }
+  if (wanted === own) return undefined;
+  if (kind === 'instance' && target.log !== undefined)
+    throw new NeedUnusable(
+      `RDS cannot change the key of ${component} in a restore from its log`,
+      'Restore a backup with --set, or keep the key.',
+    );
+  const copy = kind === 'instance' ? `, through the snapshot ${target.beside}, which you may delete afterwards` : '';
+  notes.push(`it gets the key ${wanted}${copy}`);
+  return wanted;
+}
+
+/** The config's master secret, unless the backup is a copy and the secret is not in its account and Region. */
+export function findOwnSecret({ target, config, location, use, notes }: Planning): string | undefined {
+  const isHere = (arn = '') => isInAccountAndRegion(location, arn);
+  const isCopy = !isHere(target.snapshot.sourceArn);
+  if (!isCopy || isHere(config.masterSecret)) return config.masterSecret;
+
+  if (use.secret === undefined)
+    notes.push('its master password is that of the lost database: to set another, add --use secret=ARN');
+  return undefined;
+}
+
+/** A backup has the passwords of its time, and a secret may have been rotated or created again since. */
+export async function chooseSecret(
+  { ctx, target, location, use, notes }: Planning,
+  own: string | undefined,
+): Promise<string | undefined> {
+  const chosen = use.secret;
+  const secret = chosen ?? own ?? 'none';
+  if (secret === 'none') {
+    if (ctx.stack !== undefined) notes.push('it has the passwords of the backup');
+    return undefined;
+  }
+  const { inspectSecret } = await import('../../../../aws/secrets/secret-states.ts');
+  const { answer } = await queryWithFallback(() => inspectSecret(secret, location.region), undefined);
+  const fault = answer?.fault ?? (await readMasterLogin(ctx, secret));
+  // Whoever only plans may not read the stack's secret.
+  if (typeof fault === 'string' && (answer?.fault ?? chosen) !== undefined)
+    throw new NeedUnusable(
+      `${target.snapshot.component} cannot get its password from ${secret}: ${fault}`,
+      'Restore that secret, name another with --use secret=ARN, or keep the password of the backup with --use secret=none.',
+    );
+  notes.push(`its master user gets the password in ${secret}${typeof fault === 'string' ? `, but ${fault}` : ''}`);
+  return secret;
+}
+
+/** Adds a note if the login for the database's positions will not work with the chosen secret. */
+export async function checkPositionsLogin(
+  { ctx, plan, config, notes }: Planning,
+  secret: string | undefined,
+): Promise<void> {
+  const login = selectLogin(config, { secret });
+  const hasProbe = findSetNode(ctx, plan.network, plan.node)?.probe !== undefined;
+  if (hasProbe) {
+    if (login !== config.positions)
+      notes.push('the probe does not have that secret, so only a machine in the VPC can check its positions');
+    return;
+  }
+
+  const isInSecretsManager = typeof login?.url === 'object' && login.url.secretsManager !== undefined;
+  if (!isInSecretsManager) return;
+
+  const reason = await resolveLoginOrReason(ctx, login);
+  if (typeof reason === 'string') notes.push(`its positions will not be checked: ${reason}`);
+}
