@@ -1,32 +1,21 @@
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isDeepStrictEqual } from 'node:util';
 import { type ChainRecord, getEndBlock } from '../../../../core/chain/chain.ts';
-import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
 import { ignoreError } from '../../../../core/errors.ts';
 import { formatSetId, toInstant } from '../../../../core/names.ts';
-import { tryParseJson } from '../../../../core/parsing/json.ts';
-import { isOlderVersion } from '../../../../core/parsing/versions.ts';
 import type { ChainRestorePlan, PlannedChainFile } from '../../../../core/restore/chain-plan.ts';
 import { type ListedStep, toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/text/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
-import { readTextFile } from '../../../../io/system/text-file.ts';
-import { toTesseraNodeName } from '../../../../protocols/ethereum/payloads.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { chooseImportMethod, type ImportMethod } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore/private-state.ts';
-import {
-  CONSENSUS_CLIENT_ADVICE,
-  describeConsensusClientGap,
-} from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
 import { buildManualRestoreSteps } from '../../../../protocols/ethereum/restore/restore.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
-import { listStorageHazards } from '../../../../protocols/ethereum/restore/storage-hazards.ts';
 import { getDownloadCommand } from '../../../../stores/kinds.ts';
 import type { ChainSet } from '../../../../vault/chain/chain-set.ts';
-import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
 import { getChainFileKey } from '../../../../vault/layout/layout.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { writeNewFile } from '../../../shared/system/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
@@ -34,15 +23,21 @@ import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { pickAccessBeyondPlan } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
-import { askClientIfInstalled, describeIncompatibility } from './compatible-client.ts';
+import { askClientIfInstalled } from './compatible-client.ts';
 import { allowDamageInPlan } from './covered-damage.ts';
-import { isParentMissing } from './datadir.ts';
-import { findOwnNode, NO_DATADIR } from './job.ts';
+import { findOwnNode, type Job, NO_DATADIR } from './job.ts';
+import { listPlanHazards } from './plan-hazards.ts';
 import { readRecoveryTime } from './recovery-time.ts';
 import { type ClientOverrides, type ClientSettings, provideGenesisFile, resolveClientSettings } from './settings.ts';
 import { explainPassingOver } from './state-source.ts';
 import { listChainSteps, listFilesOutsideBackup, toStartCommands } from './steps.ts';
-import { compareLiveNodesWithBackup, compareVaultCopiesWithBackup, findChainConfig } from './survey.ts';
+import {
+  compareLiveNodesWithBackup,
+  compareVaultCopiesWithBackup,
+  findChainConfig,
+  type Survey,
+  type SurveyedChain,
+} from './survey.ts';
 import { assertHistoryVerified, hasPayloadSets, readSoundHistory, type ValidHistory } from './valid-history.ts';
 
 export interface ChainPlanResult {
@@ -56,6 +51,38 @@ export interface ChainPlanResult {
   readonly steps: readonly ListedStep[];
   /** The command that carries out the steps. It needs the config and the genesis. */
   readonly run: string | undefined;
+}
+
+/** The blocks to restore, and the client that imports them. */
+interface Planning {
+  readonly ctx: VaultContext;
+  readonly request: RestorePlanRequest;
+  readonly configured: LoadedConfig | undefined;
+  readonly history: ValidHistory;
+  readonly chain: SurveyedChain;
+  readonly isEarlierBranch: boolean;
+  /** The plan's file, as the user names it. */
+  readonly file: string;
+  readonly settings: ClientSettings;
+  /** The network's genesis; undefined if it is unknown. */
+  readonly genesis: unknown;
+}
+
+/** How the blocks get into the data directory. */
+interface PlannedImport {
+  /** Undefined if the genesis is unknown. */
+  readonly method: ImportMethod | undefined;
+  /** The file of the changed genesis, if the import needs one. */
+  readonly changedGenesis: string | undefined;
+  /** The genesis file that the import uses. */
+  readonly importGenesis: string | undefined;
+  /** The network's genesis file, if the import uses another. */
+  readonly networkGenesis: string | undefined;
+  readonly paths: ClientPaths;
+  readonly hasTessera: boolean;
+  readonly needsTessera: boolean;
+  /** The command `restore apply`. */
+  readonly apply: string;
 }
 
 /**
@@ -75,102 +102,21 @@ export async function planChainRestore(
       `${node} is a chain, and is restored from genesis to its newest block`,
       'Leave out --to, --only and --at: other nodes would send newer blocks again anyway.',
     );
-  const configured = ctx.findConfig();
-  const publicKeys = await ctx.readTrustedKeys();
-  const reading = { vault, publicKeys, signal: ctx.signal, ...allowDamageInPlan(ctx, request, node, vault) };
-  const history = await readSoundHistory(node, reading, ctx.clock.now(), set?.seq);
-  if (request.accept?.includes('unproven') !== true) assertHistoryVerified(history);
-  const { seq } = history.head.value;
-  const file = request.out ?? `restore-${node}-${seq}.json`;
-  const resolved = await resolveClientSettings(ctx, request, node, async () => history.records.at(-1));
-  const settings = { ...resolved, genesis: await provideGenesisFile(ctx, resolved, dirname(ctx.resolvePath(file))) };
-  const { client, version, binary, args } = settings;
-  const genesis = await readGenesisIfUsable(settings, request);
-  const chain = { network: history.head.value.network, node, vault, records: history.records, publicKeys };
-  const nodes = await compareLiveNodesWithBackup(ctx, configured, chain, genesis, {
-    named: request.survivor,
-    folder: dirname(ctx.resolvePath(file)),
-  });
-  const { saved } = nodes;
-  const copies = await compareVaultCopiesWithBackup(ctx, chain, request.compare);
-  const survivors = [...nodes.survivors, ...copies.survivors];
-  const method = genesis === undefined ? undefined : chooseImportMethod(client, genesis);
-  const changed = await writeImportGenesisIfNeeded(
-    method,
-    ctx.resolvePath(`${file.replace(/\.json$/, '')}-genesis.json`),
-  );
-  const config = findChainConfig(configured, chain);
-  const hasTessera = (await hasPayloadSets(vault, node)) || config?.components !== undefined;
-  const needsTessera = hasTessera && detectTesseraLinkSetting(client, args, {}) === 'unset';
-  const datadir =
-    request.datadir ?? (config?.restore?.datadir && configured?.path(config.restore.datadir)) ?? NO_DATADIR;
-  const unknown = settings.genesis === undefined ? ['--genesis', 'GENESIS'] : [];
-  const apply = ctx.formatCommand(
-    ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...unknown],
-    pickAccessBeyondPlan(ctx.access),
-  );
-  const described = buildPlanFieldsFromHistory(history, vault, ctx.clock.now());
-  const importGenesis = changed ?? settings.genesis;
-  const networkGenesis = changed === undefined ? undefined : settings.genesis;
-  const paths = { binary, datadir, genesis: importGenesis ?? 'GENESIS', args };
-  const manual = {
-    client,
-    needsTessera,
-    paths,
-    networkGenesis,
-    work: `${datadir}-work`,
-    getObjectLocation: createObjectLocator(vault.url),
-    getDownloadCommand,
-  };
-  const installed = await askClientIfInstalled(client, binary, ctx.childEnv);
-  const needs = {
-    database: describeDatabaseFormat(client, args),
-    version: installed.version,
-    needsPrivateState: hasTessera,
-  };
-  const lastBlock = (saved?.last ?? described.head).number;
-  const network = { client, clientVersion: version };
-  const consensusGap = describeConsensusClientGap(network, genesis);
-  const plan: ChainRestorePlan = {
-    ...described,
-    ...(set?.isEarlierBranch === true && { earlierBranch: true }),
-    client,
-    ...(version !== undefined && { clientVersion: version }),
-    ...(importGenesis !== undefined && { genesis: importGenesis }),
-    ...(networkGenesis !== undefined && { networkGenesis }),
-    binary,
-    args: [...args],
-    steps:
-      method?.kind === 'running'
-        ? [{ run: apply, why: 'run this on the machine of the client: only a running node takes these blocks' }]
-        : buildManualRestoreSteps({ ...manual, files: described.files }),
-    hazards: [
-      ...(set?.isEarlierBranch === true ? [EARLIER_BRANCH] : []),
-      ...listClientHazards(settings, installed, genesis),
-      ...(await listGenesisHazards(settings, (await readStoredGenesis(vault, node, publicKeys))?.value.text)),
-      ...(consensusGap === undefined ? [] : [`${consensusGap}. ${CONSENSUS_CLIENT_ADVICE}`]),
-      ...listStorageHazards(client, args),
-      ...(isParentMissing(ctx.resolvePath(datadir)) ? [describeMissingParent(datadir)] : []),
-      ...CLIENT_COMMANDS[client].hazards,
-      ...(client === 'quorum' ? listImportMethodHazards(method) : []),
-      ...(hasTessera ? [describeRestorePayloadsFirstHazard(toTesseraNodeName(node))] : []),
-    ],
-    notInFiles: listFilesOutsideBackup(network, genesis),
-    after: [...CLIENT_COMMANDS[client].after],
-    survivors,
-    ...(saved && { saved }),
-    recoveryTime: await readRecoveryTime(ctx, { vault, node, lastBlock }, (state) =>
-      explainPassingOver(state, chain, needs),
-    ),
-    conflicts: [...nodes.conflicts, ...copies.conflicts],
-  };
-  const job = { ctx, plan, file, genesis, paths, needsTessera, apply };
+
+  const planning = await startPlanning(ctx, request, node, vault, set);
+  const survey = await surveySurvivors(planning);
+  const plannedImport = await planImport(planning);
+  const plan = await buildPlan(planning, survey, plannedImport);
+
+  const { file, genesis } = planning;
+  const { paths, needsTessera, apply, changedGenesis } = plannedImport;
+  const job: Job = { ctx, plan, file, genesis, paths, needsTessera, apply };
   plan.start = toStartCommands(job);
-  const own = configured && config && genesis !== undefined ? findOwnNode(configured, config, ctx.signal) : undefined;
-  const given = Object.entries({ datadir, binary: request.binary, genesis: request.genesis });
-  const options = given.flatMap(([name, path]) => (path === undefined ? [] : [`--${name}`, quoteShellPath(path)]));
-  const run = ctx.formatCommand(['restore', 'run', quoteShellPath(file), ...options]);
+
+  const own = findNodeForRun(planning);
+  const run = formatRunCommand(planning, paths.datadir);
   await writePlan(ctx.resolvePath(file), plan);
+
   return {
     kind: 'chain',
     status: 'planned',
@@ -178,9 +124,154 @@ export async function planChainRestore(
     file,
     steps: listChainSteps({ ...job, ...own }).map(toListedStep),
     run: own && run,
-    ...(changed !== undefined && { genesis: changed }),
+    ...(changedGenesis !== undefined && { genesis: changedGenesis }),
     now: ctx.clock.now(),
   };
+}
+
+/** Reads the chain's history and the client's settings. A genesis from the vault is written beside the plan. */
+async function startPlanning(
+  ctx: VaultContext,
+  request: RestorePlanRequest,
+  node: string,
+  vault: Vault,
+  set: ChainSet | undefined,
+): Promise<Planning> {
+  const configured = ctx.findConfig();
+  const publicKeys = await ctx.readTrustedKeys();
+  const reading = { vault, publicKeys, signal: ctx.signal, ...allowDamageInPlan(ctx, request, node, vault) };
+  const history = await readSoundHistory(node, reading, ctx.clock.now(), set?.seq);
+  if (request.accept?.includes('unproven') !== true) assertHistoryVerified(history);
+
+  const { network, seq } = history.head.value;
+  const chain = { network, node, vault, records: history.records, publicKeys };
+  const isEarlierBranch = set?.isEarlierBranch === true;
+  const file = request.out ?? `restore-${node}-${seq}.json`;
+
+  const resolved = await resolveClientSettings(ctx, request, node, async () => history.records.at(-1));
+  const settings = { ...resolved, genesis: await provideGenesisFile(ctx, resolved, dirname(ctx.resolvePath(file))) };
+  const genesis = await readGenesisIfUsable(settings, request);
+
+  return { ctx, request, configured, history, chain, isEarlierBranch, file, settings, genesis };
+}
+
+/** Compares the surviving nodes and copies with the backup, and saves the nodes' newer blocks beside the plan. */
+async function surveySurvivors({ ctx, request, configured, chain, file, genesis }: Planning): Promise<Survey> {
+  const nodes = await compareLiveNodesWithBackup(ctx, configured, chain, genesis, {
+    named: request.survivor,
+    folder: dirname(ctx.resolvePath(file)),
+  });
+  const copies = await compareVaultCopiesWithBackup(ctx, chain, request.compare);
+
+  return {
+    survivors: [...nodes.survivors, ...copies.survivors],
+    conflicts: [...nodes.conflicts, ...copies.conflicts],
+    saved: nodes.saved,
+  };
+}
+
+async function planImport(planning: Planning): Promise<PlannedImport> {
+  const { ctx, configured, chain, file, settings, genesis } = planning;
+  const { client, binary, args } = settings;
+
+  const method = genesis === undefined ? undefined : chooseImportMethod(client, genesis);
+  const changedGenesisFile = ctx.resolvePath(`${file.replace(/\.json$/, '')}-genesis.json`);
+  const changedGenesis = await writeImportGenesisIfNeeded(method, changedGenesisFile);
+  const importGenesis = changedGenesis ?? settings.genesis;
+  const networkGenesis = changedGenesis === undefined ? undefined : settings.genesis;
+
+  const config = findChainConfig(configured, chain);
+  const hasTessera = (await hasPayloadSets(chain.vault, chain.node)) || config?.components !== undefined;
+  const needsTessera = hasTessera && detectTesseraLinkSetting(client, args, {}) === 'unset';
+
+  const datadir = chooseDatadir(planning);
+  const paths = { binary, datadir, genesis: importGenesis ?? 'GENESIS', args };
+  const apply = formatApplyCommand(planning, datadir);
+
+  return { method, changedGenesis, importGenesis, networkGenesis, paths, hasTessera, needsTessera, apply };
+}
+
+function chooseDatadir({ request, configured, chain }: Planning): string {
+  if (request.datadir !== undefined) return request.datadir;
+
+  const ofConfig = findChainConfig(configured, chain)?.restore?.datadir;
+  return (ofConfig && configured?.path(ofConfig)) ?? NO_DATADIR;
+}
+
+/** The whole plan except `start`, which is derived from the rest. */
+async function buildPlan(planning: Planning, survey: Survey, plannedImport: PlannedImport): Promise<ChainRestorePlan> {
+  const { ctx, history, chain, isEarlierBranch, settings, genesis } = planning;
+  const { survivors, saved, conflicts } = survey;
+  const { method, importGenesis, networkGenesis, paths, hasTessera } = plannedImport;
+  const { client, version, binary, args } = settings;
+  const { vault, node } = chain;
+
+  const described = buildPlanFieldsFromHistory(history, vault, ctx.clock.now());
+  const installed = await askClientIfInstalled(client, binary, ctx.childEnv);
+  const database = describeDatabaseFormat(client, args);
+  const stateNeeds = { database, version: installed.version, needsPrivateState: hasTessera };
+  const lastBlock = (saved?.last ?? described.head).number;
+
+  return {
+    ...described,
+    ...(isEarlierBranch && { earlierBranch: true }),
+    client,
+    ...(version !== undefined && { clientVersion: version }),
+    ...(importGenesis !== undefined && { genesis: importGenesis }),
+    ...(networkGenesis !== undefined && { networkGenesis }),
+    binary,
+    args: [...args],
+    steps: listManualSteps(planning, plannedImport, described.files),
+    hazards: await listPlanHazards({ ...planning, method, datadir: paths.datadir, hasTessera, installed }),
+    notInFiles: listFilesOutsideBackup({ client, clientVersion: version }, genesis),
+    after: [...CLIENT_COMMANDS[client].after],
+    survivors,
+    ...(saved && { saved }),
+    recoveryTime: await readRecoveryTime(ctx, { vault, node, lastBlock }, (state) =>
+      explainPassingOver(state, chain, stateNeeds),
+    ),
+    conflicts,
+  };
+}
+
+function listManualSteps(
+  { chain, settings }: Planning,
+  { method, paths, networkGenesis, needsTessera, apply }: PlannedImport,
+  files: readonly PlannedChainFile[],
+): ChainRestorePlan['steps'] {
+  if (method?.kind === 'running')
+    return [{ run: apply, why: 'run this on the machine of the client: only a running node takes these blocks' }];
+
+  return buildManualRestoreSteps({
+    client: settings.client,
+    needsTessera,
+    paths,
+    networkGenesis,
+    work: `${paths.datadir}-work`,
+    getObjectLocation: createObjectLocator(chain.vault.url),
+    getDownloadCommand,
+    files,
+  });
+}
+
+/** The node that `restore run` would recover. Undefined without the chain's config or its genesis. */
+function findNodeForRun({ ctx, configured, chain, genesis }: Planning): ReturnType<typeof findOwnNode> | undefined {
+  const config = findChainConfig(configured, chain);
+  if (configured === undefined || config === undefined || genesis === undefined) return undefined;
+
+  return findOwnNode(configured, config, ctx.signal);
+}
+
+function formatApplyCommand({ ctx, file, settings }: Planning, datadir: string): string {
+  const genesisOption = settings.genesis === undefined ? ['--genesis', 'GENESIS'] : [];
+  const argv = ['restore', 'apply', quoteShellPath(file), '--to', quoteShellPath(datadir), ...genesisOption];
+  return ctx.formatCommand(argv, pickAccessBeyondPlan(ctx.access));
+}
+
+function formatRunCommand({ ctx, request, file }: Planning, datadir: string): string {
+  const given = Object.entries({ datadir, binary: request.binary, genesis: request.genesis });
+  const options = given.flatMap(([name, path]) => (path === undefined ? [] : [`--${name}`, quoteShellPath(path)]));
+  return ctx.formatCommand(['restore', 'run', quoteShellPath(file), ...options]);
 }
 
 /**
@@ -201,49 +292,6 @@ async function writeImportGenesisIfNeeded(
   if (method?.kind !== 'offline' || method.genesis === undefined) return undefined;
   await writeNewFile(outputPath, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
   return outputPath;
-}
-
-/** GoQuorum's hazards that depend on the genesis. */
-function listImportMethodHazards(method: ImportMethod | undefined): string[] {
-  if (method === undefined) {
-    return [
-      'The steps by hand fail for some networks, such as those with a validator contract. Give --genesis FILE to get the steps for yours.',
-    ];
-  }
-  if (method.kind === 'running') {
-    return [
-      `GoQuorum’s command \`import\` cannot restore this chain, because ${method.why}. \`restore apply\` gives the blocks to a running node without peers, by admin_importChain, which is slower.`,
-    ];
-  }
-  if (method.genesis === undefined) return [];
-  return [
-    'The import needs a genesis with a block period of 1 s. Never skip the last step, which sets the network’s own rules with a second `init`.',
-  ];
-}
-
-function listClientHazards(
-  { client, binary, version: network }: ClientSettings,
-  { version, problem }: Awaited<ReturnType<typeof askClientIfInstalled>>,
-  genesis: unknown,
-): string[] {
-  if (problem !== undefined) return [problem];
-  const unfit = describeIncompatibility(client, genesis, { binary, version });
-  if (unfit !== undefined) return [unfit];
-  if (version === undefined || version === (network ?? version)) return [];
-  const risk = isOlderVersion(version, network)
-    ? 'It may not know the chain’s newest rules'
-    : 'An older node may not start on its database';
-  return [`${binary} is version ${version}, but the network ran ${network}. ${risk}.`];
-}
-
-/** Restore tests use the vault's genesis, so none has tried a file that was edited since the last backup. */
-async function listGenesisHazards({ genesis }: ClientSettings, stored: string | undefined): Promise<string[]> {
-  const text = genesis === undefined ? '' : await readTextFile(genesis).catch(() => '');
-  if (stored === undefined || tryParseJson(text) === undefined) return [];
-  if (isDeepStrictEqual(JSON.parse(toPublicGenesis(text)), tryParseJson(stored))) return [];
-  return [
-    `${genesis} differs from the genesis of the last backup. Unless the members have agreed on that change, move the file away, and plan again with the stored one.`,
-  ];
 }
 
 /** The part of a plan that comes from the vault. */
@@ -268,15 +316,6 @@ export function buildPlanFieldsFromHistory({ head, records, doubts }: ValidHisto
     files: records.map(toPlannedFile),
   };
 }
-
-const describeMissingParent = (datadir: string): string =>
-  `The parent folder of ${datadir} did not exist when this plan was made. Mount its disk, or create it, before the restore.`;
-
-const EARLIER_BRANCH =
-  'The chain has left this branch. Keep the restored node without peers, unless the members have agreed to go back to it: docs/runbooks/blocks-replaced.md.';
-
-const describeRestorePayloadsFirstHazard = (payloadNodeName: string): string =>
-  `The private payloads are in the backups of ${payloadNodeName}: restore them first (\`ledgerhold restore plan --node ${payloadNodeName}\`). Then put Tessera’s keys in place, start it, and set PRIVATE_CONFIG to its socket before the import.`;
 
 const toPlannedFile = ({ node, file, start, end }: ChainRecord): PlannedChainFile => ({
   key: getChainFileKey(node, file.name),
