@@ -9,6 +9,7 @@ import { sha256 } from '../../../../io/crypto/digest.ts';
 import { CLIENTS, type Client } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { writeNewFile } from '../../../shared/system/new-file.ts';
 import { resolveProgramPath } from '../../../shared/system/paths.ts';
@@ -36,6 +37,9 @@ export interface ClientSettings {
   readonly args: readonly string[];
 }
 
+type ClientFiles = Pick<ClientSettings, 'binary' | 'genesis'>;
+type ReadNewestRecord = () => Promise<Pick<ChainRecord, 'client'> | undefined>;
+
 export const findChainNode = (config: Config | undefined, node: string): EthereumNode | undefined =>
   config?.nodes.filter(isChainNode).find(({ name }) => name === node);
 
@@ -47,33 +51,78 @@ export async function resolveClientSettings(
   ctx: VaultContext,
   overrides: ClientOverrides,
   chainName: string,
-  readNewestRecord: () => Promise<Pick<ChainRecord, 'client'> | undefined>,
+  readNewestRecord: ReadNewestRecord,
 ): Promise<ClientSettings> {
   const configured = ctx.findConfig();
   const node = findChainNode(configured?.config, chainName);
-  const client = overrides.client ?? node?.client ?? findSupportedClientByName((await readNewestRecord())?.client);
-  if (client === undefined) {
-    throw new UsageError(`the client for ${chainName} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
-  }
-  const { genesis, binary, args = [] } = node?.restore ?? {};
-  const defaultGenesis = genesis === undefined ? undefined : configured?.path(genesis);
-  const defaultBinary =
-    configured && binary !== undefined ? resolveProgramPath(binary, configured.path) : CLIENT_COMMANDS[client].program;
-  const hasFile =
-    overrides.genesis !== undefined ||
-    (overrides.prefersStored !== true && defaultGenesis !== undefined && existsSync(defaultGenesis));
+  const client = overrides.client ?? node?.client ?? requireSupportedClient(chainName, await readNewestRecord());
+
+  const defaults = resolveDefaultPaths(configured, node, client);
+  const usesFile = usesGenesisFile(overrides, defaults.genesis);
   const stored = (await readStoredGenesis(await ctx.openVault(), chainName, await ctx.readTrustedKeys()))?.value;
+  const { binary, genesis } = overridePaths(ctx, defaults, overrides);
+
+  // The stored version is that of the config's client.
+  const isOtherClient = node?.client !== undefined && node.client !== client;
   return {
     client,
-    version: client === (node?.client ?? client) ? stored?.clientVersion : undefined,
-    storedGenesis: hasFile ? undefined : stored?.text,
-    binary: overrides.binary === undefined ? defaultBinary : resolveProgramPath(overrides.binary, ctx.resolvePath),
-    genesis: overrides.genesis === undefined ? defaultGenesis : ctx.resolvePath(overrides.genesis),
-    args: node === undefined && client === (await readNewestRecord())?.client ? (stored?.storageArgs ?? []) : args,
+    version: isOtherClient ? undefined : stored?.clientVersion,
+    storedGenesis: usesFile ? undefined : stored?.text,
+    binary,
+    genesis,
+    args: await chooseArgs(node, client, stored?.storageArgs, readNewestRecord),
   };
 }
 
-const findSupportedClientByName = (name: string | undefined) => CLIENTS.find((each) => each === name);
+/** Without a config, the stored arguments apply if the client is the one that was backed up. */
+async function chooseArgs(
+  node: EthereumNode | undefined,
+  client: Client,
+  storedArgs: readonly string[] | undefined,
+  readNewestRecord: ReadNewestRecord,
+): Promise<readonly string[]> {
+  if (node !== undefined) return node.restore?.args ?? [];
+
+  const isBackedUpClient = client === (await readNewestRecord())?.client;
+  return isBackedUpClient ? (storedArgs ?? []) : [];
+}
+
+/** The config's program and genesis file. The program defaults to the client's usual name. */
+function resolveDefaultPaths(
+  configured: LoadedConfig | undefined,
+  node: EthereumNode | undefined,
+  client: Client,
+): ClientFiles {
+  const { program } = CLIENT_COMMANDS[client];
+  if (configured === undefined) return { genesis: undefined, binary: program };
+
+  const { genesis, binary } = node?.restore ?? {};
+  return {
+    genesis: genesis === undefined ? undefined : configured.path(genesis),
+    binary: binary === undefined ? program : resolveProgramPath(binary, configured.path),
+  };
+}
+
+const overridePaths = (
+  ctx: VaultContext,
+  defaults: ClientFiles,
+  { binary, genesis }: ClientOverrides,
+): ClientFiles => ({
+  binary: binary === undefined ? defaults.binary : resolveProgramPath(binary, ctx.resolvePath),
+  genesis: genesis === undefined ? defaults.genesis : ctx.resolvePath(genesis),
+});
+
+/** Whether a file takes precedence over the vault's genesis. */
+function usesGenesisFile({ genesis, prefersStored }: ClientOverrides, configuredFile: string | undefined): boolean {
+  if (genesis !== undefined) return true;
+  return prefersStored !== true && configuredFile !== undefined && existsSync(configuredFile);
+}
+
+function requireSupportedClient(chainName: string, record: Pick<ChainRecord, 'client'> | undefined): Client {
+  const client = CLIENTS.find((each) => each === record?.client);
+  if (client !== undefined) return client;
+  throw new UsageError(`the client for ${chainName} is unknown`, `Name it with --client: ${CLIENTS.join(', ')}.`);
+}
 
 /** Returns the path of the genesis file. Throws `UsageError` if there is none. */
 export function requireGenesis({ genesis }: Pick<ClientSettings, 'genesis'>): string {
