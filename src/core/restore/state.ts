@@ -93,47 +93,102 @@ export function decideNextDatabaseRestoreStep(
   databases: readonly ListedDatabase[],
   nonEmptyUnmarkedDatabases: ReadonlySet<string> = new Set(),
 ): TargetState {
-  const found = new Map(databases.map((each) => [each.name, each]));
-  const findMarkOfThisPlan = (name: string) => {
-    const mark = parseRestoreMark(found.get(name)?.comment);
-    return mark !== undefined && isMarkFromPlan(mark, restore) ? mark : undefined;
-  };
-  const stagingNames = listNumberedNames(planned.beside);
-  const keptNames = listNumberedNames(planned.keptAs);
-  const isDatabaseNameFree = (name: string) => !found.has(name);
-  const live = found.get(planned.database);
-  const replaced = keptNames.find((name) => live !== undefined && findMarkOfThisPlan(name)?.by === live.oid);
-  const inPlace = findMarkOfThisPlan(planned.database);
-  if (replaced !== undefined || inPlace?.state === 'in-place') {
-    // Earlier versions marked the new database and not the old one.
-    const old = replaced !== undefined || (inPlace?.plan === undefined && found.has(planned.keptAs));
-    const beside = stagingNames.find(isDatabaseNameFree) ?? planned.beside;
-    const keptAs = replaced ?? planned.keptAs;
-    return { next: 'nothing', old, names: { ...planned, beside, keptAs } };
+  const server: Server = new Map(databases.map((each) => [each.name, each]));
+
+  const finished = findFinishedRestore(server, planned, restore);
+  if (finished !== undefined) return finished;
+
+  const keptAs = findFreeName(server, planned.keptAs);
+  if (keptAs === undefined) return createNamesExhaustedState(planned, planned.keptAs);
+
+  const names = { ...planned, keptAs };
+  return (
+    findRestoreToContinue(server, names, restore) ??
+    findStagingForNewRestore(server, names, nonEmptyUnmarkedDatabases) ??
+    createNamesExhaustedState(planned, planned.beside)
+  );
+}
+
+/** The databases of a server, by name. */
+type Server = ReadonlyMap<string, ListedDatabase>;
+
+const findFreeName = (server: Server, name: string): string | undefined =>
+  listNumberedNames(name).find((each) => !server.has(each));
+
+function findMarkOfPlan(server: Server, name: string, restore: PlannedRestore): RestoreMark | undefined {
+  const mark = parseRestoreMark(server.get(name)?.comment);
+  return mark !== undefined && isMarkFromPlan(mark, restore) ? mark : undefined;
+}
+
+/** Undefined unless the live database is the one that this plan has restored. */
+function findFinishedRestore(server: Server, planned: TargetNames, restore: PlannedRestore): TargetState | undefined {
+  const live = server.get(planned.database);
+  if (live === undefined) return undefined;
+
+  const isReplacedByLive = (name: string) => findMarkOfPlan(server, name, restore)?.by === live.oid;
+  const replaced = listNumberedNames(planned.keptAs).find(isReplacedByLive);
+  const names = { ...planned, beside: findFreeName(server, planned.beside) ?? planned.beside };
+  if (replaced !== undefined) return { next: 'nothing', old: true, names: { ...names, keptAs: replaced } };
+
+  const liveMark = findMarkOfPlan(server, planned.database, restore);
+  if (liveMark?.state !== 'in-place') return undefined;
+
+  // Earlier versions marked the new database and not the old one.
+  const old = liveMark.plan === undefined && server.has(planned.keptAs);
+  return { next: 'nothing', old, names };
+}
+
+/** Looks for a staging database with the artifact, and prefers the one that needs the least further work. */
+function findRestoreToContinue(server: Server, names: TargetNames, restore: PlannedRestore): TargetState | undefined {
+  const stagingNames = listNumberedNames(names.beside);
+  const findNameInState = (state: RestoreMark['state']) =>
+    stagingNames.find((name) => findMarkOfPlan(server, name, restore)?.state === state);
+
+  const checked = findNameInState('checked');
+  if (checked !== undefined)
+    return { next: 'switch', old: server.has(names.database), names: { ...names, beside: checked } };
+
+  for (const name of stagingNames) {
+    const beside = classifyLoadedStagingDatabase(server.get(name), restore);
+    if (beside !== undefined) return { next: 'restore', beside, isLoaded: true, names: { ...names, beside: name } };
   }
 
-  const keptAs = keptNames.find(isDatabaseNameFree);
-  if (keptAs === undefined) return createNamesExhaustedState(planned, planned.keptAs);
-  const withStagingName = (beside: string): TargetNames => ({ ...planned, beside, keptAs });
-  const findStagingNameByMarkState = (state: RestoreMark['state']) =>
-    stagingNames.find((name) => findMarkOfThisPlan(name)?.state === state);
-  const checked = findStagingNameByMarkState('checked');
-  if (checked !== undefined) return { next: 'switch', old: live !== undefined, names: withStagingName(checked) };
-  for (const name of stagingNames) {
-    const mark = parseRestoreMark(found.get(name)?.comment);
-    if (mark?.manifest !== restore.manifest || mark.artifact !== restore.artifact) continue;
-    const beside = isMarkFromPlan(mark, restore) ? 'leftover' : 'earlier';
-    // A new plan may have the permission for what an earlier one left out.
-    if ((mark.state === 'loaded' || mark.state === 'checked') && (beside === 'leftover' || mark.leftOut === undefined))
-      return { next: 'restore', beside, isLoaded: true, names: withStagingName(name) };
+  const incomplete = findNameInState('restoring');
+  if (incomplete === undefined) return undefined;
+  return { next: 'restore', beside: 'leftover', names: { ...names, beside: incomplete } };
+}
+
+/** Undefined unless the database has the whole artifact, and this plan may use it. */
+function classifyLoadedStagingDatabase(
+  existing: ListedDatabase | undefined,
+  restore: PlannedRestore,
+): 'leftover' | 'earlier' | undefined {
+  const mark = parseRestoreMark(existing?.comment);
+  if (mark === undefined) return undefined;
+
+  const hasArtifact = mark.manifest === restore.manifest && mark.artifact === restore.artifact;
+  const isLoaded = mark.state === 'loaded' || mark.state === 'checked';
+  if (!hasArtifact || !isLoaded) return undefined;
+
+  if (isMarkFromPlan(mark, restore)) return 'leftover';
+  // A new plan may have the permission for what an earlier one left out.
+  return mark.leftOut === undefined ? 'earlier' : undefined;
+}
+
+/** Takes the first staging name that is free, or whose database may be replaced. */
+function findStagingForNewRestore(
+  server: Server,
+  names: TargetNames,
+  nonEmptyUnmarkedDatabases: ReadonlySet<string>,
+): TargetState | undefined {
+  for (const name of listNumberedNames(names.beside)) {
+    if (nonEmptyUnmarkedDatabases.has(name)) continue;
+
+    const beside = classifyReusableStagingDatabase(server.get(name));
+    if (beside !== undefined) return { next: 'restore', beside, names: { ...names, beside: name } };
   }
-  const part = findStagingNameByMarkState('restoring');
-  if (part !== undefined) return { next: 'restore', beside: 'leftover', names: withStagingName(part) };
-  for (const name of stagingNames) {
-    const beside = nonEmptyUnmarkedDatabases.has(name) ? undefined : classifyReusableStagingDatabase(found.get(name));
-    if (beside !== undefined) return { next: 'restore', beside, names: withStagingName(name) };
-  }
-  return createNamesExhaustedState(planned, planned.beside);
+
+  return undefined;
 }
 
 const createNamesExhaustedState = (names: TargetNames, takenName: string): TargetState => ({
