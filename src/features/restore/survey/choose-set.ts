@@ -163,28 +163,55 @@ export async function applyDefaultNode<Request extends NodeChoice>(
   request: Request,
   { isForRun = false, withChains = request.set === undefined } = {},
 ): Promise<Request> {
-  if ((request.node ?? request.lost) !== undefined || request.set?.includes('/') === true) return request;
-  // A vault that the caller has named may be of another config.
-  const nodes = isForRun || ctx.access.vault === undefined ? (ctx.findConfig()?.config.nodes ?? []) : [];
+  const namesNode = (request.node ?? request.lost) !== undefined || request.set?.includes('/') === true;
+  if (namesNode) return request;
+
   const needsLog = request.at !== undefined;
-  const candidates = omitArchives(nodes).filter(
-    (node) => !needsLog || (isSetNode(node) && getProtocol(node.protocol).laws.length > 0),
-  );
-  const configured = candidates.length === 1 ? candidates[0]?.name : undefined;
-  if (configured !== undefined && (isForRun || needsLog)) return { ...request, node: configured };
+  const configured = findOnlyConfiguredNode(ctx, { isForRun, needsLog });
+  const needsNoBackup = isForRun || needsLog;
+  if (configured !== undefined && needsNoBackup) return { ...request, node: configured };
 
   const vault = await ctx.openVault();
   const withSets = await listVaultSubfolderNames(vault);
   const chains = withChains ? await listVaultSubfolderNames(vault, 'chain') : [];
   if (configured !== undefined && [...withSets, ...chains].includes(configured))
     return { ...request, node: configured };
+
   // A selector, such as a slot, finds its node itself.
   if (request.set !== undefined) return request;
+
+  const node = await findOnlyStoredNode(vault, withSets, chains);
+  return node === undefined ? request : { ...request, node };
+}
+
+/** Undefined unless the config has exactly one node that can serve the request. */
+function findOnlyConfiguredNode(
+  ctx: VaultContext,
+  { isForRun, needsLog }: Readonly<Record<'isForRun' | 'needsLog', boolean>>,
+): string | undefined {
+  // A vault that the caller has named may be of another config.
+  const usesConfig = isForRun || ctx.access.vault === undefined;
+  if (!usesConfig) return undefined;
+
+  const nodes = omitArchives(ctx.findConfig()?.config.nodes ?? []);
+  const candidates = needsLog
+    ? nodes.filter((node) => isSetNode(node) && getProtocol(node.protocol).laws.length > 0)
+    : nodes;
+  return candidates.length === 1 ? candidates[0]?.name : undefined;
+}
+
+/** The vault's only node with sets, or else its only chain. Rejects with `NoSuchSet` or `UsageError`. */
+async function findOnlyStoredNode(
+  vault: Vault,
+  withSets: readonly string[],
+  chains: readonly string[],
+): Promise<string | undefined> {
   // A chain's private payloads are stored as a node, but do not count as one.
   const payloads: string[] = chains.map(toTesseraNodeName);
-  if (withSets.some((name) => !payloads.includes(name)))
-    return { ...request, node: await resolveBackedUpNode(vault, undefined) };
+  const hasSetNode = withSets.some((name) => !payloads.includes(name));
+  if (hasSetNode) return resolveBackedUpNode(vault, undefined);
+
   if (chains.length > 1)
     throw new UsageError('the vault has several chains', `Name one with --node: ${chains.join(', ')}.`);
-  return chains[0] === undefined ? request : { ...request, node: chains[0] };
+  return chains[0];
 }
