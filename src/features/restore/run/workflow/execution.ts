@@ -32,7 +32,7 @@ import { describeRunningNodes } from '../running.ts';
 import { explainNoUndo } from '../undo.ts';
 import { describeAbandoned, describeDryRun, describeRecovered, describeWait, describeWiderPlan } from './report.ts';
 import { assertRecoveredByWorkflow } from './scope.ts';
-import { readStoredPlan, storePlan } from './stored-plans.ts';
+import { readStoredPlan, type StoredPlan, storePlan } from './stored-plans.ts';
 
 /** What one invocation works with. */
 export interface Job {
@@ -176,32 +176,53 @@ export async function carryOut(job: Job, digest: Sha256): Promise<WorkflowReport
 
 const getUndoDigest = ({ plan, run }: RunEntry): Sha256 => (isUndoRun(run) ? plan : toUndoDigest(plan));
 
-/** An input applies only to the state of the node's records for which it was issued. */
+/** The plan that the input confirms: the one that a dry run has stored, or that of the recovery which it resumes. */
 async function findConfirmedPlan(
-  { ctx, input }: Job,
+  job: Job,
   digest: Sha256,
   last: RunEntry | undefined,
 ): Promise<{ readonly planFile: string; readonly options?: RecoveryOptions }> {
+  const { ctx, input } = job;
   const stored = input.resume === undefined ? await readStoredPlan(ctx, digest) : undefined;
-  // An execution's own record of failed first checks does not use up its input.
-  const isCurrent = (last?.run.turn ?? 0) === (input.resume ?? stored?.turn) || last?.run.holder === ctx.actor;
-  if (!isCurrent && last !== undefined) {
-    if (isOpenRun(last)) await assertNotRunning(ctx, last, input.takeOver);
-    const event = isOpenRun(last) ? 'worked on' : last.run.state;
-    throw new RecoveryInputInvalid(
-      `this input is outdated: ${last.by} has ${event} a recovery of ${last.node} at ${last.at}`,
-    );
-  }
-  if (stored === undefined) {
-    const isMeant = last && (input.undo ? getUndoDigest(last) === digest : last.plan === digest && isOpenRun(last));
-    if (last && isMeant) return { planFile: await findPlanFile(ctx, last, 'kms') };
-    throw new RecoveryInputInvalid(`${input.node} has no open recovery with the plan ${digest}`);
-  }
-  if (input.undo) throw new RecoveryInputInvalid('this input recovers, and cannot undo');
-  const [plan] = stored.plans;
-  if (ctx.clock.now().getTime() - Date.parse(plan.createdAt) > PLAN_HOURS * 3_600_000)
-    throw new RecoveryInputInvalid(`this input is outdated: its plan is more than ${PLAN_HOURS} hours old`);
-  if (stored.node !== input.node) throw new RecoveryInputInvalid(`the plan is for ${stored.node}, not ${input.node}`);
-  const name = 'restores' in plan ? NETWORK_PLAN_FILE : 'plan.json';
+  if (last !== undefined) await assertInputCurrent(job, last, input.resume ?? stored?.turn);
+
+  if (stored === undefined) return { planFile: await findResumedPlanFile(job, digest, last) };
+
+  assertStoredPlanApplies(job, stored);
+  const name = 'restores' in stored.plans[0] ? NETWORK_PLAN_FILE : 'plan.json';
   return { planFile: await writePlans(ctx, stored.plans, 'restore-', name), options: stored.options };
+}
+
+/** An input applies only to the state of the node's records for which it was issued. */
+async function assertInputCurrent({ ctx, input }: Job, last: RunEntry, issuedTurn: number | undefined): Promise<void> {
+  const isSameTurn = last.run.turn === issuedTurn;
+  // An execution's own record of failed first checks does not use up its input.
+  const isOwnRecord = last.run.holder === ctx.actor;
+  if (isSameTurn || isOwnRecord) return;
+
+  if (isOpenRun(last)) await assertNotRunning(ctx, last, input.takeOver);
+  const event = isOpenRun(last) ? 'worked on' : last.run.state;
+  throw new RecoveryInputInvalid(
+    `this input is outdated: ${last.by} has ${event} a recovery of ${last.node} at ${last.at}`,
+  );
+}
+
+/** An undo may follow a recovery in any state. Otherwise the recovery must be open. */
+async function findResumedPlanFile({ ctx, input }: Job, digest: Sha256, last: RunEntry | undefined): Promise<string> {
+  const isMeant = (entry: RunEntry): boolean =>
+    input.undo ? getUndoDigest(entry) === digest : entry.plan === digest && isOpenRun(entry);
+  if (last === undefined || !isMeant(last))
+    throw new RecoveryInputInvalid(`${input.node} has no open recovery with the plan ${digest}`);
+
+  return findPlanFile(ctx, last, 'kms');
+}
+
+function assertStoredPlanApplies({ ctx, input }: Job, { node, plans: [plan] }: StoredPlan): void {
+  if (input.undo) throw new RecoveryInputInvalid('this input recovers, and cannot undo');
+
+  const ageMilliseconds = ctx.clock.now().getTime() - Date.parse(plan.createdAt);
+  if (ageMilliseconds > PLAN_HOURS * 3_600_000)
+    throw new RecoveryInputInvalid(`this input is outdated: its plan is more than ${PLAN_HOURS} hours old`);
+
+  if (node !== input.node) throw new RecoveryInputInvalid(`the plan is for ${node}, not ${input.node}`);
 }
