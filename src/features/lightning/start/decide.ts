@@ -16,6 +16,12 @@ export type StartDecision =
   /** `reached`: a version that the replica lacks. It must learn of it, so that it restores no older one. */
   | { readonly kind: 'refuse'; readonly problem: string; readonly reached?: number };
 
+/** The newest version that the replica and the spool together can provide, and which of them has it. */
+interface NewestCopy {
+  readonly newest: number | undefined;
+  readonly source: 'its spool' | 'the replica';
+}
+
 const SNAPSHOT_STEP = 'send the database to the replica with `ledgerhold lightning snapshot`';
 const LOST_STEP =
   'If no better database exists, move it away: `ledgerhold lightning restore` then says what can be recovered';
@@ -32,40 +38,60 @@ export function decideStart(
   { version: stored, newerVersion, failure }: Pick<ReplicaStatus, 'version' | 'newerVersion' | 'failure'>,
   spooled: SpoolInfo['versions'],
 ): StartDecision {
-  // A spool counts only if it continues from the replica's version without a gap.
-  const isSpooled =
-    spooled !== undefined && getVersionDelta(stored ?? 0, spooled.first) <= 1 && isAfter(spooled.newest, stored);
-  const newest = isSpooled ? spooled.newest : stored;
-  const source = isSpooled ? 'its spool' : 'the replica';
+  const copy = findNewestCopy(stored, spooled);
+  const { newest, source } = copy;
   const { kind, version } = database;
   const found = describeDatabase(database);
-  const refuseAsOld = (reached: number) =>
-    refuse(
-      `the database is old: it ${found}, and the node has reached version ${reached}, which the replica lacks, too. Never start it. ${LOST_STEP}`,
-    );
 
-  if (version !== undefined && (newest === undefined ? version !== 0 : isAfter(version, newest))) {
-    if (newerVersion !== undefined && isAfter(newerVersion, version)) return refuseAsOld(newerVersion);
-    const ahead = `the database has version ${version}, but ${source} has ${newest === undefined ? 'nothing yet' : `only version ${newest}`}`;
-    const step =
-      kind === 'sound' ? SNAPSHOT_STEP : `it ${found}, but keep it: nothing else has its changes. ${LOST_STEP}`;
-    return { kind: 'refuse', problem: `${ahead}: ${step}`, reached: version };
+  if (version !== undefined && isAheadOfCopy(version, copy)) {
+    const isOld = newerVersion !== undefined && isAfter(newerVersion, version);
+    return isOld ? refuseAsOld(database, newerVersion) : refuseAsAhead(database, version, copy);
   }
+
   const reached = [newerVersion, spooled?.newest].find((each) => each !== undefined && isAfter(each, newest));
-  if (reached !== undefined) return refuseAsOld(reached);
+  if (reached !== undefined) return refuseAsOld(database, reached);
+
   if (newest === undefined) {
     if (kind !== 'damaged' && failure === undefined) return { kind: 'start' };
     return refuse(
       `the database ${found}, and the replica cannot provide one: ${failure ?? 'it has nothing'}. ${LOST_STEP}`,
     );
   }
+
   // Only `restore` locks out an old machine, and the database's own disk may just not be mounted.
   if (kind === 'missing')
     return refuse(
       `there is no database, and ${source} has version ${newest}. If the node's disk is lost, run \`ledgerhold lightning restore\``,
     );
+
   if (kind === 'sound' && version === newest) return { kind: 'start' };
   return { kind: 'repair', reason: `the old file ${found}`, version: newest };
+}
+
+/** A spool counts only if it continues from the replica's version without a gap. */
+function findNewestCopy(stored: number | undefined, spooled: SpoolInfo['versions']): NewestCopy {
+  const continuesReplica =
+    spooled !== undefined && getVersionDelta(stored ?? 0, spooled.first) <= 1 && isAfter(spooled.newest, stored);
+  return continuesReplica ? { newest: spooled.newest, source: 'its spool' } : { newest: stored, source: 'the replica' };
+}
+
+const isAheadOfCopy = (version: number, { newest }: NewestCopy): boolean =>
+  newest === undefined ? version !== 0 : isAfter(version, newest);
+
+const refuseAsOld = (database: DatabaseState, reached: number): StartDecision =>
+  refuse(
+    `the database is old: it ${describeDatabase(database)}, and the node has reached version ${reached}, which the replica lacks, too. Never start it. ${LOST_STEP}`,
+  );
+
+function refuseAsAhead(database: DatabaseState, version: number, { newest, source }: NewestCopy): StartDecision {
+  const copied = newest === undefined ? 'nothing yet' : `only version ${newest}`;
+  const ahead = `the database has version ${version}, but ${source} has ${copied}`;
+  const step =
+    database.kind === 'sound'
+      ? SNAPSHOT_STEP
+      : `it ${describeDatabase(database)}, but keep it: nothing else has its changes. ${LOST_STEP}`;
+
+  return { kind: 'refuse', problem: `${ahead}: ${step}`, reached: version };
 }
 
 function describeDatabase(database: DatabaseState): string {
