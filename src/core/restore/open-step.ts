@@ -1,27 +1,16 @@
-import * as z from 'zod';
 import { isExecutionArn } from '../aws/executions.ts';
-import { tryParseJson } from '../parsing/json.ts';
+import { openNotes, type RunNotes } from './notes/notes.ts';
+import { ALL_STEPS, OPEN_STEP, OPEN_STEP_LINE, type OpenStep, STEP_TO_CONFIRM, type TitledStep } from './notes/run.ts';
 import { findOutcome, type RunRecord, type StepOutcome } from './run-record.ts';
 
-/** Notes in a run's record at which step it is. Notes, and not fields, so that earlier releases still read the record. */
-export function noteOpenStep(
-  notes: RunRecord['notes'],
-  step: { readonly id: string; readonly title: string } | undefined,
-  needsDone = false,
-): void {
-  for (const name of ['open step', 'open step done']) Reflect.deleteProperty(notes, name);
-  if (step !== undefined) notes['open step'] = `${step.id} (${step.title})`;
-  if (step !== undefined && needsDone) notes['open step done'] = step.id;
-}
+/** Notes at which step a run is. `needsDone`: no check can tell that the step is done. */
+export function noteOpenStep(notes: RunNotes, step: OpenStep | undefined, needsDone = false): void {
+  notes.delete(OPEN_STEP);
+  notes.delete(STEP_TO_CONFIRM);
+  if (step === undefined) return;
 
-const STEPS_NOTE = 'steps';
-const NotedSteps = z.array(z.tuple([z.string(), z.string()]));
-
-type TitledStep = Readonly<Record<'id' | 'title', string>>;
-
-/** Notes all steps of a run, for a reader that has neither its plan nor its config. */
-export function noteSteps(notes: RunRecord['notes'], steps: readonly TitledStep[]): void {
-  notes[STEPS_NOTE] = JSON.stringify(steps.map(({ id, title }) => [id, title]));
+  notes.set(OPEN_STEP, step);
+  if (needsDone) notes.set(STEP_TO_CONFIRM, step.id);
 }
 
 export interface RecordedStep extends TitledStep {
@@ -31,15 +20,19 @@ export interface RecordedStep extends TitledStep {
 }
 
 /** The steps of a run in order. The record of an earlier release has only the ids of those that have ended, and the open one. */
-export function listRecordedSteps({ steps, notes }: Pick<RunRecord, 'steps' | 'notes'>): RecordedStep[] {
-  const [, open, openTitle = ''] = /^(\S+) \((?:\d+ of \d+: )?(.*)\)$/s.exec(notes['open step'] ?? '') ?? [];
-  const titles = new Map(NotedSteps.safeParse(tryParseJson(notes[STEPS_NOTE])).data ?? steps.map(({ id }) => [id, id]));
-  if (open !== undefined) titles.set(open, openTitle);
+export function listRecordedSteps(record: Pick<RunRecord, 'steps' | 'notes'>): RecordedStep[] {
+  const notes = openNotes(record);
+  const open = notes.get(OPEN_STEP);
+  const steps = notes.get(ALL_STEPS) ?? record.steps.map(({ id }) => ({ id, title: id }));
+
+  const titles = new Map(steps.map(({ id, title }) => [id, title]));
+  if (open !== undefined) titles.set(open.id, open.title);
+
   return [...titles].map(([id, title]) => ({
     id,
     title,
-    outcome: findOutcome({ steps }, id) ?? null,
-    isOpen: id === open,
+    outcome: findOutcome(record, id) ?? null,
+    isOpen: id === open?.id,
   }));
 }
 
@@ -47,17 +40,17 @@ export function listRecordedSteps({ steps, notes }: Pick<RunRecord, 'steps' | 'n
  * The arguments after `ledgerhold` that continue an open recovery, also without a terminal: its fence was confirmed when
  * it began. `--done` is only for a step that no check can tell.
  */
-export function listContinuingArgs(node: string, by: string, { state, notes }: RunRecord): string[] {
-  const done = state === 'running' ? undefined : notes['open step done'];
+export function listContinuingArgs(node: string, by: string, run: RunRecord): string[] {
+  const done = run.state === 'running' ? undefined : openNotes(run).get(STEP_TO_CONFIRM);
   const workflow = isExecutionArn(by) ? ['--workflow'] : [];
   return ['restore', 'run', '--node', node, ...workflow, ...(done === undefined ? [] : ['--done', done]), '--fenced'];
 }
 
 /** Says where an open recovery is, and how it goes on. */
 export function describeOpenRun(node: string, by: string, run: RunRecord) {
-  const { nodes, startedAt, state, steps, notes } = run;
+  const { nodes, startedAt, state, steps } = run;
   const last = steps.at(-1)?.id;
-  const step = notes['open step'];
+  const step = openNotes(run).get(OPEN_STEP_LINE);
   const place =
     step === undefined ? (last === undefined ? 'at its first step' : `after step ${last}`) : `at step ${step}`;
   const text = `the recovery of ${nodes.join(', ')} by ${by} is open since ${startedAt}, and ${state === 'running' ? 'is' : 'waits'} ${place}`;

@@ -1,5 +1,7 @@
 import * as z from 'zod';
 import { Instant, NodeName } from '../names.ts';
+import { openNotes } from './notes/notes.ts';
+import { UNDONE_PLAN } from './notes/run.ts';
 import { PointChoice } from './point-choice.ts';
 
 /** The options of `restore run` that its plan does not have. A run that continues uses them again. */
@@ -33,7 +35,7 @@ export const RunRecord = z.strictObject({
   file: z.string(),
   options: RecoveryOptions,
   steps: z.array(z.strictObject({ id: z.string(), how: StepOutcome, at: Instant })),
-  /** What a step has noted for later ones. Never a secret. */
+  /** What a step has noted for later ones. Never a secret. Read and change them only through `openNotes`. */
   notes: z.record(z.string(), z.string()),
   /** In a run's first record: the plan's files, for another machine. Base64 of gzipped JSON. */
   files: z.strictObject({ isEncrypted: z.boolean(), data: z.string() }).optional(),
@@ -43,10 +45,7 @@ export type RunRecord = z.infer<typeof RunRecord>;
 export const findOutcome = ({ steps }: Pick<RunRecord, 'steps'>, step: string): StepOutcome | undefined =>
   steps.find(({ id }) => id === step)?.how;
 
-/** In the record of an undo: the digest of the plan that it takes back. */
-export const UNDO_NOTE = 'undoes';
-
-export const isUndoRun = ({ notes }: Pick<RunRecord, 'notes'>): boolean => UNDO_NOTE in notes;
+export const isUndoRun = (record: Pick<RunRecord, 'notes'>): boolean => openNotes(record).has(UNDONE_PLAN);
 
 export const PAUSE_STEP = 'pause-backups';
 export const RESUME_STEP = 'resume-backups';

@@ -3,8 +3,8 @@ import { defineError } from '../errors.ts';
 import { NodeName, Sha256 } from '../names.ts';
 import { defineStep } from '../step.ts';
 import { formatSuggestion } from '../text/nearest.ts';
+import { RecoveryOutcome } from './notes/run.ts';
 import { ACCEPTABLE_HAZARDS } from './objections.ts';
-import { RecoveryOutcome } from './outcome.ts';
 import { CheckedStep } from './steps.ts';
 import { Notification } from './workflow-notification.ts';
 

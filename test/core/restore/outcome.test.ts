@@ -1,8 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { toInstant } from '../../../src/core/names.ts';
+import { ANSWERED_DOUBT } from '../../../src/core/restore/notes/loop.ts';
+import { openNotes } from '../../../src/core/restore/notes/notes.ts';
 import { concludeRun, describeEnd, readRecoveryOutcome } from '../../../src/core/restore/outcome.ts';
 import type { StepOutcome } from '../../../src/core/restore/run-record.ts';
-import { setAnsweredDoubt } from '../../../src/core/restore/step-states.ts';
 import { DONE, type RecoveryStep } from '../../../src/core/restore/steps.ts';
 
 const at = toInstant(new Date(0));
@@ -39,7 +40,7 @@ describe('the outcome of a recovery', () => {
 
   test('a condition that a person has answered is unchecked', () => {
     const record = createRecord({});
-    setAnsweredDoubt(record.notes, 'positions', 'doubt');
+    openNotes(record).set(ANSWERED_DOUBT, 'positions', 'doubt');
     expect(finish(record).slice(0, 2)).toEqual(['confirmed', ['positions']]);
   });
 

@@ -2,6 +2,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
 import { getConfiguredSchedule } from '../../../src/config/sets/every.ts';
 import { ComponentName, Instant, NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
+import { openNotes } from '../../../src/core/restore/notes/notes.ts';
 import { noteOpenStep } from '../../../src/core/restore/open-step.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
@@ -359,7 +360,7 @@ describe('alarms that wait', () => {
     async (_, level, getKeys) => {
       await backUp(0);
       const notes = {};
-      noteOpenStep(notes, { id: 'fence-toy-1', title: 'Stop toy-1' }, true);
+      noteOpenStep(openNotes({ notes }), { id: 'fence-toy-1', title: 'Stop toy-1' }, true);
       const entry = { network, node, plan: sha256(Buffer.of()), at: toTime(1), user: 'ann', by: 'ann' };
       const run = { turn: 1, holder: '', nodes: [node], startedAt: toTime(1), file: '', options: {}, steps: [], notes };
       const { signer } = getKeys();

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { NodeName } from '../../../src/core/names.ts';
 import { buildNodeControl } from '../../../src/core/restore/deployments.ts';
+import { createNotes } from '../../../src/core/restore/notes/notes.ts';
 import { Command } from '../../../src/core/restore/plan.ts';
 import type { Recovery } from '../../../src/features/restore/contracts/recovery.ts';
 import {
@@ -93,7 +94,12 @@ describe('ECS', () => {
     const fake = await startFakeEcs(options);
     jest.replaceProperty(process, 'env', { ...fake.env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' });
     const ctx = await load({ ecs });
-    const run = createRun(ctx, { timeoutSeconds: 600, reloadContext: async () => ctx }, {} as FenceConfirmation, {});
+    const run = createRun(
+      ctx,
+      { timeoutSeconds: 600, reloadContext: async () => ctx },
+      {} as FenceConfirmation,
+      createNotes(),
+    );
     return { ...fake, ctx, run };
   }
 

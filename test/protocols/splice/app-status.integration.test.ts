@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
+import { createNotes } from '../../../src/core/restore/notes/notes.ts';
 import { ledgerChecks } from '../../../src/features/checks/ledgers.ts';
 import type { RunState } from '../../../src/features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '../../../src/features/restore/deployment/node.ts';
@@ -82,7 +83,7 @@ describe('an app that only the probe reaches', () => {
     const check = ledgerChecks.find(({ id }) => id === 'app-readiness');
     expect(await check?.run({ ...ctx, nodes: [{ node: config }] } as never)).toMatchObject([{ level }]);
     const step = buildReadinessStep({ name: 'one', config } as RecoveredNode, true);
-    expect(await step.check?.({ ctx, notes: {} } as RunState)).toMatchObject({ state });
+    expect(await step.check?.({ ctx, notes: createNotes() } as RunState)).toMatchObject({ state });
   });
 });
 

@@ -1,5 +1,7 @@
 import { toInstant } from '../../../src/core/names.ts';
-import { noteOpenStep, noteSteps } from '../../../src/core/restore/open-step.ts';
+import { openNotes } from '../../../src/core/restore/notes/notes.ts';
+import { ALL_STEPS } from '../../../src/core/restore/notes/run.ts';
+import { noteOpenStep } from '../../../src/core/restore/open-step.ts';
 import type { RunRecord } from '../../../src/core/restore/run-record.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { appendRestoreEntry } from '../../../src/vault/records/restores.ts';
@@ -16,11 +18,12 @@ export async function addOpenRecovery(
   const record = { node: 'validator-1', network: NETWORK, plan: 'a'.repeat(64), at, user: 'ops', by: 'ops on vm' };
   const titles = { stop: 'Stop the node', data: 'Restore the data', keys: 'Add keys', start: 'Start the node' };
   const notes = {};
-  noteSteps(
-    notes,
+  const noted = openNotes({ notes });
+  noted.set(
+    ALL_STEPS,
     Object.entries(titles).map(([id, title]) => ({ id, title })),
   );
-  noteOpenStep(notes, { id: 'keys', title: '3 of 4: Add keys' }, true);
+  noteOpenStep(noted, { id: 'keys', title: 'Add keys', place: { number: 3, of: 4 } }, true);
   const steps = [
     { id: 'stop', how: 'confirmed', at },
     { id: 'data', how: 'ran', at },

@@ -1,5 +1,6 @@
 import { getErrorMessage, LedgerholdError } from '../../../src/core/errors.ts';
 import { toInstant } from '../../../src/core/names.ts';
+import { openNotes } from '../../../src/core/restore/notes/notes.ts';
 import type { RunRecord } from '../../../src/core/restore/run-record.ts';
 import type { Recovery, Run } from '../../../src/features/restore/contracts/recovery.ts';
 import { type LoopOptions, runSteps } from '../../../src/features/restore/loop/loop.ts';
@@ -68,7 +69,7 @@ export function createMemoryCommands(
     };
     isRunning = true;
     try {
-      const actions = { ...(await createRun(record.notes)), done: options.done };
+      const actions = { ...(await createRun(openNotes(record))), done: options.done };
       return await runSteps(recovery, actions, { record, save, assertOwn: async () => {} }, options);
     } finally {
       isRunning = false;

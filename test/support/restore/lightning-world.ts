@@ -4,6 +4,7 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileS
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { createNotes } from '../../../src/core/restore/notes/notes.ts';
 import type { Replica } from '../../../src/features/lightning/connect.ts';
 import { tryReadDatabaseVars } from '../../../src/features/lightning/database-vars.ts';
 import { generatePrivateKey } from '../../../src/features/lightning/identity.ts';
@@ -35,7 +36,7 @@ export class LightningWorld implements World {
   readonly replicaStatus = {};
   readonly answers: Record<string, object> = {};
   /** Of the newest run. */
-  notes: Record<string, string> = {};
+  notes = createNotes();
   steps: Recovery['steps'] = [];
   readonly #folder: string;
   readonly #harms: string[] = [];

@@ -2,6 +2,7 @@ import type { NodeName } from '../../../core/names.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
 import type { CheckedStep, Condition, RecoveryStep } from '../../../core/restore/steps.ts';
@@ -52,7 +53,7 @@ export interface RunState {
   readonly ctx: Context;
   readonly identity: string | undefined;
   /** Steps leave facts here for later steps. They are stored unencrypted whenever a step ends. */
-  readonly notes: Record<string, string>;
+  readonly notes: RunNotes;
   /** In a restore test: the folder that stands for `/`, since stored files can have the live node's paths. */
   readonly root?: string;
   /** Not even a step's preparations may write. */

@@ -1,7 +1,6 @@
-import type { Checkpoint } from '../../../core/restore/checkpoint.ts';
+import { ANSWERED_DOUBT, type LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
-import { getAnsweredDoubt, setAnsweredDoubt } from '../../../core/restore/step-states.ts';
 import { byHand, DONE, type StepCheck } from '../../../core/restore/steps.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
 import { pause } from '../../../local/timers.ts';
@@ -13,7 +12,7 @@ import { clearDeadline, type PendingStep, readCheck, type Waiter, waitForStep } 
 export interface Watch extends Waiter {
   readonly record: RunRecord;
   readonly staySeconds: number;
-  readonly checkpoint: Checkpoint;
+  readonly checkpoint: LoopCheckpoint;
 }
 
 /** Why a step cannot go on: the run must stop, do steps again, or leave this one to a person. */
@@ -86,7 +85,7 @@ async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Ve
     return { kind: 'go-back', to: restoredBy };
   const [seen, isOutage] = await readCheck(condition.read, watch.run);
   // What a person has said of an earlier doubt does not cover the next.
-  if (seen.state !== 'unknown' && getAnsweredDoubt(watch.run.notes, id)) setAnsweredDoubt(watch.run.notes, id, '');
+  if (seen.state !== 'unknown' && watch.run.notes.get(ANSWERED_DOUBT, id)) watch.run.notes.set(ANSWERED_DOUBT, id, '');
   if (seen.state === 'done') {
     clearDeadline(watch.run, id);
     return undefined;
@@ -119,7 +118,7 @@ const toStep = ({ id, title }: RunCondition, action: 'person' | 'wait'): Step =>
 /** A person's word counts for as long as the same thing cannot be read. */
 async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<Verdict> {
   const { notes } = watch.run;
-  const answered = getAnsweredDoubt(notes, condition.id);
+  const answered = notes.get(ANSWERED_DOUBT, condition.id);
   // Notes are not encrypted, and a detail can quote a command.
   const doubt = sha256(Buffer.from(seen.detail ?? '')).slice(0, 16);
   const isAnswered = answered === undefined ? findAnswer(condition, watch) === 'confirmed' : answered === doubt;
@@ -127,11 +126,11 @@ async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch)
     isAnswered ||
     watch.done?.some((id) => [condition.id, condition.answeredBy, condition.obscuredBy].includes(id)) === true
   ) {
-    setAnsweredDoubt(notes, condition.id, doubt);
+    notes.set(ANSWERED_DOUBT, condition.id, doubt);
     return undefined;
   }
   const end = await waitOrStop(toStep(condition, 'person'), seen, watch);
-  if (end === 'waited') setAnsweredDoubt(notes, condition.id, doubt);
+  if (end === 'waited') notes.set(ANSWERED_DOUBT, condition.id, doubt);
   return end;
 }
 

@@ -1,7 +1,7 @@
 import { toInstant } from '../../../core/names.ts';
-import { type Checkpoint, closeOpenStep, readCheckpoint } from '../../../core/restore/checkpoint.ts';
+import { closeOpenStep, readCheckpoint } from '../../../core/restore/checkpoint.ts';
+import { COMMANDS_STATE, DUE_AGAIN, type LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
 import { findOutcome, type RunRecord, type StepOutcome } from '../../../core/restore/run-record.ts';
-import { isDueAgain, setCommandsState, setDueAgain } from '../../../core/restore/step-states.ts';
 import type { ListedStep } from '../../../core/restore/steps.ts';
 import { notDone, toListedStep } from '../../../core/restore/steps.ts';
 import { yieldIfDue } from '../../shared/system/invocation.ts';
@@ -73,7 +73,7 @@ export async function runSteps(
   const isLeft = ({ id }: Step): boolean => !checkpoint.ended.includes(id);
 
   const takeTurn = async (step: Step, turn: Turn): Promise<TurnResult> => {
-    if (passed.includes(step) && !isDueAgain(run.notes, step.id)) return endStep('earlier');
+    if (passed.includes(step) && !run.notes.has(DUE_AGAIN, step.id)) return endStep('earlier');
     if (step !== firstChange || !isLeft(step)) return runStep(step, turn);
     // Nothing has changed yet, so an outage is not worth a wait.
     return (await findObstacle(preconditions, { ...turn, timeoutSeconds: 0 })) ?? runStep(step, turn);
@@ -81,7 +81,7 @@ export async function runSteps(
 
   for (;;) {
     signal.throwIfAborted();
-    const next = steps.find((each) => isLeft(each) || isDueAgain(run.notes, each.id));
+    const next = steps.find((each) => isLeft(each) || run.notes.has(DUE_AGAIN, each.id));
     const step = next ?? steps.at(-1);
     if (step === undefined) return undefined;
     const place = { step: toListedStep(step), number: steps.indexOf(step) + 1, of: steps.length };
@@ -117,7 +117,7 @@ export async function runSteps(
 const isCommandStep = (step: Step, id: string): boolean => step.id === id && step.action === 'commands';
 
 /** The turns of one runner share what it has seen of the conditions. */
-function createTurns(run: Run, journal: Journal, checkpoint: Checkpoint, options: LoopOptions) {
+function createTurns(run: Run, journal: Journal, checkpoint: LoopCheckpoint, options: LoopOptions) {
   const { record } = journal;
   const { onStep, staySeconds = DEFAULT_STAY_SECONDS } = options;
   const shared = { ...options, run, journal, record, staySeconds, checkpoint };
@@ -134,7 +134,7 @@ function createTurns(run: Run, journal: Journal, checkpoint: Checkpoint, options
 }
 
 async function recordStep({ id }: Step, how: StepOutcome, { run, journal, record, checkpoint }: Turn): Promise<void> {
-  setDueAgain(run.notes, id, false);
+  run.notes.delete(DUE_AGAIN, id);
   checkpoint.recent.push(id);
   const at = toInstant(run.ctx.clock.now());
   await journal.save({ steps: [...record.steps.filter((each) => each.id !== id), { id, how, at }] });
@@ -142,9 +142,9 @@ async function recordStep({ id }: Step, how: StepOutcome, { run, journal, record
 
 /** A step that the run has not reached, or that a person has skipped, stays as it is. */
 async function markDueAgain(ids: readonly string[], { run, journal, record, checkpoint }: Turn): Promise<void> {
-  for (const id of ids) setCommandsState(run.notes, id, 'not-run');
+  for (const id of ids) run.notes.delete(COMMANDS_STATE, id);
   for (const id of ids.filter((each) => (findOutcome(record, each) ?? 'skipped') !== 'skipped')) {
-    setDueAgain(run.notes, id, true);
+    run.notes.set(DUE_AGAIN, id, true);
     checkpoint.recent.push(id);
   }
   await journal.save();
@@ -159,7 +159,7 @@ async function runStep(step: Step, turn: Turn): Promise<TurnResult> {
   if (checkpoint.action !== undefined && typeof action === 'function')
     return (await findObstacle(await selectFailedConditions(requires, turn), turn)) ?? runAction(step, turn);
 
-  const isAgain = isDueAgain(run.notes, id) || (step.phase === 'check' && typeof action === 'function');
+  const isAgain = run.notes.has(DUE_AGAIN, id) || (step.phase === 'check' && typeof action === 'function');
   const earlier = isAgain ? undefined : findOutcome(journal.record, id);
   if (earlier === 'skipped') return endStep('earlier');
   if (turn.skip?.includes(id) === true) return endStep('skipped');
@@ -207,7 +207,7 @@ async function runCommands(
   { run, journal, timeoutSeconds }: Turn,
 ): Promise<void> {
   if (requires !== undefined) {
-    setCommandsState(run.notes, id, 'started');
+    run.notes.set(COMMANDS_STATE, id, 'started');
     await journal.save();
   }
   const deadline = performance.now() + 1000 * timeoutSeconds;
@@ -215,7 +215,7 @@ async function runCommands(
     await run.execute(directions, id);
   } catch (error) {
     // What a command has started outlives its interruption and its time limit.
-    if (!run.ctx.signal.aborted && performance.now() < deadline) setCommandsState(run.notes, id, 'failed');
+    if (!run.ctx.signal.aborted && performance.now() < deadline) run.notes.set(COMMANDS_STATE, id, 'failed');
     throw error;
   }
 }

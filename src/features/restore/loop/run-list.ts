@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import type { Clock, Decryption } from '../../../core/ports.ts';
+import { createNotes } from '../../../core/restore/notes/notes.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { toCoverageStep } from '../../../core/sets/drill.ts';
@@ -125,7 +126,7 @@ export async function testSteps(
   };
   const { verify = refuse, apply } = target;
   const live = { execute: refuse, replaceClaims: refuse, backUp: refuse };
-  const run: Run = { ctx, root, identity: undefined, notes: {}, fenced: {}, verify, apply, ...live };
+  const run: Run = { ctx, root, identity: undefined, notes: createNotes(), fenced: {}, verify, apply, ...live };
   const record = { steps: [] as RunRecord['steps'] } as RunRecord;
   const journal = {
     record,

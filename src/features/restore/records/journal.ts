@@ -4,7 +4,8 @@ import { ExecutionAborted } from '../../../core/aws/executions.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
 import { NetworkName, toInstant } from '../../../core/names.ts';
-import { CHECKPOINT_NOTE } from '../../../core/restore/checkpoint.ts';
+import { LOOP_CHECKPOINT } from '../../../core/restore/notes/loop.ts';
+import { openNotes } from '../../../core/restore/notes/notes.ts';
 import { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -79,10 +80,8 @@ export interface Journal {
   save(change?: Partial<RunRecord>): Promise<void>;
 }
 
-const toCanonicalText = (value: object): string => Buffer.from(toCanonicalBytes(value)).toString();
-
 const describeProgress = ({ state, holder, steps, notes }: RunRecord): string =>
-  toCanonicalText({ state, holder, steps, notes });
+  Buffer.from(toCanonicalBytes({ state, holder, steps, notes })).toString();
 
 /** Records a run for this process or execution. `record.turn` is that of the last record that the caller has seen, or 0. */
 export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'node' | 'plan' | 'run'>): Journal {
@@ -113,7 +112,7 @@ export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'n
     const last = await readOwnLastRun();
     Object.assign(record, change);
     if (invocation !== undefined) {
-      record.notes[CHECKPOINT_NOTE] = toCanonicalText(invocation.checkpoint);
+      openNotes(record).set(LOOP_CHECKPOINT, invocation.checkpoint);
       // A new record counts as progress, and would keep the alarms of a stalled recovery waiting.
       if (last?.plan === plan && describeProgress(last.run) === describeProgress(record)) return;
     }

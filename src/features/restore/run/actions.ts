@@ -1,4 +1,6 @@
 import { isEcsCommand } from '../../../core/restore/deployments.ts';
+import { PROVEN_BACKUP } from '../../../core/restore/notes/databases.ts';
+import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
 import { runDetached } from '../../../io/process/command.ts';
@@ -18,7 +20,6 @@ import { StepFailed } from '../shared/run-errors.ts';
 import { assertSameDatabase } from '../shared/server-address.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { takeClosingBackup } from './closing-backup.ts';
-import { noteProven } from './conclusion.ts';
 
 export interface ActionOptions
   extends Pick<ApplyRequest, 'identity' | 'jobs' | 'classes' | 'openProgress' | 'maySetAside'> {
@@ -29,7 +30,7 @@ export interface ActionOptions
 }
 
 /** The actions that change a live node. */
-export function createRun(ctx: Context, options: ActionOptions, fenced: FenceConfirmation, notes: Run['notes']): Run {
+export function createRun(ctx: Context, options: ActionOptions, fenced: FenceConfirmation, notes: RunNotes): Run {
   const { identity, jobs, classes, openProgress, timeoutSeconds } = options;
   const maySetAside = rememberSetAside(options.maySetAside, notes);
   const acceptsLockout = options.accept?.includes(LOCKED_OUT);
@@ -55,7 +56,7 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
       for (const kind of RESTORE_KINDS) await kind.replaceStorage?.(job, false);
     },
     apply: async (plan, planFile, chain) => {
-      const onProven = 'set' in plan ? () => noteProven(notes, plan) : undefined;
+      const onProven = 'set' in plan ? () => notes.set(PROVEN_BACKUP, plan.set, true) : undefined;
       const result = await applyRestore(ctx, { ...request, plan, planFile, onProven, ...(chain && { chain }) });
       for (const kind of RESTORE_KINDS) kind.reportResult?.(result, { ctx, identity, notes });
       return result;

@@ -1,4 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
+import { openNotes } from '../../../core/restore/notes/notes.ts';
 import { type CheckedStep, cannotTell, DONE } from '../../../core/restore/steps.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import { createDatabaseAccess } from '../../shared/logins/database-access.ts';
@@ -28,7 +29,7 @@ export async function checkRecoverySteps(
       checksOnly: true,
     };
     const { steps } = await buildRecovery(source, loaded.plan, loaded.file, loaded.nodePlans);
-    const state = { ctx, identity: undefined, notes: { ...record?.notes } };
+    const state = { ctx, identity: undefined, notes: openNotes({ notes: { ...record?.notes } }) };
     const checked: CheckedStep[] = [];
     // From the end: a recorded or own act that is done stands for the steps before it, which later ones have undone.
     for (const step of steps.toReversed()) {

@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { openNotes } from '../../../core/restore/notes/notes.ts';
+import { REQUESTED_CHOICE } from '../../../core/restore/notes/run.ts';
 import { groupClassChoices } from '../../../core/restore/rds-settings.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import type { Context } from '../../shared/context.ts';
@@ -66,7 +68,7 @@ export async function choosePlan(
     'Give it to `ledgerhold restore plan` in the folder of the unfinished recovery, and run this again without it.',
   );
   const wanted = describeChoice(choice);
-  const isOther = wanted !== describeChoice({}) && wanted !== open.run.notes['choice'];
+  const isOther = wanted !== describeChoice({}) && wanted !== openNotes(open.run).get(REQUESTED_CHOICE);
   const doubt = isOther ? 'has other options' : await explainStaleness(ctx, open);
   // A plan that the advice names must outlast a dry run.
   const file = await findPlanFile(ctx, open, identity, doubt === undefined ? scratch : undefined);

@@ -1,3 +1,5 @@
+import { PROVEN_BACKUP } from '../../../core/restore/notes/databases.ts';
+import { openNotes } from '../../../core/restore/notes/notes.ts';
 import { assessOutcome, readRecoveryOutcome } from '../../../core/restore/outcome.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { RESUME_STEP, type RunRecord } from '../../../core/restore/run-record.ts';
@@ -39,20 +41,12 @@ async function holdSets(ctx: Context, sets: NonNullable<Recovery['probedSets']>)
     });
 }
 
-const getProvenNote = ({ set }: Pick<RestorePlan, 'set'>): string => `proven ${set}`;
-
-export function noteProven(notes: RunRecord['notes'], plan: Pick<RestorePlan, 'set'>): void {
-  notes[getProvenNote(plan)] = 'yes';
-}
-
 /** Only a finished recovery counts as a restore test of its backups. */
-export async function recordProvenSets(
-  ctx: Context,
-  plans: readonly RestorePlan[],
-  { notes }: RunRecord,
-): Promise<void> {
+export async function recordProvenSets(ctx: Context, plans: readonly RestorePlan[], record: RunRecord): Promise<void> {
   if (ctx.access.record === false || ctx.access.vault !== undefined || ctx.config.vault.readOnly === true) return;
-  for (const { node, seq } of plans.filter((plan) => getProvenNote(plan) in notes))
+
+  const notes = openNotes(record);
+  for (const { node, seq } of plans.filter(({ set }) => notes.has(PROVEN_BACKUP, set)))
     warnIfNotRecorded(ctx, await tryRecordResults(ctx, 'restore run', new Map([[node, [{ kind: 'restore', seq }]]])));
 }
 
@@ -68,8 +62,8 @@ export async function listClosingItems(recovery: Recovery, run: RunState, record
   return [
     ...findings,
     ...recovery.after.filter((item) => !settled.includes(item)),
-    ...describeUncountedWrites(record.notes),
+    ...describeUncountedWrites(openNotes(record)),
     ...(outcome === 'observed' && lost.length === 0 ? cleanUp : keep),
-    ...describeUnusedCopies(record),
+    ...describeUnusedCopies(openNotes(record)),
   ];
 }

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { RecoveryOutcome, readRecoveryOutcome } from '../../../core/restore/outcome.ts';
+import { RecoveryOutcome } from '../../../core/restore/notes/run.ts';
+import { readRecoveryOutcome } from '../../../core/restore/outcome.ts';
 import { findOutcome, StepOutcome } from '../../../core/restore/run-record.ts';
 import { CheckedStep, ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { Json } from '../../shared/json.ts';

@@ -7,8 +7,10 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { removeSecrets } from '../../../config/yaml/without-secrets.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import type { Sha256 } from '../../../core/names.ts';
+import { openNotes } from '../../../core/restore/notes/notes.ts';
+import { UNDONE_PLAN } from '../../../core/restore/notes/run.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { type RunRecord, UNDO_NOTE } from '../../../core/restore/run-record.ts';
+import type { RunRecord } from '../../../core/restore/run-record.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
 import { readAllBytes } from '../../../io/streams/chunks.ts';
@@ -100,7 +102,7 @@ export async function findPlanFile(
   const decrypt = files.isEncrypted ? await openDecryption(ctx, identity) : (each: AsyncIterable<Uint8Array>) => each;
   if (decrypt === undefined) throw createError('add --identity FILE, which opens the copy in the vault');
   const bytes = gunzipSync(await readAllBytes(decrypt(Readable.from([Buffer.from(files.data, 'base64')]))));
-  if (sha256(bytes) !== (entry.run.notes[UNDO_NOTE] ?? entry.plan)) throw createError(copy);
+  if (sha256(bytes) !== (openNotes(entry.run).get(UNDONE_PLAN) ?? entry.plan)) throw createError(copy);
   return writePlans(ctx, JSON.parse(bytes.toString()), join(into, `restore-${entry.node}-`), basename(entry.run.file));
 }
 

@@ -1,5 +1,7 @@
 import pLimit from 'p-limit';
-import { noteOpenStep, noteSteps } from '../../../core/restore/open-step.ts';
+import { openNotes } from '../../../core/restore/notes/notes.ts';
+import { ALL_STEPS } from '../../../core/restore/notes/run.ts';
+import { noteOpenStep } from '../../../core/restore/open-step.ts';
 import { Yielded } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { runSteps, type StepEvent } from '../loop/loop.ts';
@@ -17,11 +19,11 @@ function findProbeFailure({ step, state }: PendingStep, steps: readonly Step[], 
 
 /** Like `runSteps`, but the record names the open step, and is renewed while a long step is at work. */
 export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, options) => {
-  const { notes } = journal.record;
-  noteSteps(notes, recovery.steps);
+  const notes = openNotes(journal.record);
+  notes.set(ALL_STEPS, recovery.steps);
   const note = (step: Pick<Step, 'id' | 'title'> | undefined, needsDone?: boolean): void => {
-    const place = `${recovery.steps.findIndex(({ id }) => id === step?.id) + 1} of ${recovery.steps.length}`;
-    noteOpenStep(notes, step && { id: step.id, title: `${place}: ${step.title}` }, needsDone);
+    const place = { number: recovery.steps.findIndex(({ id }) => id === step?.id) + 1, of: recovery.steps.length };
+    noteOpenStep(notes, step && { id: step.id, title: step.title, place }, needsDone);
   };
   const serially = pLimit(1);
   const save: Journal['save'] = (change) => {

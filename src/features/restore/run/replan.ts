@@ -4,10 +4,12 @@ import { rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { closeOpenStep } from '../../../core/restore/checkpoint.ts';
 import { type ChosenPart, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import { UNUSED_COPY } from '../../../core/restore/notes/databases.ts';
+import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { PointChoice } from '../../../core/restore/point-choice.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
-import type { RecoveryOptions, RunRecord } from '../../../core/restore/run-record.ts';
+import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
 import type { Context } from '../../shared/context.ts';
 import { findInRds, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
@@ -44,7 +46,7 @@ interface OpenRun extends Pick<RunEntry, 'node'>, LoadedPlan {
 export async function replacePlan(
   ctx: Context,
   { node, plan, nodePlans, steps, journal, identity }: OpenRun,
-  { message, request, notes, discardsCopies }: PlanSuperseded,
+  { message, request, updateNotes, discardsCopies }: PlanSuperseded,
 ): Promise<{ readonly file: string; readonly isWider: boolean }> {
   ctx.report({ type: discardsCopies ? 'warning' : 'progress', message: `planning again: ${message}` });
   const out = await setPlanAside(journal, 'restores' in plan);
@@ -71,7 +73,11 @@ export async function replacePlan(
     checkpoint.isPlanWider = isWider;
   }
   const discarded = discardsCopies ? nodePlans : [];
-  const changed = Object.entries({ ...record.notes, ...notes, ...(await noteUnusedCopies(ctx, discarded)) });
+  // On a copy, so that the old plan keeps its notes if the new one cannot be recorded.
+  const changed = { notes: { ...record.notes } };
+  updateNotes(openNotes(changed));
+  await noteUnusedCopies(ctx, discarded, openNotes(changed));
+
   await openJournal(ctx, { node, plan: next.digest, run: record }).save({
     state: 'stopped',
     file: ctx.resolvePath(next.file),
@@ -80,7 +86,7 @@ export async function replacePlan(
     steps: record.steps.filter(
       ({ id, how }) => stops.some((step) => step.id === id) || (how === 'skipped' && id === 'last-commits'),
     ),
-    notes: Object.fromEntries(changed.flatMap(([key, value]) => (value === undefined ? [] : [[key, value]]))),
+    notes: changed.notes,
   });
   for (const each of discarded) await recordUnused(ctx, each);
   return { file: next.file, isWider };
@@ -91,23 +97,17 @@ const listPartsWithNewNames = (plans: readonly RestorePlan[]): string[] =>
     listRdsTargets(plan).flatMap(([component, { replaces }]) => (replaces ? [] : `${plan.node}/${component}`)),
   );
 
-const UNUSED_PREFIX = 'unused copy ';
-
-async function noteUnusedCopies(ctx: Context, plans: readonly RestorePlan[]): Promise<RunRecord['notes']> {
-  const notes: RunRecord['notes'] = {};
+async function noteUnusedCopies(ctx: Context, plans: readonly RestorePlan[], notes: RunNotes): Promise<void> {
   for (const plan of plans)
     for (const [component, { beside }] of listRdsTargets(plan)) {
       const node = findSetNode(ctx, plan.network, plan.node);
       const copy = node && (await findInRds(ctx, toRdsComponent(node, component), { plan })).found;
-      if (copy !== undefined) notes[UNUSED_PREFIX + beside] = 'yes';
+      if (copy !== undefined) notes.set(UNUSED_COPY, beside, true);
     }
-  return notes;
 }
 
-export const describeUnusedCopies = ({ notes }: RunRecord): string[] =>
-  Object.keys(notes)
-    .filter((key) => key.startsWith(UNUSED_PREFIX))
-    .map((key) => `${key.slice(UNUSED_PREFIX.length)} is an outdated copy that nothing uses. It costs money.`);
+export const describeUnusedCopies = (notes: RunNotes): string[] =>
+  notes.listSubjects(UNUSED_COPY).map((copy) => `${copy} is an outdated copy that nothing uses. It costs money.`);
 
 /** Otherwise the log would say that the history after this plan's points was given up. */
 async function recordUnused(ctx: Context, plan: RestorePlan): Promise<void> {

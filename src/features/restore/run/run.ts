@@ -1,5 +1,7 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { type NodeName, toInstant } from '../../../core/names.ts';
+import { openNotes } from '../../../core/restore/notes/notes.ts';
+import { REQUESTED_CHOICE, TOLERANCE_SECONDS, UNDONE_PLAN } from '../../../core/restore/notes/run.ts';
 import { concludeRun } from '../../../core/restore/outcome.ts';
 import { groupClassChoices } from '../../../core/restore/rds-settings.ts';
 import {
@@ -8,7 +10,6 @@ import {
   PAUSE_STEP,
   type RecoveryOptions,
   type RunRecord,
-  UNDO_NOTE,
 } from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
 import { describeChanges } from '../../../core/rotation/inventory.ts';
@@ -48,7 +49,7 @@ import { protectDeliveredCopy } from '../shared/read-only.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 import { pauseBackups } from '../steps/backups.ts';
 import { PlanSuperseded } from '../steps/points.ts';
-import { toChangeNotes } from '../survey/changes.ts';
+import { noteChanges } from '../survey/changes.ts';
 import { type ActionOptions, createRun } from './actions.ts';
 import { choosePlan, describeChoice, findOpenRun, type PlanRequest } from './choose-plan.ts';
 import { listClosingItems, recordProvenSets, withRecoveryHold } from './conclusion.ts';
@@ -56,7 +57,7 @@ import { checkWithoutChange } from './dry-run.ts';
 import { type LoadedPlan, loadPlan, openVaultOfPlan, packPlan, toUndoDigest, withScratchFolder } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
 import { keepPointChoice, replacePlan } from './replan.ts';
-import { assertUndoable, buildUndo, buildUndoLossNotes } from './undo.ts';
+import { assertUndoable, buildUndo, noteUndoLoss } from './undo.ts';
 
 /** How long to wait for one command, or for the node. */
 export const DEFAULT_TIMEOUT_SECONDS = 1800;
@@ -175,20 +176,20 @@ async function openRun(ctx: Context, given: LoadedPlan, request: RunRequest): Pr
     nodes: [...(undone?.run.nodes ?? recovery.nodes)],
     startedAt: toInstant(ctx.clock.now()),
     steps: [],
-    notes: {
-      choice: describeChoice(request.choice),
-      ...(loaded.undoes && { [UNDO_NOTE]: loaded.undoes }),
-      ...(undone && buildUndoLossNotes(undone)),
-    },
+    notes: {},
   };
+  const firstNotes = openNotes(begun);
+  firstNotes.set(REQUESTED_CHOICE, describeChoice(request.choice));
+  if (loaded.undoes !== undefined) firstNotes.set(UNDONE_PLAN, loaded.undoes);
+  if (undone !== undefined) noteUndoLoss(firstNotes, undone);
   const journal = openJournal(ctx, {
     node,
     plan: loaded.digest,
     run: { ...begun, ...earlier?.run, state: 'running', file: ctx.resolvePath(file), options },
   });
-  const { notes } = journal.record;
-  if (request.toleranceSeconds !== undefined) notes['tolerance'] = String(request.toleranceSeconds);
-  if (loaded.undoes === undefined) Object.assign(notes, toChangeNotes(nodePlans));
+  const notes = openNotes(journal.record);
+  if (request.toleranceSeconds !== undefined) notes.set(TOLERANCE_SECONDS, request.toleranceSeconds);
+  if (loaded.undoes === undefined) noteChanges(notes, nodePlans);
   ctx.databaseAccess?.keepIn(notes);
   return { ctx, request, loaded, node, recovery, journal, isContinued: earlier !== undefined };
 }
@@ -197,7 +198,7 @@ const addFillStep = (recovery: Recovery, { fill }: RunRequest): Recovery => fill
 
 /** `earlier`: the run that this one continues. `undone`: the recovery that a new undo takes back. */
 async function findEarlierRun(ctx: Context, given: LoadedPlan, { undo }: RunRequest, runs: readonly RunEntry[]) {
-  const ofUndo = runs.find(({ run }) => run.notes[UNDO_NOTE] === given.digest);
+  const ofUndo = runs.find(({ run }) => openNotes(run).get(UNDONE_PLAN) === given.digest);
   const isUndo = undo === true || (ofUndo !== undefined && isOpenRun(ofUndo));
   const loaded = isUndo ? { ...given, digest: toUndoDigest(given.digest), undoes: given.digest } : given;
   const earlier = runs.find((each) => each.plan === loaded.digest && each.run.state !== 'abandoned');
@@ -226,7 +227,7 @@ async function inspectAccess(opened: OpenedRun, isConfirmed: boolean): Promise<[
   const { ctx, request, recovery, journal } = opened;
   const { record } = journal;
   if (request.dryRun !== true && (isConfirmed || findOutcome(record, PAUSE_STEP) !== undefined)) return [opened, []];
-  const state = { ctx, identity: request.identity, notes: record.notes, done: request.done };
+  const state = { ctx, identity: request.identity, notes: openNotes(record), done: request.done };
   const inspections = await mapConcurrent(recovery.inspections ?? [], (inspect) => inspect(state));
   const summary = [...recovery.summary, ...inspections.flatMap((each) => each.summary)];
   return [{ ...opened, recovery: { ...recovery, summary } }, inspections];
@@ -236,7 +237,7 @@ async function previewRun(opened: OpenedRun, inspections: readonly Inspection[])
   const { ctx, request, recovery, journal } = opened;
   const { record } = journal;
   const run = {
-    ...createRun(ctx, { ...request, ...record.options }, {}, record.notes),
+    ...createRun(ctx, { ...request, ...record.options }, {}, openNotes(record)),
     done: request.done,
     isDryRun: true,
   };
@@ -260,7 +261,7 @@ async function beginRun(
   if (!isContinued) record.startedAt = toInstant(ctx.clock.now());
   await journal.save({ files: isContinued ? undefined : await packPlan(ctx, loaded) });
   if (isPausingBackups(record)) await pauseBackups(ctx, loaded.plan, recovery.nodes);
-  const actions = createRun(ctx, { ...request, ...record.options }, fenced, record.notes);
+  const actions = createRun(ctx, { ...request, ...record.options }, fenced, openNotes(record));
   const applied: ApplyResult[] = [];
   const apply: Run['apply'] = async (...args) => {
     const result = await actions.apply(...args);

@@ -1,4 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
+import { createNotes } from '../../../core/restore/notes/notes.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Recovery } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
@@ -11,8 +12,12 @@ export async function describeRunningNodes(ctx: Context, { nodes, steps }: Recov
     if (deployed?.state === 'not-done') continue;
     const check = async (verb: string) => {
       const step = steps.find(({ id }) => id === `${verb}-${node}` || id === `${verb}-node`);
-      return (await queryWithFallback(async () => step?.check?.({ ctx, identity: undefined, notes: {} }), undefined))
-        .answer;
+      return (
+        await queryWithFallback(
+          async () => step?.check?.({ ctx, identity: undefined, notes: createNotes() }),
+          undefined,
+        )
+      ).answer;
     };
     const stopped = await check('stop');
     const answers = stopped === undefined ? (await check('start'))?.state === 'done' : stopped.state === 'not-done';

@@ -1,8 +1,10 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { addTransitiveReaders, listRestoredParts } from '../../../core/restore/network-plan.ts';
-import { hasNotedLoss, noteLoss } from '../../../core/restore/outcome.ts';
+import { RENAMING, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
+import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
+import { KNOWN_LOSS } from '../../../core/restore/notes/run.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
-import { findOutcome, isUndoRun, PAUSE_STEP, type RunRecord } from '../../../core/restore/run-record.ts';
+import { findOutcome, isUndoRun, PAUSE_STEP } from '../../../core/restore/run-record.ts';
 import { hasStartedNode } from '../../../core/restore/step-states.ts';
 import { cannotTell, DONE, guardSteps } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -14,7 +16,7 @@ import { openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts
 import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
 import type { RunEntry } from '../records/journal.ts';
 import { readLastAct } from '../records/record.ts';
-import { getRenamingNote, getSetName } from '../shared/step-ids.ts';
+import { getSetName } from '../shared/step-ids.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { buildBackupSteps } from '../steps/backups.ts';
 import { resolveRecoveredNodes } from '../steps/databases.ts';
@@ -53,15 +55,13 @@ export function assertUndoable(ctx: Context, loaded: LoadedPlan, last: RunEntry)
 
 const LOSS_ID = 'undo';
 
-/** The first notes of an undo. From the comparison on, a person may have started the nodes without the run seeing it. */
-export function buildUndoLossNotes({ run }: RunEntry): RunRecord['notes'] {
-  const notes: RunRecord['notes'] = {};
+/** For a new undo. From the comparison on, a person may have started the nodes without the run seeing it. */
+export function noteUndoLoss(notes: RunNotes, { run }: RunEntry): void {
   const mayHaveRun = isUndoRun(run)
-    ? hasNotedLoss(run.notes, LOSS_ID)
+    ? openNotes(run).has(KNOWN_LOSS, LOSS_ID)
     : hasStartedNode(run) || findOutcome(run, 'compare') !== undefined;
   if (mayHaveRun)
-    noteLoss(notes, LOSS_ID, `any that ${run.nodes.join(', ')} wrote to the restored databases, which are kept`);
-  return notes;
+    notes.set(KNOWN_LOSS, LOSS_ID, `any that ${run.nodes.join(', ')} wrote to the restored databases, which are kept`);
 }
 
 /** The steps that give the nodes of a recovery their old databases again, whether it is finished or not. */
@@ -127,7 +127,7 @@ const buildOldDatabasesCheck = (
   action: async (run) => {
     for (const set of sets) await undoSet(source, set, run, true);
     // The stop must not compare these databases with the plan's backup.
-    run.notes['restoredAt'] ??= run.ctx.clock.now().toISOString();
+    if (!run.notes.has(RESTORED_AT)) run.notes.set(RESTORED_AT, run.ctx.clock.now());
     // A name that answers now is waited for after the renames.
     for (const each of nodes.flatMap((node) => openRestoredDatabases(run.ctx, node)))
       await queryWithFallback(each.readPositions, undefined);
@@ -138,10 +138,9 @@ const buildSwapStep = (source: StepSource, set: PlannedSet): Step => ({
   id: `undo-${getSetName(set.plan)}`,
   title: `Give the old databases of ${set.plan.node} their names again`,
   action: async (run) => {
-    const note = getRenamingNote(set.plan.node);
-    run.notes[note] = 'yes';
+    run.notes.set(RENAMING, set.plan.node, true);
     await undoSet(source, set, run, false);
-    Reflect.deleteProperty(run.notes, note);
+    run.notes.delete(RENAMING, set.plan.node);
   },
 });
 

@@ -1,4 +1,4 @@
-import { getCommandsState } from '../../../core/restore/step-states.ts';
+import { COMMANDS_STATE } from '../../../core/restore/notes/loop.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 
@@ -7,7 +7,7 @@ export const requireNotBegun = (step: string, isRunning: (run: RunState) => Prom
   id: `once-${step}`,
   title: 'no copy of the node is starting',
   read: async (run) =>
-    getCommandsState(run.notes, step) !== 'not-run' || (await isRunning(run))
+    run.notes.has(COMMANDS_STATE, step) || (await isRunning(run))
       ? notDone('it was started before, so its command could start a second copy')
       : DONE,
   remedy: 'wait if it is still starting, or else start what does not run',
@@ -19,7 +19,7 @@ export const requireNoLeftover = (start: string, stop: string): RunCondition => 
   id: `clean-${start}`,
   title: 'nothing is left of a failed start',
   read: async ({ notes, done }) =>
-    getCommandsState(notes, start) === 'failed' && done?.includes(start) !== true
+    notes.get(COMMANDS_STATE, start) === 'failed' && done?.includes(start) !== true
       ? notDone('its command may have started the node')
       : DONE,
   remedy: `Start the node yourself, and add --done ${start}.`,

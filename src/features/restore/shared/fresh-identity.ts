@@ -1,4 +1,6 @@
 import { defineError } from '../../../core/errors.ts';
+import type { RunNotes } from '../../../core/restore/notes/notes.ts';
+import { SET_ASIDE_ALLOWED } from '../../../core/restore/notes/run.ts';
 
 /** Asks a person. `found` says which data has another identity than the backup. */
 export type AskSetAside = (found: string) => Promise<boolean>;
@@ -15,9 +17,9 @@ export async function assertMaySetAside(found: string, ask: AskSetAside | undefi
 
 /** A yes counts for the whole recovery, but only for that identity. */
 export const rememberSetAside =
-  (ask: AskSetAside | undefined, notes: Record<string, string>): AskSetAside =>
+  (ask: AskSetAside | undefined, notes: RunNotes): AskSetAside =>
   async (found) => {
-    const note = `set aside: ${found}`;
-    if (!(note in notes) && (await ask?.(found)) === true) notes[note] = 'yes';
-    return note in notes;
+    if (!notes.has(SET_ASIDE_ALLOWED, found) && (await ask?.(found)) === true)
+      notes.set(SET_ASIDE_ALLOWED, found, true);
+    return notes.has(SET_ASIDE_ALLOWED, found);
   };

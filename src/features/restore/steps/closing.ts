@@ -1,4 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
+import { RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
@@ -50,8 +51,8 @@ export function selectClosingItems(
 }
 
 async function hasCaughtUp(run: RunState, node: RecoveredNode): Promise<boolean> {
-  const since = run.notes['restoredAt'];
+  const since = run.notes.get(RESTORED_AT);
   if (since === undefined) return false;
-  const { answer } = await queryWithFallback(() => readWaits(run, node, Date.parse(since)), []);
+  const { answer } = await queryWithFallback(() => readWaits(run, node, since.getTime()), []);
   return answer.length > 0 && !answer.some(isWaitPending);
 }

@@ -1,4 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
+import { RESTORE_STATUS } from '../../../core/restore/notes/databases.ts';
 import { getDatabaseNamesByComponent, getRestoreMarkIdentity, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { isMarkFromPlan, parseRestoreMark } from '../../../core/restore/state.ts';
@@ -99,13 +100,17 @@ export function buildDataStep(source: StepSource, set: PlannedSet): Step {
     test: {},
     requires: [],
     action: async (run) => {
-      run.notes[id] = (await run.apply(plan, file)).status;
+      const { status } = await run.apply(plan, file);
+      run.notes.set(RESTORE_STATUS, getSetName(plan), status);
     },
     check: async ({ ctx, notes }) => {
-      if (!(await isApplied(ctx, plan, notes[id] !== undefined))) return notDone(`${plan.set} is not in place`);
-      if (notes[id] === 'unchecked')
+      const hasRun = notes.has(RESTORE_STATUS, getSetName(plan));
+      if (!(await isApplied(ctx, plan, hasRun))) return notDone(`${plan.set} is not in place`);
+
+      const status = notes.get(RESTORE_STATUS, getSetName(plan));
+      if (status === 'unchecked')
         return cannotTell('the restored databases could not be read, so their positions are not checked');
-      return notes[id] === 'incomplete'
+      return status === 'incomplete'
         ? cannotTell('the restore has left out what the node needs: add it as the warnings say')
         : DONE;
     },

@@ -1,7 +1,20 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listReaderSourcePairs, listRestoredParts } from '../../../core/restore/network-plan.ts';
-import { hasNotedLoss, noteLoss, noteUnchecked } from '../../../core/restore/outcome.ts';
+import {
+  LAST_COMMITS_LOGGED,
+  POINTS_CHOSEN,
+  POINTS_REVIEWED,
+  READ_AFTER_SWITCH,
+  RESTARTED_AT,
+  RESTORE_REPEATS,
+  RESTORE_STATUS,
+  RESTORED_AT,
+  STOPPED_AT_MS,
+  WRITE_MARK,
+} from '../../../core/restore/notes/databases.ts';
+import type { RunNotes } from '../../../core/restore/notes/notes.ts';
+import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { isPlannedToLogEnd } from '../../../core/restore/points.ts';
 import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
@@ -12,10 +25,10 @@ import { findInRds } from '../../shared/databases/rds-database.ts';
 import { DatabaseSilent } from '../../shared/logins/database-access.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
-import { getDataStepId } from '../shared/step-ids.ts';
+import { getSetName } from '../shared/step-ids.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
-import { CHOSEN_NOTE, describeReview, getStopTimeNote, LOGGED_NOTE, PlanSuperseded, POINTS_STEP } from './points.ts';
-import { findNotedMark, getWriteMarkNote, isWrittenSince, noteMark, readWriteMark } from './write-marks.ts';
+import { describeReview, PlanSuperseded } from './points.ts';
+import { isWrittenSince, readWriteMark } from './write-marks.ts';
 
 /*
  * A restore in RDS takes hours, and the old database stays writable meanwhile. A restore to the end of the log promises
@@ -24,8 +37,6 @@ import { findNotedMark, getWriteMarkNote, isWrittenSince, noteMark, readWriteMar
 
 const ID = 'late-writes';
 const TITLE = 'the old databases have no commit that the restore lacks';
-const REPEATS_NOTE = 'restored again';
-const SWITCHED_NOTE = 'old databases read after the switch';
 
 /** A writer that comes back a third time has a cause that a person must remove. */
 const MAX_REPEATS = 2;
@@ -110,7 +121,7 @@ async function isStillLive({ ctx }: RunState, { part, target: { replaces } }: Ol
 }
 
 const noteUnread = ({ notes }: RunState, { id }: ConfiguredPart, when: string): void =>
-  noteUnchecked(notes, `${ID}-${id}`, `Make sure that nothing wrote to the old ${id} ${when}`);
+  notes.set(UNMADE_CHECK, `${ID}-${id}`, `Make sure that nothing wrote to the old ${id} ${when}`);
 
 /** Leaves out the loss that a person has accepted, and notes it for the result. */
 async function findLateWrites(run: RunState, old: OldDatabase, isReviewed: boolean): Promise<LateWrite[]> {
@@ -122,16 +133,17 @@ async function findLateWrites(run: RunState, old: OldDatabase, isReviewed: boole
     if (isAccepted) return undefined;
     throw new DatabaseSilent(`${error.message}. To continue without this check, add --done ${ID}`, error.remedy);
   });
-  const before = findNotedMark(run, part);
+  const before = run.notes.get(WRITE_MARK, part.id);
   const after = `after ${formatIsoSeconds(at)}, to which it is restored`;
-  const isCovered = LOGGED_NOTE in notes && CHOSEN_NOTE in notes;
+  const isCovered = notes.has(LAST_COMMITS_LOGGED) && notes.has(POINTS_CHOSEN);
   // Only a mark from before the point shows every later write.
   if (mark === undefined || before?.rows === undefined) noteUnread(run, part, 'after its point in time');
 
   if (mark === undefined) {
-    const hasRun = Date.parse(notes[`restarted ${part.node}`] ?? '') > at && !hasNotedLoss(notes, part.id);
+    const hasRun =
+      (notes.get(RESTARTED_AT, part.node)?.getTime() ?? Number.NaN) > at && !notes.has(KNOWN_LOSS, part.id);
     const text = `${part.node} ran again, so the old ${part.id} may have commits ${after}`;
-    if (hasRun && isAccepted) noteLoss(notes, part.id, text);
+    if (hasRun && isAccepted) notes.set(KNOWN_LOSS, part.id, text);
     return hasRun && !isAccepted ? [{ text, isRecoverable: false }] : [];
   }
   const eventAt = mark.eventAt ?? 0;
@@ -140,13 +152,13 @@ async function findLateWrites(run: RunState, old: OldDatabase, isReviewed: boole
   const until = hasLateEvent ? `, with ledger events until ${formatIsoSeconds(eventAt)}` : '';
   const text = `the old ${part.id} has commits ${after}${until}`;
   // Whoever skips the wait for the log gives up what it lacks at that time.
-  const isGivenUp = (isReviewed && !isCovered) || hasNotedLoss(notes, part.id);
+  const isGivenUp = (isReviewed && !isCovered) || notes.has(KNOWN_LOSS, part.id);
   if (!isAccepted && (isWritten || (hasLateEvent && !isGivenUp))) {
     const isRecoverable = isCovered && (hasLateEvent || target.snapshot.kind === 'instance');
     return [{ text, isRecoverable }];
   }
-  if (isWritten || hasLateEvent) noteLoss(notes, part.id, text);
-  noteMark(run, part, mark);
+  if (isWritten || hasLateEvent) notes.set(KNOWN_LOSS, part.id, text);
+  notes.set(WRITE_MARK, part.id, mark);
   return [];
 }
 
@@ -158,24 +170,36 @@ function supersedePlan(
   why: string,
 ): PlanSuperseded | undefined {
   const choice = source.options?.points;
-  const repeats = Number(notes[REPEATS_NOTE] ?? 0);
+  const repeats = notes.get(RESTORE_REPEATS) ?? 0;
   const areCopies = all.length === listRestoredParts(plan).length && all.every(({ target }) => target.replaces);
   if (choice === undefined || repeats >= MAX_REPEATS || !areCopies) return undefined;
-  const outdated = all.flatMap(({ part, plan: own }) => [
-    getWriteMarkNote(part),
-    getStopTimeNote(part.node),
-    getDataStepId(own),
-  ]);
-  const cleared = [...outdated, POINTS_STEP, CHOSEN_NOTE, LOGGED_NOTE, 'restoredAt'].map((key) => [key, undefined]);
-  const changes = { ...Object.fromEntries(cleared), [REPEATS_NOTE]: String(repeats + 1) };
-  return new PlanSuperseded(why, describeReview(ctx, plan, choice).request, changes, { discardsCopies: true });
+
+  const updateNotes = (next: RunNotes): void => {
+    forgetRestore(next, all);
+    next.set(RESTORE_REPEATS, repeats + 1);
+  };
+  return new PlanSuperseded(why, describeReview(ctx, plan, choice).request, updateNotes, { discardsCopies: true });
+}
+
+/** The new plan waits for the logs, chooses its points and restores as if for the first time. */
+function forgetRestore(notes: RunNotes, all: readonly OldDatabase[]): void {
+  for (const { part, plan } of all) {
+    notes.delete(WRITE_MARK, part.id);
+    notes.delete(STOPPED_AT_MS, part.node);
+    notes.delete(RESTORE_STATUS, getSetName(plan));
+  }
+
+  notes.delete(POINTS_REVIEWED);
+  notes.delete(POINTS_CHOSEN);
+  notes.delete(LAST_COMMITS_LOGGED);
+  notes.delete(RESTORED_AT);
 }
 
 /** Between the last look and the rename, a write can only be reported. A rename restarts the server, which may reset its count. */
 async function noteWritesDuringSwitch(run: RunState, all: readonly OldDatabase[]): Promise<StepCheck> {
-  if (SWITCHED_NOTE in run.notes) return DONE;
+  if (run.notes.has(READ_AFTER_SWITCH)) return DONE;
   for (const { part, target, at } of all) {
-    const before = findNotedMark(run, part);
+    const before = run.notes.get(WRITE_MARK, part.id);
     const keptAs = target.replaces?.keptAs;
     if (before === undefined || keptAs === undefined) continue;
     const { answer: now } = await queryWithFallback(() => readWriteMark(run, part, keptAs), undefined);
@@ -183,9 +207,9 @@ async function noteWritesDuringSwitch(run: RunState, all: readonly OldDatabase[]
     if (now === undefined || (now.position === before.position && (now.rows ?? 0) <= (before.rows ?? Infinity)))
       continue;
     const message = `the old ${part.id}, now ${keptAs}, has commits after ${formatIsoSeconds(at)}, to which it is restored`;
-    noteLoss(run.notes, part.id, message);
+    run.notes.set(KNOWN_LOSS, part.id, message);
     run.ctx.report({ type: 'warning', message: `${message}. They are lost unless you undo this recovery` });
   }
-  run.notes[SWITCHED_NOTE] = 'yes';
+  run.notes.set(READ_AFTER_SWITCH, true);
   return DONE;
 }

@@ -1,4 +1,5 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
+import { COMPARED_POSITION, RESTARTED_AT, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { isOutOfService } from '../../../core/sets/generations.ts';
@@ -57,7 +58,7 @@ export const isCantonNode = ({ role }: { readonly role: string }): boolean =>
 
 /** Passes `seen` on. If it makes the run start the node again, the events so far do not show that it is connected. */
 export function noteRestart({ ctx, notes }: RunState, { name }: RecoveredNode, seen: StepCheck): StepCheck {
-  if (seen.state === 'not-done') notes[`restarted ${name}`] = ctx.clock.now().toISOString();
+  if (seen.state === 'not-done') notes.set(RESTARTED_AT, name, ctx.clock.now());
   return seen;
 }
 
@@ -71,9 +72,12 @@ export const checkDeployed = async (
 ): Promise<StepCheck | undefined> =>
   done?.includes(`start-${name}`) === true ? undefined : checkDeploymentUp(ctx, name);
 
-/** The time of the restore, or of the last restart since. */
-export const getStartTime = ({ notes }: RunState, { name }: RecoveredNode): number =>
-  Math.max(...[notes['restoredAt'] ?? '', notes[`restarted ${name}`] ?? []].flat().map((at) => Date.parse(at)));
+/** The time of the restore, or of the last restart since. `NaN` before the positions were compared. */
+export function getStartTime({ notes }: RunState, { name }: RecoveredNode): number {
+  const restoredAt = notes.get(RESTORED_AT)?.getTime() ?? Number.NaN;
+  const restartedAt = notes.get(RESTARTED_AT, name)?.getTime() ?? restoredAt;
+  return Math.max(restoredAt, restartedAt);
+}
 
 /** Done when each database has an event from after the start. A node that only replays older ones may still crash. */
 async function checkMoving(run: RunState, node: RecoveredNode, all: readonly RecoveredNode[]): Promise<StepCheck> {
@@ -86,14 +90,14 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
   const readings = positions.map(({ reading }) => reading);
   for (const { id, role, reading, sum, time } of positions) {
     if (isOutOfService(reading, readings)) continue;
-    const before = notes[`position ${id}`];
-    if (before === undefined) return cannotTell(`the position of ${id} before its start is not known`);
+    if (!notes.has(COMPARED_POSITION, id)) return cannotTell(`the position of ${id} before its start is not known`);
     if (time !== undefined && time > since) continue;
     if (role === 'mediator') {
       if (all.some(({ parts }) => parts.some(movesWhenIdle))) continue;
       return cannotTell(`${id} has no new event. On an idle network, only its /health shows that it is connected`);
     }
-    if (sum <= BigInt(before)) return notDone(`${id} has nothing new since the restore`);
+    const before = notes.get(COMPARED_POSITION, id) ?? 0n;
+    if (sum <= before) return notDone(`${id} has nothing new since the restore`);
     if (time !== undefined)
       return { ...notDone(`${id} is catching up, and has reached ${formatIsoSeconds(time)}`), progress: String(time) };
   }

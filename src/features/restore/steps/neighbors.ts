@@ -1,13 +1,12 @@
-import * as z from 'zod';
 import { queryWithFallback } from '../../../core/errors.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
 import {
   describeNeighborLoss,
   describeNeighbors,
   NO_NEIGHBORS_TITLE,
   OTHER_DATABASES,
 } from '../../../core/restore/neighbors.ts';
-import { noteLoss, noteUnchecked } from '../../../core/restore/outcome.ts';
+import { ACCEPTED_NEIGHBORS, RESTORED_NEIGHBORS, SEEN_NEIGHBORS } from '../../../core/restore/notes/databases.ts';
+import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { listWholeServerParts } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -106,7 +105,7 @@ async function inspectServer(run: RunState, server: WholeServer, planned: readon
 function requireNoNeighbors(servers: readonly WholeServer[], remedy: string): RunCondition[] {
   const read = async (run: RunState): Promise<StepCheck> => {
     const text = (await mapConcurrent(servers, (server) => describeUnaccepted(run, server))).flat().join('; ');
-    const isUnchecked = servers.some((server) => !(getNote('seen', server) in run.notes));
+    const isUnchecked = servers.some((server) => !run.notes.has(SEEN_NEIGHBORS, server.name));
     if (text === '') return { ...DONE, isUnchecked };
 
     // A dry run must still show its plan, and give the input that continues.
@@ -116,10 +115,6 @@ function requireNoNeighbors(servers: readonly WholeServer[], remedy: string): Ru
 }
 
 const getCheckId = ({ name }: WholeServer): string => `${OTHER_DATABASES}-${name}`;
-const getNote = (list: 'seen' | 'accepted' | 'restored', { name }: WholeServer): string => `${list} databases ${name}`;
-
-const readNames = (note: string | undefined): string[] | undefined =>
-  z.array(z.string()).safeParse(tryParseJson(note)).data;
 
 /** Also notes, for the outcome, an accepted loss or a check that was not made. */
 async function describeUnaccepted(run: RunState, server: WholeServer): Promise<string[]> {
@@ -128,19 +123,19 @@ async function describeUnaccepted(run: RunState, server: WholeServer): Promise<s
   if (found === undefined) return [];
 
   // The last answer counts while the server is silent, as after the run has stopped it.
-  if (found.unknown === undefined) notes[getNote('seen', server)] = JSON.stringify(found.names);
-  const names = readNames(notes[getNote('seen', server)]);
+  if (found.unknown === undefined) notes.set(SEEN_NEIGHBORS, server.name, found.names);
+  const names = notes.get(SEEN_NEIGHBORS, server.name);
   const unchecked = `Make sure that ${server.name} has no other databases, because every database on it went back`;
-  noteUnchecked(notes, getCheckId(server), names === undefined ? unchecked : '');
+  notes.set(UNMADE_CHECK, getCheckId(server), names === undefined ? unchecked : '');
   if (names === undefined) return [];
 
-  if (run.done?.includes(OTHER_DATABASES) === true) notes[getNote('accepted', server)] = JSON.stringify(names);
-  const accepted = readNames(notes[getNote('accepted', server)]) ?? [];
+  if (run.done?.includes(OTHER_DATABASES) === true) notes.set(ACCEPTED_NEIGHBORS, server.name, names);
+  const accepted = notes.get(ACCEPTED_NEIGHBORS, server.name) ?? [];
   const asked = (await server.listAsked?.(run.ctx)) ?? [];
   if (names.some((name) => !accepted.includes(name) && !asked.includes(name)))
     return [describeNeighbors(server.name, names)];
 
-  noteLoss(notes, getCheckId(server), names.length === 0 ? '' : describeNeighborLoss(server.name, names));
+  notes.set(KNOWN_LOSS, getCheckId(server), names.length === 0 ? '' : describeNeighborLoss(server.name, names));
   return [];
 }
 
@@ -157,15 +152,15 @@ const buildRestoredNeighborsNotice = (servers: readonly WholeServer[]): RunCondi
 
 async function noteRestoredNeighbors(run: RunState, server: WholeServer): Promise<void> {
   const { ctx, notes } = run;
-  if (getNote('restored', server) in notes) return;
+  if (notes.has(RESTORED_NEIGHBORS, server.name)) return;
 
   const { names = [] } = (await server.queryNeighbors(run)) ?? {};
-  notes[getNote('restored', server)] = JSON.stringify(names);
-  const seen = readNames(notes[getNote('seen', server)]) ?? [];
+  notes.set(RESTORED_NEIGHBORS, server.name, names);
+  const seen = notes.get(SEEN_NEIGHBORS, server.name) ?? [];
   const added = names.filter((name) => !seen.includes(name));
   if (added.length === 0) return;
 
-  noteLoss(notes, getCheckId(server), describeNeighborLoss(server.name, [...seen, ...added]));
+  notes.set(KNOWN_LOSS, getCheckId(server), describeNeighborLoss(server.name, [...seen, ...added]));
   const message = `the restored ${describeNeighbors(server.name, added)}, in an earlier state. Keep whatever uses that data stopped until its owner has checked it`;
   ctx.report({ type: 'warning', message });
 }

@@ -1,6 +1,16 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { addTransitiveReaders, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import {
+  LAST_COMMITS_LOGGED,
+  POINTS_CHOSEN,
+  POINTS_REVIEWED,
+  STOPPED_AT_MS,
+  SURVIVORS_REVIEWED,
+  WRITE_MARK,
+} from '../../../core/restore/notes/databases.ts';
+import type { Note } from '../../../core/restore/notes/define.ts';
+import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { PointChoice } from '../../../core/restore/point-choice.ts';
 import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
@@ -12,32 +22,26 @@ import { findLog } from '../kinds/kinds.ts';
 import { findSameRecovery, resolveRestorePoints } from '../kinds/points.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
-import { findNotedMark, isWrittenSince, noteMark, readWriteMark } from './write-marks.ts';
+import { isWrittenSince, readWriteMark } from './write-marks.ts';
 
-export const POINTS_STEP = 'points';
+const POINTS_STEP = 'points';
 
-/** Set once the logs in RDS have passed the stop. */
-export const LOGGED_NOTE = 'last commits logged';
-
-/** The databases whose points the run has chosen after the stop. */
-export const CHOSEN_NOTE = 'points chosen';
-
-/** No failure: it makes the run plan again with `request`, and change `notes` once it has. */
+/** No failure: it makes the run plan again with `request`, and change its notes once it has. */
 export class PlanSuperseded extends Error {
   readonly request: RestorePlanRequest;
-  /** An undefined value removes its note. */
-  readonly notes: Partial<RunState['notes']>;
+  /** Called with the notes that the run keeps for the new plan. */
+  readonly updateNotes: (notes: RunNotes) => void;
   /** The new plan uses nothing that this one has restored. */
   readonly discardsCopies: boolean;
   constructor(
     why: string,
     request: RestorePlanRequest,
-    notes: PlanSuperseded['notes'],
+    updateNotes: PlanSuperseded['updateNotes'],
     { discardsCopies = false } = {},
   ) {
     super(why);
     this.request = request;
-    this.notes = notes;
+    this.updateNotes = updateNotes;
     this.discardsCopies = discardsCopies;
   }
 }
@@ -55,19 +59,34 @@ export function buildPointSteps(
   const choice = source.options?.points;
   if (ctx === undefined || choice === undefined) return { stopped: [], restored: [] };
   const planned = listPlannedChoices(plan);
-  const reviewed = [...planned.keys()].join();
+  const databases = [...planned.keys()];
+  const hasSameDatabases = ({ notes }: RunState, note: Note<readonly string[]>): boolean =>
+    notes.get(note)?.join() === databases.join();
   const review = describeReview(ctx, plan, choice);
-  const define = (id: string, title: string, mayMove: (run: RunState) => Promise<boolean>): Step => ({
+  const define = (
+    id: string,
+    title: string,
+    reviewed: Note<readonly string[]>,
+    mayMove: (run: RunState) => Promise<boolean>,
+  ): Step => ({
     id,
     title,
     isSkippable: true,
     action: async (run) => {
+      const noteChoice = (notes: RunNotes): void => {
+        if (id === POINTS_STEP) notes.set(POINTS_CHOSEN, databases);
+      };
+
       // Once for the same databases, because the log of RDS never stops growing.
-      const changes = run.notes[id] === reviewed ? [] : await listChanges(run.ctx, plan, review, await mayMove(run));
-      const chosen = id === POINTS_STEP ? { [CHOSEN_NOTE]: reviewed } : {};
-      if (changes.length > 0)
-        throw new PlanSuperseded(changes.join(', '), review.request, { [id]: reviewed, ...chosen });
-      Object.assign(run.notes, chosen);
+      const changes = hasSameDatabases(run, reviewed)
+        ? []
+        : await listChanges(run.ctx, plan, review, await mayMove(run));
+      if (changes.length === 0) return noteChoice(run.notes);
+
+      throw new PlanSuperseded(changes.join(', '), review.request, (notes) => {
+        notes.set(reviewed, databases);
+        noteChoice(notes);
+      });
     },
   });
   const inRds = review.parts.filter(
@@ -81,7 +100,7 @@ export function buildPointSteps(
     action: 'wait',
     directions: [byHand('RDS takes about five minutes', 'skip this step only to give up what is not logged yet')],
     // A write after the choice must not move the marks with which the run notices it.
-    check: async (run) => (run.notes[CHOSEN_NOTE] === reviewed ? DONE : checkLastEventsLogged(run, inRds)),
+    check: async (run) => (hasSameDatabases(run, POINTS_CHOSEN) ? DONE : checkLastEventsLogged(run, inRds)),
     isSkippable: true,
   };
   const hasSurvivors = 'recoveries' in plan && review.parts.length > review.lost.size;
@@ -91,10 +110,13 @@ export function buildPointSteps(
       define(
         POINTS_STEP,
         'Choose the points in time again, now that nothing writes',
+        POINTS_REVIEWED,
         async (run) => !(await isBegun(run)),
       ),
     ],
-    restored: hasSurvivors ? [define('survivors', 'Take back the survivors that are ahead', async () => false)] : [],
+    restored: hasSurvivors
+      ? [define('survivors', 'Take back the survivors that are ahead', SURVIVORS_REVIEWED, async () => false)]
+      : [],
   };
 }
 
@@ -142,9 +164,6 @@ async function listChanges(
   });
 }
 
-/** The note with a time by which a node had stopped, on the clock of RDS. */
-export const getStopTimeNote = (node: string): string => `stopped ${node}`;
-
 const isInCluster = ({ config, component }: ConfiguredPart): boolean =>
   config.components[component]?.rdsCluster !== undefined;
 
@@ -162,15 +181,14 @@ async function checkLastEventsLogged(run: RunState, parts: readonly ConfiguredPa
     const mark = await readWriteMark(run, part);
     const window = await findLog(part)?.readEnd(ctx);
     if (typeof window !== 'object') continue;
-    const stopTime = getStopTimeNote(part.node);
-    const before = findNotedMark(run, part);
+    const before = notes.get(WRITE_MARK, part.id);
     const isNew = mark !== undefined && (before === undefined || isWrittenSince(before, mark));
     // A cluster's mark stays unless the wait for an event covers the change.
     if (isNew && (before === undefined || !isInCluster(part) || mark.eventAt !== before.eventAt)) {
-      noteMark(run, part, mark);
-      notes[stopTime] = String(window.now);
+      notes.set(WRITE_MARK, part.id, mark);
+      notes.set(STOPPED_AT_MS, part.node, window.now);
     }
-    const stoppedAt = Number((notes[stopTime] ??= String(window.now)));
+    const stoppedAt = notes.getOrSet(STOPPED_AT_MS, part.node, window.now);
     const lastEvent = mark?.eventAt;
     const needed = isInCluster(part) ? (lastEvent ?? stoppedAt) : Math.max(lastEvent ?? 0, stoppedAt);
     // RDS restores only to whole seconds before the end.
@@ -179,6 +197,6 @@ async function checkLastEventsLogged(run: RunState, parts: readonly ConfiguredPa
     behind.push(`${part.id} ${what} ${formatIsoSeconds(needed)}, and its log ends at ${formatIsoSeconds(window.to)}`);
   }
   if (behind.length > 0) return notDone(behind[0]);
-  notes[LOGGED_NOTE] = 'yes';
+  notes.set(LAST_COMMITS_LOGGED, true);
   return DONE;
 }

@@ -2,6 +2,13 @@ import { defineError, queryWithFallback } from '../../../core/errors.ts';
 import type { NodeName } from '../../../core/names.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import {
+  COMPARED_COUNTERS,
+  COMPARED_IDENTITY,
+  COMPARED_POSITION,
+  RESTORED_AT,
+  UNCOMPARED_COUNT,
+} from '../../../core/restore/notes/databases.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
@@ -50,21 +57,20 @@ export function buildCompareSteps(
       const { forks, open } = await comparePositions(run);
       if (forks.length > 0) throw new RecoveryWouldFork(forks);
       for (const message of open) run.ctx.report({ type: 'warning', message });
-      run.notes['uncompared'] = String(open.length);
-      run.notes['restoredAt'] = run.ctx.clock.now().toISOString();
+      run.notes.set(UNCOMPARED_COUNT, open.length);
+      run.notes.set(RESTORED_AT, run.ctx.clock.now());
       for (const node of nodes) {
         const { answer } = await queryWithFallback(() => readPositions(run.ctx, node), []);
         await assertBackedUpIdentities(run, node, answer);
-        for (const { id, sum, identity, counters } of answer)
-          Object.assign(run.notes, {
-            [`position ${id}`]: String(sum),
-            [`identity ${id}`]: identity,
-            [`counters ${id}`]: String(counters),
-          });
+        for (const { id, sum, identity, counters } of answer) {
+          run.notes.set(COMPARED_POSITION, id, sum);
+          run.notes.set(COMPARED_IDENTITY, id, identity);
+          run.notes.set(COMPARED_COUNTERS, id, counters);
+        }
       }
     },
     check: async ({ notes }) =>
-      notes['uncompared'] === '0'
+      notes.get(UNCOMPARED_COUNT) === 0
         ? DONE
         : cannotTell('not every database was compared. One that is ahead of what it reads from forks the network'),
   };
@@ -133,16 +139,19 @@ export function listPositionConditions(plan: CheckablePlan, nodes: readonly Reco
 }
 
 async function checkOwnLedger({ ctx, notes }: RunState, node: RecoveredNode): Promise<StepCheck> {
-  const ids = node.parts.map(({ component }) => `${node.name}/${component}`).filter((id) => `position ${id}` in notes);
+  const ids = node.parts
+    .map(({ component }) => `${node.name}/${component}`)
+    .filter((id) => notes.has(COMPARED_POSITION, id));
   if (ids.length === 0) return DONE;
   const positions = await readPositions(ctx, node);
   for (const id of ids) {
     const now = positions.find((each) => each.id === id);
     if (now === undefined && !openRestoredDatabases(ctx, node).some(({ component }) => id.endsWith(`/${component}`)))
       return cannotTell(`${id} cannot be reached`);
-    if (now === undefined || now.counters < Number(notes[`counters ${id}`] ?? 0))
+    if (now === undefined || now.counters < (notes.get(COMPARED_COUNTERS, id) ?? 0))
       return notDone(`${id} has lost its position`);
-    if (now.identity !== (notes[`identity ${id}`] ?? now.identity)) return notDone(`${id} is now ${now.identity}`);
+    if (now.identity !== (notes.get(COMPARED_IDENTITY, id) ?? now.identity))
+      return notDone(`${id} is now ${now.identity}`);
   }
   return DONE;
 }

@@ -1,6 +1,7 @@
 import { ProbeRefused, ProbeUnavailable } from '../../../core/aws/probe.ts';
 import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
-import { noteUnchecked } from '../../../core/restore/outcome.ts';
+import { GAP_BEGAN_AT, RESTORED_AT, STOPPED_AT_MS } from '../../../core/restore/notes/databases.ts';
+import { UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
@@ -13,7 +14,6 @@ import { findSetOf, listClients, openRestoredDatabases, type RecoveredNode } fro
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { checkDeployed, getStartTime, isCantonNode, noteRestart, readPositions } from './moving.ts';
-import { getStopTimeNote } from './points.ts';
 
 export function buildStopStep(node: RecoveredNode): Step {
   const { name, protocol, control } = node;
@@ -24,8 +24,8 @@ export function buildStopStep(node: RecoveredNode): Step {
   return {
     ...defineStopStep(name, control, ...otherwise),
     check: async (run) => {
-      const seen = await checkDown(run, node, 'restoredAt' in run.notes ? mayBeNode : blocksRestore);
-      if (seen.state === 'not-done') Reflect.deleteProperty(run.notes, getStopTimeNote(name));
+      const seen = await checkDown(run, node, run.notes.has(RESTORED_AT) ? mayBeNode : blocksRestore);
+      if (seen.state === 'not-done') run.notes.delete(STOPPED_AT_MS, name);
       return seen;
     },
   };
@@ -83,7 +83,7 @@ async function checkDown(run: RunState, node: RecoveredNode, counts: typeof bloc
   if (clients.length > 0) return notDone(`its databases are in use by ${clients.join(', ')}`);
   const deployed = (await checkDeploymentDown(ctx, name)) ?? DONE;
   if (deployed.state === 'not-done') return deployed;
-  for (const { plan } of 'restoredAt' in notes ? [] : sets) await assertNoChangesSincePlan(ctx, plan, prepared);
+  for (const { plan } of notes.has(RESTORED_AT) ? [] : sets) await assertNoChangesSincePlan(ctx, plan, prepared);
   for (const kind of RESTORE_KINDS) {
     const unused = (await kind.checkUnused?.(run, node)) ?? DONE;
     if (unused.state !== 'done') return unused;
@@ -136,11 +136,9 @@ async function checkRunning(
 /** At each start Canton connects for a moment, and then lets go of its database: for half as long as it took to connect. */
 const START_GAP_MS = { min: 30_000, max: 120_000 };
 
-const getGapNote = ({ name }: RecoveredNode): string => `gap ${name}`;
-
 /** The check of a start step. Each start may have its own gap. */
 export async function checkStarted(run: RunState, node: RecoveredNode, withApps: boolean): Promise<StepCheck> {
-  Reflect.deleteProperty(run.notes, getGapNote(node));
+  run.notes.delete(GAP_BEGAN_AT, node.name);
   const [seen] = await checkRunning(run, node, withApps);
   return seen.state === 'done' && withApps ? checkRestoredInUse(run, node) : seen;
 }
@@ -156,7 +154,7 @@ async function checkRestoredInUse(run: RunState, node: RecoveredNode): Promise<S
     const id = `${node.name}/${component}`;
     const restored = databases.find((each) => each.component === component);
     if (restored === undefined) {
-      noteUnchecked(run.notes, `uses-${id}`, `Make sure that ${id} uses its restored database`);
+      run.notes.set(UNMADE_CHECK, `uses-${id}`, `Make sure that ${id} uses its restored database`);
       continue;
     }
     const clients = (await restored.listClients()).filter(mayBeNode).map(({ text }) => text);
@@ -187,7 +185,7 @@ async function mayBeStarting(run: RunState, node: RecoveredNode, idle: readonly 
   if (!node.parts.some(isCantonNode)) return false;
   const now = run.ctx.clock.now();
   const since = getStartTime(run, node);
-  const began = Date.parse((run.notes[getGapNote(node)] ??= now.toISOString()));
+  const began = run.notes.getOrSet(GAP_BEGAN_AT, node.name, now).getTime();
   const limit = began - since > START_GAP_MS.min ? Math.min(began - since, START_GAP_MS.max) : START_GAP_MS.min;
   if (now.getTime() - began > limit) return false;
   if (!run.done?.includes(`start-${node.name}`) && (await checkDeploymentDown(run.ctx, node.name))?.state === 'done')

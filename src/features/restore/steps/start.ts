@@ -1,5 +1,5 @@
+import { COMMANDS_STATE } from '../../../core/restore/notes/loop.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
-import { getCommandsState } from '../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
 import {
   type Changes,
@@ -155,7 +155,7 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
 function insistOnOwnStart(start: Step, node: RecoveredNode, checkAdded: NonNullable<Step['check']>): Step {
   const down = requireDown(node);
   const read = async (run: RunState) =>
-    getCommandsState(run.notes, start.id) === 'started' || (await checkAdded(run)).state !== 'not-done'
+    run.notes.get(COMMANDS_STATE, start.id) === 'started' || (await checkAdded(run)).state !== 'not-done'
       ? DONE
       : down.read(run);
   return { ...start, alwaysActs: true, requires: [{ ...down, read }, ...(start.requires ?? [])] };

@@ -1,7 +1,7 @@
 import { formatSetId } from '../../../core/names.ts';
-import { tryParseJson } from '../../../core/parsing/json.ts';
-import { RestorePlan } from '../../../core/restore/plan.ts';
-import type { RunRecord } from '../../../core/restore/run-record.ts';
+import { CHANGES_SINCE_BACKUP } from '../../../core/restore/notes/databases.ts';
+import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
 import {
   type Changes,
   describeChanges,
@@ -109,12 +109,12 @@ const isContinuationOf = (saved: Inventory, live: Inventory): boolean =>
   describeChanges(findChanges(live, saved)).length === 0;
 
 /** What a backup lacks. A run's record keeps it for later plans, because the restored database does not show it. */
-export const toChangeNotes = (plans: readonly RestorePlan[]): RunRecord['notes'] =>
-  Object.fromEntries(
-    plans
-      .filter(({ changes = {} }) => Object.values(changes).flatMap(describeChanges).length > 0)
-      .map(({ set, changes }) => [`lacks ${set}`, JSON.stringify(changes)]),
-  );
+export function noteChanges(notes: RunNotes, plans: readonly RestorePlan[]): void {
+  for (const { set, changes = {} } of plans) {
+    const lacksAny = Object.values(changes).flatMap(describeChanges).length > 0;
+    if (lacksAny) notes.set(CHANGES_SINCE_BACKUP, set, changes);
+  }
+}
 
 /** What a plan has found, with the facts of its backup. */
 type NotedChanges = Pick<RestorePlan, 'changes'> & Pick<Manifest, 'facts'>;
@@ -123,13 +123,19 @@ type NotedChanges = Pick<RestorePlan, 'changes'> & Pick<Manifest, 'facts'>;
 async function readNotedChanges(vault: Vault, { node, sealedAt }: Manifest): Promise<NotedChanges[]> {
   // A run of several nodes is in the log of the first.
   const logs = await mapConcurrent(await listVaultSubfolderNames(vault), (name) => readRestoreLog(vault, name));
-  const notes = logs
-    .flat()
-    .flatMap(({ run }) => (run && Date.parse(run.startedAt) > Date.parse(sealedAt) ? Object.entries(run.notes) : []))
-    .filter(([key]) => key.startsWith(`lacks ${node}/`));
-  return mapConcurrent(new Map(notes.map((note) => [note.join(), note])).values(), async ([key, text]) => ({
-    changes: RestorePlan.shape.changes.safeParse(tryParseJson(text)).data,
-    facts:
-      (await readOrAddFinding([], key, () => readManifest(vault, node, Number(key.split('/')[1]))))?.value.facts ?? {},
-  }));
+  const runs = logs.flat().flatMap(({ run }) => (run && Date.parse(run.startedAt) > Date.parse(sealedAt) ? run : []));
+
+  const noted = runs.map(openNotes).flatMap((notes) =>
+    notes
+      .listSubjects(CHANGES_SINCE_BACKUP)
+      .filter((set) => set.startsWith(`${node}/`))
+      .map((set) => ({ set, changes: notes.get(CHANGES_SINCE_BACKUP, set) })),
+  );
+  // Every record of a run repeats its notes.
+  const distinct = new Map(noted.map((each) => [JSON.stringify(each), each]));
+
+  return mapConcurrent(distinct.values(), async ({ set, changes }) => {
+    const manifest = await readOrAddFinding([], set, () => readManifest(vault, node, Number(set.split('/')[1])));
+    return { changes, facts: manifest?.value.facts ?? {} };
+  });
 }

@@ -1,9 +1,9 @@
+import { RENAMING } from '../../../core/restore/notes/databases.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
 import type { Context } from '../../shared/context.ts';
 import { findInRds, toRdsComponent } from '../../shared/databases/rds-database.ts';
 import type { RunState } from '../contracts/recovery.ts';
-import { getRenamingNote } from '../shared/step-ids.ts';
 import { type Neighbors, queryRdsNeighbors, type RdsServer } from './neighbors.ts';
 
 /** A server that a recovery or an undo takes back with all its databases. */
@@ -34,7 +34,7 @@ export const listReplacedServers = (plan: RestorePlan, owner: Owner): WholeServe
   listRenamed(plan, owner).map((server) => ({
     name: server.replaces.id,
     mayKeepName: true,
-    queryNeighbors: ({ ctx, notes }) => queryBeforeSwap(ctx, server, getRenamingNote(plan.node) in notes),
+    queryNeighbors: ({ ctx, notes }) => queryBeforeSwap(ctx, server, notes.has(RENAMING, plan.node)),
   }));
 
 /** The restored instances and clusters that an undo takes the names from. */

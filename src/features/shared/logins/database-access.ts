@@ -1,5 +1,7 @@
 import { hostname } from 'node:os';
 import { defineError, type LedgerholdError } from '../../../core/errors.ts';
+import { createNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
+import { READABLE_DATABASES } from '../../../core/restore/notes/run.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
 
 /** This runner cannot read a database in RDS. That says nothing about the database, so a person may confirm the check. */
@@ -20,7 +22,7 @@ export interface DatabaseAccess {
   probeFailure?: LedgerholdError;
   markReadable(database: string): void;
   /** Shares `readable` with the runner's earlier and later processes, through the notes of a run. */
-  keepIn(notes: Record<string, string>): void;
+  keepIn(notes: RunNotes): void;
 }
 
 /** A runner is a user on a machine, or the Lambda of the recovery workflow. */
@@ -30,11 +32,11 @@ export function getRunnerId(env: Readonly<Record<string, string | undefined>>): 
 }
 
 export function createDatabaseAccess(env: Readonly<Record<string, string | undefined>>): DatabaseAccess {
-  const note = `readable by ${getRunnerId(env)}`;
+  const runner = getRunnerId(env);
   const readable = new Set<string>();
-  let runNotes: Record<string, string> = {};
+  let runNotes = createNotes();
   const markReadable = (database: string): void => {
-    runNotes[note] = [...readable.add(database)].join();
+    runNotes.set(READABLE_DATABASES, runner, [...readable.add(database)]);
   };
   return {
     readable,
@@ -43,7 +45,7 @@ export function createDatabaseAccess(env: Readonly<Record<string, string | undef
     markReadable,
     keepIn: (notes) => {
       runNotes = notes;
-      for (const database of [...readable, ...(notes[note]?.split(',') ?? [])]) markReadable(database);
+      for (const database of [...readable, ...(notes.get(READABLE_DATABASES, runner) ?? [])]) markReadable(database);
     },
   };
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../core/ports.ts';
-import type { Checkpoint } from '../../../core/restore/checkpoint.ts';
+import type { LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
 import { pause } from '../../../local/timers.ts';
 
 /** One of the short Lambda invocations with which an execution of the recovery workflow runs the recovery loop. */
@@ -9,7 +9,7 @@ export interface Invocation {
   /** From this time on, the next poll or step yields. */
   readonly yieldsAt: Date;
   /** Stored with every record of the recovery. */
-  readonly checkpoint: Checkpoint;
+  readonly checkpoint: LoopCheckpoint;
   /** The recovery's journal, while the loop runs. */
   journal?: { assertOwn(): Promise<void>; save(): Promise<void> };
 }
@@ -35,7 +35,7 @@ export async function pauseOrYield(ctx: PollContext, seconds: number): Promise<v
 }
 
 /** Values that last until the open step ends. Outside the workflow, they last only as long as the result. */
-export const getStepMemory = ({ invocation }: Pick<PollContext, 'invocation'>): Checkpoint['step'] =>
+export const getStepMemory = ({ invocation }: Pick<PollContext, 'invocation'>): LoopCheckpoint['step'] =>
   invocation?.checkpoint.step ?? {};
 
 /** When the open step first reached the wait with this name, in milliseconds since 1970. */

@@ -1,5 +1,6 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
+import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
 import { markRestored } from '../../../../src/features/restore/ledgers/chain/datadir.ts';
 import type { Job } from '../../../../src/features/restore/ledgers/chain/job.ts';
 import {
@@ -82,7 +83,7 @@ test.each<[string, string, string, Change]>([
   world.writeKey('own');
   world.spare.isUp = true;
   const job = await world.prepareJob();
-  const read = () => readGuard(listChainSteps(job), id, { ctx: world.ctx, identity: undefined, notes: {} });
+  const read = () => readGuard(listChainSteps(job), id, { ctx: world.ctx, identity: undefined, notes: createNotes() });
   expect(await read()).toMatchObject({ state: 'done' });
   await change(world, job);
   expect(await read()).toMatchObject({ state });
@@ -151,7 +152,7 @@ test('a stored key that cannot be decrypted or written ends the run', async () =
   await using world = new ChainWorld('halted');
   await world.importBlocks();
   world.writeKey('fresh');
-  const run = { ctx: world.ctx, identity: undefined, notes: {} };
+  const run = { ctx: world.ctx, identity: undefined, notes: createNotes() };
   await expect(putBackNodeFiles(run, withStoredKey(world.keyFile))).rejects.toThrow('nodekey is encrypted');
   expect(existsSync(world.keyFile)).toBe(true);
   const ctx = { ...world.ctx, testKey: (bytes: AsyncIterable<Uint8Array>) => bytes };

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
+import { FILES_FOR_CLOSING } from '../../../../src/core/restore/notes/ledgers.ts';
 import { TargetAway, WriteRefused } from '../../../../src/features/lightning/errors.ts';
 import { SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import type { LoopOptions } from '../../../../src/features/restore/loop/loop.ts';
@@ -57,7 +58,7 @@ test.each<Row>([
   ['files', 'own-secret', 'not-done', 'the secret is gone', remove('hsm_secret')],
   ['files', 'own-secret', 'not-done', 'the secret is another', write('hsm_secret', randomBytes(32))],
   ['files', 'own-secret', 'not-done', 'the settings are gone', remove(SETTINGS_FILE)],
-  ['files', 'own-secret', 'not-done', 'the files were for closing', () => (world.notes['files for closing'] = 'true')],
+  ['files', 'own-secret', 'not-done', 'the files were for closing', () => world.notes.set(FILES_FOR_CLOSING, true)],
   ['files', 'replica', 'unknown', 'the old node is connected', report({ connected: true })],
   ['files', 'replica', 'not-done', 'the replica is away', failReplica(AWAY)],
   ['files', 'replica', 'not-done', 'the newest backup names another', backUpWith({ 'settings.replica': 'bb' })],

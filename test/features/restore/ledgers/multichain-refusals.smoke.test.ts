@@ -1,6 +1,8 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
+import { NEW_WALLET } from '../../../../src/core/restore/notes/ledgers.ts';
+import { createNotes, openNotes, type RunNotes } from '../../../../src/core/restore/notes/notes.ts';
 import { serveTcp } from '../../../support/loopback.ts';
 import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
 import {
@@ -16,9 +18,7 @@ import {
 
 const { applyRestore } = await import('../../../../src/features/restore/apply/apply.ts');
 const { getSetLedger } = await import('../../../../src/protocols/registry.ts');
-const { NEW_WALLET_NOTE, prepareFolder, releaseFolder } = await import(
-  '../../../../src/features/restore/ledgers/multichain/folder.ts'
-);
+const { prepareFolder, releaseFolder } = await import('../../../../src/features/restore/ledgers/multichain/folder.ts');
 
 test('a MultiChain node that still waits for a grant is set aside only after a yes, and is kept', async () => {
   const { commands } = createWorld();
@@ -40,7 +40,7 @@ const readInFolder = (name = '') => readFileSync(join(folder, name), 'utf8');
 
 /** From an encrypted backup, since only that has the config files. */
 const prepare = (seeds: string[] = []) =>
-  prepareFolder({ ctx, identity: undefined, notes: {} }, folder, {
+  prepareFolder({ ctx, identity: undefined, notes: createNotes() }, folder, {
     live: { node: ctx.config.nodes[0], ports: { secret: async () => 'old' } },
     set: { manifest: { components: [] } },
     keys: { keys: [], runtime: {}, seeds, files: { 'multichain.conf': CONF, '../multichain.conf': 'txindex=1\n' } },
@@ -86,7 +86,7 @@ test('a MultiChain node stops mining if the old master returns, and mines again 
 const startEmpty = () => [world.loseFolder(), world.start()];
 const startOlder = () => [world.goBack(), world.start()];
 
-test.each<[string, string, string, string, (notes: Record<string, string>) => unknown]>([
+test.each<[string, string, string, string, (notes: RunNotes) => unknown]>([
   ['folder', 'down-node', 'not-done', 'the node starts', () => world.start()],
   ['folder', 'down-node', 'not-done', 'an empty node starts', startEmpty],
   [
@@ -101,7 +101,7 @@ test.each<[string, string, string, string, (notes: Record<string, string>) => un
   ['start-node', 'alive-node', 'not-done', 'the node dies', () => world.stop()],
   ['start-node', 'alive-node', 'not-done', 'an empty node starts', startEmpty],
   ['mine', 'own-keys', 'not-done', 'its wallet goes back', startOlder],
-  ['mine', 'own-keys', 'not-done', 'its wallet is new', (notes) => (notes[NEW_WALLET_NOTE] = 'yes')],
+  ['mine', 'own-keys', 'not-done', 'its wallet is new', (notes) => notes.set(NEW_WALLET, true)],
   ['mine', 'survivors', 'unknown', 'the peer is away', () => world.stop('peer')],
   ['mine', 'survivors', 'not-done', 'a peer has more blocks', () => world.fallBehind()],
   ['mine', 'mining', 'not-done', 'it restarts paused', () => [world.stop(), world.start(true)]],
@@ -109,7 +109,7 @@ test.each<[string, string, string, string, (notes: Record<string, string>) => un
 ])('after %s, %s becomes %s if %s', async (last, id, outcome, _, happen) => {
   const kill = after(last, () => Promise.reject(new Error('killed')));
   await expect(createWorld().commands.run({ timeoutSeconds: 0, ...kill })).rejects.toThrow('killed');
-  const notes = {};
+  const notes = createNotes();
   const read = () =>
     readGuard(recovery.steps, id, { ctx, identity: undefined, notes }).then(
       ({ state }) => state,
@@ -126,7 +126,11 @@ test('an old master that only `replaces` shows is a second master', async () => 
   const replaces = { rpc: `http://127.0.0.1:${PORTS.old}`, auth: { password: { env: 'PASSWORD' } } };
   const config = { ...ctx.config, nodes: ctx.config.nodes.map((node) => ({ ...node, replaces })) };
   expect(
-    await readGuard(recovery.steps, 'only-master', { ctx: { ...ctx, config }, identity: undefined, notes: {} }),
+    await readGuard(recovery.steps, 'only-master', {
+      ctx: { ...ctx, config },
+      identity: undefined,
+      notes: createNotes(),
+    }),
   ).toMatchObject({ state: 'not-done' });
 });
 
@@ -153,7 +157,7 @@ test.each([
   await createWorld().commands.run({ timeoutSeconds: 0 });
   const answer = world.answer.bind(world);
   world.answer = (url, call) => (call.method === 'getmempoolinfo' ? { result: { size } } : answer(url, call));
-  const notes = { height: '99', resumedAt: new Date(0).toISOString() };
+  const notes = openNotes({ notes: { height: '99', resumedAt: new Date(0).toISOString() } });
   expect(await readGuard(recovery.steps, 'new-block', { ctx, identity: undefined, notes })).toMatchObject({ state });
 });
 

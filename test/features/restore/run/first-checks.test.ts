@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName, toInstant } from '../../../../src/core/names.ts';
+import { createNotes, openNotes } from '../../../../src/core/restore/notes/notes.ts';
 import { buildRestorePlan } from '../../../../src/core/restore/plan.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import type { Context } from '../../../../src/features/shared/context.ts';
@@ -207,7 +208,7 @@ test('positions that fit do not hide that a source was restored to an earlier st
     NODE.replace('toy-1', 'sync').replace('participant', 'sequencer').replace('/p"', '/s"'),
   ]);
   const { steps } = (await run({ dryRun: true })).recovery;
-  const read = () => readGuard(steps, 'positions', { ctx, identity: undefined, notes: {} });
+  const read = () => readGuard(steps, 'positions', { ctx, identity: undefined, notes: createNotes() });
   seen = { ...WELL, conflicts: [{ isCertain: true, isReader: true, text: 'its source has lost events' }] };
   expect(await read()).toMatchObject({ state: 'done' });
   const entry = { node: NodeName.parse('sync'), act: 'restored', plan: sha256(new Uint8Array()) } as const;
@@ -237,7 +238,7 @@ test.each([
   [1999, 'not-done'],
 ])('with commits archived until 2000, the check of a plan that ends at %i is %s', async (logEnd, state) => {
   const [step] = buildLogEndSteps({ logEnd, part: { node: 'toy-1' }, recovery: {} } as never);
-  expect(await step?.check?.({ ctx, identity: undefined, notes: {} })).toMatchObject({ state });
+  expect(await step?.check?.({ ctx, identity: undefined, notes: createNotes() })).toMatchObject({ state });
 });
 
 test('no run begins if no backups fit together', () =>
@@ -287,7 +288,7 @@ describe('a server that pgBackRest restores', () => {
   } as never;
   const withHost = (change: Partial<typeof HOST>) => {
     host = { ...HOST, ...change };
-    return { ctx, notes: {} } as never;
+    return { ctx, notes: createNotes() } as never;
   };
 
   test('is refused, or left to a person, unless it could start again', async () => {
@@ -331,7 +332,9 @@ describe('the points of a sequencer in RDS, whose participant survives,', () => 
   async function review(id: string, at: number, { stays = true, isBegun = false, notes = {} } = {}) {
     chosen = { points: new Map([['sync/sequencer', { at }]]), staying: new Set(stays ? ['toy-1/participant'] : []) };
     const { action } = (await buildSteps(isBegun)).find((step) => step.id === id) ?? {};
-    return typeof action === 'function' && action({ ctx, notes } as never).then(() => 'kept', String);
+    return (
+      typeof action === 'function' && action({ ctx, notes: openNotes({ notes }) } as never).then(() => 'kept', String)
+    );
   }
 
   test('move once if the log has grown, unless the restore has begun', async () => {
@@ -358,7 +361,7 @@ describe('the points of a sequencer in RDS, whose participant survives,', () => 
       const steps = await buildSteps(false, kind);
       lastEvent = LOG_END - event;
       const mark = JSON.stringify({ position: '1', rows: 1 - writes, eventAt: lastEvent });
-      const notes = { 'stopped sync': String(LOG_END - stop), 'writes sync/sequencer': mark };
+      const notes = openNotes({ notes: { 'stopped sync': String(LOG_END - stop), 'writes sync/sequencer': mark } });
       expect(await readGuard(steps, 'last-commits', { ctx, identity: undefined, notes })).toMatchObject({ state });
     },
   );

@@ -1,6 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { defineError } from '../../../../src/core/errors.ts';
 import { NetworkName } from '../../../../src/core/names.ts';
+import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../src/core/restore/steps.ts';
 import type { Recovery, Run, RunCondition, Step } from '../../../../src/features/restore/contracts/recovery.ts';
@@ -36,7 +37,7 @@ function begin(steps: Step[], preconditions: RunCondition[] = []) {
   act.mockClear();
   const record = { steps: [], notes: {} } as unknown as RunRecord;
   const ctx = { clock: { now: () => new Date(0) }, signal: AbortSignal.any([]), report() {} };
-  const state = { ctx, notes: record.notes } as unknown as Run;
+  const state = { ctx, notes: openNotes(record) } as unknown as Run;
   const recovery = { steps, preconditions } as unknown as Recovery;
   const journal = {
     record,

@@ -1,4 +1,5 @@
 import { afterEach, expect, jest, test } from '@jest/globals';
+import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
 import { describeOpenRun } from '../../../../src/core/restore/open-step.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import type { Run, Step } from '../../../../src/features/restore/contracts/recovery.ts';
@@ -25,7 +26,9 @@ test('a recovery records its open step, renews that while it acts, and names --d
     { id: 'fence', title: 'Stop it', action: 'person' },
   ] as unknown as Step[];
   const ctx = { clock: { now: () => new Date() }, signal: AbortSignal.any([]) };
-  await runRecordedSteps({ steps }, { ctx, notes: record.notes } as unknown as Run, journal, { timeoutSeconds: 0 });
+  await runRecordedSteps({ steps }, { ctx, notes: openNotes(record) } as unknown as Run, journal, {
+    timeoutSeconds: 0,
+  });
   await jest.advanceTimersByTimeAsync(3_600_000);
   expect(saved).toEqual(['data (1 of 2: Restore)', 'data (1 of 2: Restore)', 'fence (2 of 2: Stop it)']);
   record.state = 'stopped';

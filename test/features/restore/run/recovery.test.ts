@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
+import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
 import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
 import type { StepEvent } from '../../../../src/features/restore/loop/loop.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
@@ -262,7 +263,11 @@ describe('the wait for a ledger whose mediator is idle', () => {
     const node = { name: 'bank', protocol: canton, parts, sets: [], prepared } as unknown as RecoveredNode;
     world.staysOffline = !connects;
     world.start();
-    const run = { ctx: world.ctx, identity: undefined, notes: { ...notes, 'position bank/mediator': '0' } };
+    const run = {
+      ctx: world.ctx,
+      identity: undefined,
+      notes: openNotes({ notes: { ...notes, 'position bank/mediator': '0' } }),
+    };
     expect(await buildMovingSteps(node, [node])[0]?.check?.(run)).toMatchObject({ state });
   });
 });

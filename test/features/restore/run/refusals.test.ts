@@ -4,6 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
 import { NodeName } from '../../../../src/core/names.ts';
+import { createNotes, openNotes } from '../../../../src/core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { STACK_TAG } from '../../../../src/core/restore/rds.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
@@ -352,7 +353,8 @@ test.each<[Route, string, string, string, string, (notes: RunRecord['notes']) =>
 ])('%s: after %s, %s becomes %s if %s', async (route, last, id, outcome, _, happen) => {
   const { planFile, steps } = await planRoute(route);
   await killAfter(last, { planFile, done: steps.filter(({ action }) => action === 'person').map((step) => step.id) });
-  const notes = { ...(await listLastRuns(world.ctx))[0]?.run.notes };
+  const stored = { ...(await listLastRuns(world.ctx))[0]?.run.notes };
+  const notes = openNotes({ notes: stored });
   runner = world.ctx.childEnv['HOME'];
   const read = () => {
     const databaseAccess = createDatabaseAccess({ HOME: runner });
@@ -363,7 +365,7 @@ test.each<[Route, string, string, string, string, (notes: RunRecord['notes']) =>
     );
   };
   expect(await read()).toBe('done');
-  happen(notes);
+  happen(stored);
   expect(await read()).toBe(outcome);
 });
 
@@ -474,14 +476,16 @@ test.each<[string, string, object, () => Promise<string[]>]>([
   const { steps } = (await world.run({ dryRun: true })).recovery;
   Object.assign(world, { find: async () => ({ tags }) });
   listDeletableResources.mockImplementation(list);
-  expect(await readGuard(steps, 'retain-bank', { ctx: world.ctx, identity: undefined, notes: {} })).toMatchObject({
+  expect(
+    await readGuard(steps, 'retain-bank', { ctx: world.ctx, identity: undefined, notes: createNotes() }),
+  ).toMatchObject({
     state,
   });
 });
 
 const AWS = { account: '111111111111', region: 'eu-central-1' };
 const readNow = async (steps: readonly Step[], id: string, more = {}) =>
-  (await readGuard(steps, id, { ctx: { ...world.ctx, ...more }, identity: undefined, notes: {} })).state;
+  (await readGuard(steps, id, { ctx: { ...world.ctx, ...more }, identity: undefined, notes: createNotes() })).state;
 
 test.each<[Route, string]>([
   ['RDS', 'stack-bank'],

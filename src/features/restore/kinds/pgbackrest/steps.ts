@@ -1,4 +1,5 @@
 import { formatIsoSeconds } from '../../../../core/names.ts';
+import { MANUAL_SERVER_REASON } from '../../../../core/restore/notes/databases.ts';
 import { buildPgBackRestRestoreSteps } from '../../../../core/restore/server-steps.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
@@ -90,7 +91,7 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
         const why = needsApproval
           ? 'the config asks for a second person, and a restore by the log has no approval'
           : ((await explainByHand(server, run)) ?? (await prepareServer(server, run)));
-        if (why !== undefined) run.notes[getNoteKey(server)] = why;
+        if (why !== undefined) run.notes.set(MANUAL_SERVER_REASON, server.part.id, why);
       },
     },
     stop: {
@@ -176,18 +177,16 @@ export function buildLogEndSteps(server: Server): Step[] {
   ];
 }
 
-const getNoteKey = ({ part }: Server): string => `by-hand ${part.id}`;
-
 /** Why we leave the server alone. Undefined if we act on it. */
 async function explainByHand(server: Server, run: RunState): Promise<string | undefined> {
-  const key = getNoteKey(server);
+  const { id } = server.part;
   if (
-    run.notes[key] === undefined &&
+    !run.notes.has(MANUAL_SERVER_REASON, id) &&
     (await isPromoted(server, run)) &&
     !(await readFolderState(server, run)).isRestored
   )
-    run.notes[key] = 'a person has restored this server';
-  return run.notes[key];
+    run.notes.set(MANUAL_SERVER_REASON, id, 'a person has restored this server');
+  return run.notes.get(MANUAL_SERVER_REASON, id);
 }
 
 const checkStopped: Check = async (server, run) => {

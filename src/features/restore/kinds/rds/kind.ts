@@ -1,5 +1,6 @@
 import { getKindOfArtifact } from '../../../../core/kinds/kinds.ts';
 import { listSnapshotReferences, RDS } from '../../../../core/kinds/rds.ts';
+import { ENDPOINT_LINE } from '../../../../core/restore/notes/databases.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { readSnapshotReference } from '../../../../vault/sets/snapshot-reference.ts';
 import type { PlannedPart, Planning, RestoreKind } from '../../contracts/kind.ts';
@@ -36,7 +37,7 @@ export const rdsKind: RestoreKind = {
   data: rdsTarget,
   reportResult: (result, { notes }) => {
     for (const { component, endpoint } of result.kind === 'rds-restored' ? result.copies : [])
-      notes[`endpoint ${result.plan.node}/${component}`] = `${component}: ${endpoint.host}:${endpoint.port}`;
+      notes.set(ENDPOINT_LINE, `${result.plan.node}/${component}`, `${component}: ${endpoint.host}:${endpoint.port}`);
   },
   test: { of: RDS, open: openSnapshotTest },
 };

@@ -1,4 +1,5 @@
 import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
+import { ENDPOINT_LINE, RENAMING, RESTORED_AT } from '../../../../core/restore/notes/databases.ts';
 import { listRdsTargets, RESTORED_FROM_TAG, STACK_TAG } from '../../../../core/restore/rds.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { describeTarget } from '../../../../core/restore/targets.ts';
@@ -19,7 +20,6 @@ import { openRestoredDatabases, type RecoveredNode } from '../../deployment/node
 import { appendSignedBackupGuardEntry, warnOnFailure } from '../../records/entries.ts';
 import { requireStillDone } from '../../shared/conditions.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
-import { getRenamingNote } from '../../shared/step-ids.ts';
 import { findRdsComponent } from './choices.ts';
 import { waitForFirstBackups } from './first-backup.ts';
 import { swapRdsNames } from './names.ts';
@@ -80,7 +80,9 @@ function buildStepsOfNode(node: RecoveredNode, recovering: Recovering): KindStep
     ],
     requires: [requireOldUnused(node, beside)],
     check: async ({ notes }) =>
-      cannotTell(beside.flatMap(({ component }) => notes[`endpoint ${node.name}/${component}`] ?? []).join(', ')),
+      cannotTell(
+        beside.flatMap(({ component }) => notes.get(ENDPOINT_LINE, `${node.name}/${component}`) ?? []).join(', '),
+      ),
   };
   const isDeployed = ctx?.config.aws !== undefined;
   const edit =
@@ -155,11 +157,11 @@ export async function checkRdsUnused(run: RunState, node: RecoveredNode): Promis
   const { config, control } = node;
   const renamed = listTargets(node).filter(([, { replaces }]) => replaces !== undefined);
   // After the restore, `requireOldUnused` watches the databases that keep their names.
-  const writers = await listOldWriters(run, node, 'restoredAt' in run.notes ? renamed : listTargets(node));
+  const writers = await listOldWriters(run, node, run.notes.has(RESTORED_AT) ? renamed : listTargets(node));
   if (typeof writers !== 'string' && writers.length > 0)
     return notDone(`its databases in RDS are in use by ${writers.map(({ text }) => text).join(', ')}`);
   // The workflow yields in the middle of the renames, when no database answers under the name.
-  const isRenaming = run.ctx.invocation !== undefined && getRenamingNote(node.name) in run.notes;
+  const isRenaming = run.ctx.invocation !== undefined && run.notes.has(RENAMING, node.name);
   if (control !== undefined || config === undefined || isRenaming) return DONE;
   // A node that waits for its lost database shows no sign, and connects as soon as the restored one has the name.
   const areRunning = await mapConcurrent(renamed, ([component]) =>
@@ -225,9 +227,9 @@ function buildRenameSteps(node: RecoveredNode, restored: readonly Restored[], { 
     alwaysActs: true,
     requires: down,
     action: async ({ ctx, notes }) => {
-      notes[getRenamingNote(node.name)] = 'yes';
+      notes.set(RENAMING, node.name, true);
       await renameDatabases(ctx, node, restored, source.options?.classes);
-      Reflect.deleteProperty(notes, getRenamingNote(node.name));
+      notes.delete(RENAMING, node.name);
     },
     check: async () => {
       const [open] = await listNotRenamed(restored);

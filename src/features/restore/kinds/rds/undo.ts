@@ -4,6 +4,7 @@ import {
   NO_NEIGHBORS_TITLE,
   OTHER_DATABASES,
 } from '../../../../core/restore/neighbors.ts';
+import { createNotes } from '../../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import type { RestoreEntry } from '../../../../core/restore/restore-log.ts';
@@ -83,7 +84,7 @@ async function assertNoNeighbors({ ctx, plan, prepared }: SetJob): Promise<void>
   const remedy = `To keep their data, first move them to another server. To take them back too, stop whatever uses them, and add --accept ${OTHER_DATABASES}.`;
 
   for (const { name, queryNeighbors } of listUndoneServers(plan, { node: prepared.node })) {
-    const { names = [], unknown } = (await queryNeighbors({ ctx, notes: {} })) ?? {};
+    const { names = [], unknown } = (await queryNeighbors({ ctx, notes: createNotes() })) ?? {};
     if (names.length > 0)
       throw new ConditionFailed({ title: NO_NEIGHBORS_TITLE, remedy }, describeNeighbors(name, names));
     if (unknown !== undefined)

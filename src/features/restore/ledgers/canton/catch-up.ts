@@ -1,6 +1,12 @@
 import { queryWithFallback } from '../../../../core/errors.ts';
+import { RESTORED_AT } from '../../../../core/restore/notes/databases.ts';
+import {
+  CATCH_UP_CHANGED_AT_MS,
+  CATCH_UP_PROGRESS,
+  RESTARTED_WHEN_IDLE,
+} from '../../../../core/restore/notes/ledgers.ts';
+import { COMMANDS_STATE } from '../../../../core/restore/notes/loop.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
-import { getCommandsState } from '../../../../core/restore/step-states.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { checkAppsDown } from '../../deployment/control.ts';
@@ -11,7 +17,7 @@ import { isWaitPending, type WaitState } from '../../survey/waits.ts';
 /** Apps could submit duplicates until the participant has caught up. Splice's cannot wait, because it connects the participant. */
 export function buildCatchUpSteps(node: RecoveredNode, { createdAt }: Pick<RestorePlan, 'createdAt'>): Step[] {
   if (!node.parts.some(({ role }) => role === 'participant')) return [];
-  const getStopTime = ({ notes }: RunState) => Date.parse(notes['restoredAt'] ?? createdAt);
+  const getStopTime = ({ notes }: RunState) => notes.get(RESTORED_AT)?.getTime() ?? Date.parse(createdAt);
   const check = async (run: RunState) => {
     const waits = await readWaits(run, node, getStopTime(run));
     if (waits.length === 0) return cannotTell('its database cannot be reached');
@@ -54,25 +60,28 @@ const QUIET_MS = 10_000;
 /** A participant asks for the time whenever it connects. Its apps are still stopped, so one restart loses nothing. */
 function requireLateEvent(node: RecoveredNode, getStopTime: (run: RunState) => number): RunCondition {
   const { name } = node;
-  const seen = `events ${name}`;
-  const seenAt = `events seen ${name}`;
-  const restarted = `idle ${name}`;
   const restoredBy = [`stop-${name}`, `start-nodes-${name}`];
   const read = async (run: RunState) => {
     const { ctx, notes, done = [] } = run;
     // What a person has stopped or started is theirs to restart.
-    if (restarted in notes || restoredBy.some((id) => done.includes(id))) return DONE;
-    if (getCommandsState(notes, `start-nodes-${name}`) === 'not-run') return DONE;
+    if (notes.has(RESTARTED_WHEN_IDLE, name) || restoredBy.some((id) => done.includes(id))) return DONE;
+    if (!notes.has(COMMANDS_STATE, `start-nodes-${name}`)) return DONE;
+
     const since = getStopTime(run);
     const { answer: waits } = await queryWithFallback(() => readWaits(run, node, since), []);
     const now = ctx.clock.now().getTime();
-    if (notes[seen] !== formatProgress(waits))
-      Object.assign(notes, { [seen]: formatProgress(waits), [seenAt]: String(now) });
+    if (notes.get(CATCH_UP_PROGRESS, name) !== formatProgress(waits)) {
+      notes.set(CATCH_UP_PROGRESS, name, formatProgress(waits));
+      notes.set(CATCH_UP_CHANGED_AT_MS, name, now);
+    }
+
     const open = waits.flatMap(({ progress }) => progress.filter(({ isOver }) => !isOver));
     const hasConnected = open.length > 0 && open.every(({ reached }) => reached / 1000n > since);
-    const quietSince = Math.max(Number(notes[seenAt]), ...open.map(({ needed }) => Number(needed / 1000n)));
+    const changedAt = notes.get(CATCH_UP_CHANGED_AT_MS, name) ?? Number.NaN;
+    const quietSince = Math.max(changedAt, ...open.map(({ needed }) => Number(needed / 1000n)));
     if (!hasConnected || now < quietSince + QUIET_MS) return DONE;
-    notes[restarted] = 'yes';
+
+    notes.set(RESTARTED_WHEN_IDLE, name, true);
     return notDone('the ledger is idle, and a restart gives it one');
   };
   return {

@@ -1,5 +1,6 @@
 import { queryWithFallback } from '../../../../core/errors.ts';
-import { noteUnchecked } from '../../../../core/restore/outcome.ts';
+import { APP_ANSWERED, READINESS_ATTEMPTS, READINESS_PROBLEM } from '../../../../core/restore/notes/ledgers.ts';
+import { UNMADE_CHECK } from '../../../../core/restore/notes/run.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { describeReadinessProblem, isAnswered, readAppStatus } from '../../../../protocols/splice/app-status.ts';
 import type { SpliceNode } from '../../../../protocols/splice/schema.ts';
@@ -13,9 +14,6 @@ import { openRestoredDatabases, type RecoveredNode } from '../../deployment/node
 
 const getAppUrl = ({ config }: RecoveredNode): string | undefined => (config as SpliceNode | undefined)?.identities.url;
 
-/** Why the readiness of the node's app is not known. Empty after a check that has passed. */
-const getUncheckedNote = ({ name }: RecoveredNode): string => `readiness unchecked ${name}`;
-
 /** An app that fails to start keeps its database connections, so only its readiness shows that its wallets work. */
 export const buildReadinessStep = (node: RecoveredNode, checksOnly: boolean): Step => ({
   id: `ready-${node.name}`,
@@ -27,9 +25,9 @@ export const buildReadinessStep = (node: RecoveredNode, checksOnly: boolean): St
   check: async (run) => {
     const seen = await checkReadiness(run, node);
     if (checksOnly) return seen;
-    run.notes[getUncheckedNote(node)] = seen.state === 'unknown' ? (seen.detail ?? '') : '';
+    run.notes.set(READINESS_PROBLEM, node.name, seen.state === 'unknown' ? (seen.detail ?? '') : '');
     const unchecked = seen.state === 'unknown' ? `Make sure that the app of ${node.name} is ready` : '';
-    noteUnchecked(run.notes, `ready-${node.name}`, unchecked);
+    run.notes.set(UNMADE_CHECK, `ready-${node.name}`, unchecked);
     if (seen.state !== 'unknown') return seen;
     // `progress` keeps a short time limit from ending the run during these attempts.
     const attempt = countAttempt(run, node);
@@ -45,14 +43,14 @@ const isSpliceApp = ({ name }: Service): boolean => /[ /](validator|sv)(-app)?( 
 async function checkReadiness({ ctx, notes }: RunState, node: RecoveredNode): Promise<StepCheck> {
   const probe = node.config && findAppProbe(ctx, node.config);
   const status = await readAppStatus(getAppUrl(node), { ...createHttpCalls(ctx.signal), probe });
-  const answeredNote = `app of ${node.name} answered ${getRunnerId(ctx.childEnv)}`;
-  if (isAnswered(status)) notes[answeredNote] = 'yes';
+  const runner = getRunnerId(ctx.childEnv);
+  if (isAnswered(status)) notes.set(APP_ANSWERED, node.name, runner, true);
   if (status.readiness === 'not-ready') return notDone(status.detail);
   const health = await checkServicesHealthy(ctx, node.name, isSpliceApp);
   if (health !== undefined) return health;
   if (status.readiness === 'ready') return DONE;
   // Between its attempts to start, a crashing app refuses connections.
-  if (answeredNote in notes) return notDone(`the app has stopped answering: ${status.detail}`);
+  if (notes.has(APP_ANSWERED, node.name, runner)) return notDone(`the app has stopped answering: ${status.detail}`);
   return cannotTell(describeReadinessProblem(node.name, status));
 }
 
@@ -62,15 +60,15 @@ const GRACE = { attempts: 8, milliseconds: 10_000 };
 /** Returns the number of this attempt to reach the app, or undefined if no further one is worthwhile. */
 function countAttempt({ ctx, notes }: RunState, node: RecoveredNode): number | undefined {
   if (getAppUrl(node) === undefined) return undefined;
-  const note = `readiness attempts ${node.name}`;
+
   const now = ctx.clock.now().getTime();
-  const [earlier = 0, since = now] = notes[note]?.split(' ').map(Number) ?? [];
-  notes[note] = `${earlier + 1} ${since}`;
-  return earlier < GRACE.attempts && now - since < GRACE.milliseconds ? earlier + 1 : undefined;
+  const { count = 0, since = now } = notes.get(READINESS_ATTEMPTS, node.name) ?? {};
+  notes.set(READINESS_ATTEMPTS, node.name, { count: count + 1, since });
+  return count < GRACE.attempts && now - since < GRACE.milliseconds ? count + 1 : undefined;
 }
 
 export function listUncheckedReadiness({ notes }: RunState, node: RecoveredNode): string[] {
-  const problem = notes[getUncheckedNote(node)];
+  const problem = notes.get(READINESS_PROBLEM, node.name);
   return problem ? [`Make sure that a wallet shows its balance, because ${problem}.`] : [];
 }
 

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { formatNodeId } from '../../../../core/chain/identity.ts';
+import { SEEN_KEY_FILE } from '../../../../core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { fetchNodeId, fetchValidatorTest } from '../../../../protocols/ethereum/nodes/node-id.ts';
 import type { RunState } from '../../contracts/recovery.ts';
@@ -23,8 +24,8 @@ export async function checkKeyKept(job: Job, { notes }: RunState): Promise<StepC
   const seen = await checkKeyInPlace(job);
   const path = job.identity?.keyPath;
   if (path === undefined || seen.state === 'not-done') return seen;
-  if (existsSync(path)) notes['key file'] = path;
-  else if (notes['key file'] === path)
+  if (existsSync(path)) notes.set(SEEN_KEY_FILE, path);
+  else if (notes.get(SEEN_KEY_FILE) === path)
     return cannotTell(`${path} was deleted. Put it back, unless the node’s options name another place`);
   return seen;
 }

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { CLOSING_ASKED, WALLET_FIRST_BLOCK } from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../../core/restore/steps.ts';
 import { readOptions } from '../../../../protocols/lightning/options.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
@@ -30,7 +31,7 @@ const requireNoOldDatabase = (target: LightningTarget): RunCondition => ({
   id: 'no-old-database',
   title: 'lightningd starts on a new database',
   read: async (run) =>
-    run.notes['closing'] === undefined &&
+    !run.notes.has(CLOSING_ASKED) &&
     !(await isNodeRunning(target.folder)) &&
     (await hasDatabase(run, target)) &&
     findProcessUsing(getDatabasePath(await readConfig(run, target))) === undefined
@@ -43,7 +44,7 @@ const requireNoOldWallet = (target: LightningTarget): RunCondition => ({
   id: 'no-old-wallet',
   title: 'the config does not lead to the old database',
   read: async (run) =>
-    !('closing' in run.notes) && (await namesOldWallet(run, target))
+    !run.notes.has(CLOSING_ASKED) && (await namesOldWallet(run, target))
       ? notDone('its `wallet=` names a copy, or a database in PostgreSQL that may have old channels')
       : DONE,
   remedy: 'Remove `wallet=` from the config of lightningd, and run this again.',
@@ -76,7 +77,7 @@ export const requireNoOldChannels = (target: LightningTarget): RunCondition => (
     const ids = channels.flatMap(({ short_channel_id: id }) => id ?? []).filter((id) => id !== RECOVERED_CHANNEL);
     if (ids.length === 0) return DONE;
     const text = `it has a state of ${ids.join(', ')}, and an old one can cost a channel’s funds`;
-    return 'closing' in run.notes ? cannotTell(`${text}. Stop it, unless that was opened since`) : notDone(text);
+    return run.notes.has(CLOSING_ASKED) ? cannotTell(`${text}. Stop it, unless that was opened since`) : notDone(text);
   },
   remedy: 'Stop lightningd at once. Move the database away with its journal, keep it, and run this again.',
 });
@@ -97,7 +98,7 @@ export const listClosingConditions = (target: LightningTarget): RunCondition[] =
     id: 'channels-known',
     title: 'the node knows the channels to close',
     read: async (run) =>
-      'closing' in run.notes && (isDatabaseExternal(target) || (await hasDatabase(run, target)))
+      run.notes.has(CLOSING_ASKED) && (isDatabaseExternal(target) || (await hasDatabase(run, target)))
         ? DONE
         : notDone('its database was lost again'),
     remedy: LOST_AGAIN_REMEDY,
@@ -145,7 +146,7 @@ export const buildClosingSteps = (target: LightningTarget, start: Step): Step[] 
     action: async (run) => {
       await openRpc(run, target)('emergencyrecover', {}, z.unknown());
       await forgetReplica(target);
-      run.notes['closing'] = 'asked';
+      run.notes.set(CLOSING_ASKED, true);
     },
     requires: [
       requireFiles(target),
@@ -168,12 +169,12 @@ export const buildClosingSteps = (target: LightningTarget, start: Step): Step[] 
     ],
     check: async (run) => {
       const rpc = openRpc(run, target);
-      const { firstBlock } = run.notes;
-      const needed = Math.max(1, Number(firstBlock ?? Number.POSITIVE_INFINITY) - 1);
+      const firstBlock = run.notes.get(WALLET_FIRST_BLOCK);
+      const needed = Math.max(1, (firstBlock ?? Number.POSITIVE_INFINITY) - 1);
       const from = -Number((await readOptions(rpc)).find(({ name }) => name === 'rescan')?.value);
       return from > 0 && from <= needed
         ? DONE
-        : notDone(`it was not started with --rescan=-${firstBlock ? needed : 'HEIGHT'}`);
+        : notDone(`it was not started with --rescan=-${firstBlock === undefined ? 'HEIGHT' : needed}`);
     },
   },
   {

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { FILES_FOR_CLOSING, REPLICA_LEASE } from '../../../../core/restore/notes/ledgers.ts';
 import { DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { NodeInfo } from '../../../../protocols/lightning/captures.ts';
 import { PLUGIN_FILE, readChannelsCopy, UNREAD_REPLICA } from '../../../../protocols/lightning/options.ts';
@@ -38,7 +39,7 @@ export const requireFiles = (target: LightningTarget): RunCondition => ({
     if (secret.kind === 'wrong') return notDone(secret.why);
     if (!isClosing && 'settings.replica' in manifest.facts && !existsSync(join(folder, SETTINGS_FILE)))
       return notDone(`${SETTINGS_FILE} is missing`);
-    return run.notes['files for closing'] === String(isClosing) || (await isNodeRunning(folder))
+    return run.notes.get(FILES_FOR_CLOSING) === isClosing || (await isNodeRunning(folder))
       ? DONE
       : notDone('its command line was not written for this route');
   },
@@ -74,8 +75,10 @@ export const requireDatabase = (target: LightningTarget): RunCondition => ({
   title: 'the restored database is in place',
   read: async (run) => {
     if (!(await hasDatabase(run, target))) return notDone('there is no database');
+    const { lease } = await readSettings(target.folder);
     // A run of 0.3.0 has no such note, and may have taken no lease.
-    const isLockedOut = (await readSettings(target.folder)).lease >= Number(run.notes['lease']);
+    const taken = run.notes.get(REPLICA_LEASE);
+    const isLockedOut = taken !== undefined && lease >= taken;
     return isLockedOut ? DONE : notDone('the old node may not be locked out');
   },
   remedy: LOST_AGAIN_REMEDY,

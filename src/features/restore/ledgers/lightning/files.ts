@@ -4,6 +4,14 @@ import { basename, join, resolve } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { buffer } from 'node:stream/consumers';
 import { defineError, getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
+import {
+  CLOSING_ASKED,
+  FILES_FOR_CLOSING,
+  LIGHTNINGD_ARGS,
+  REPLICA_LEASE,
+  SPOOLS_FOLDER,
+  WALLET_FIRST_BLOCK,
+} from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
@@ -67,7 +75,7 @@ export async function restoreFiles(run: Run, target: LightningTarget): Promise<v
   await setAside(run, await confirmFreshFiles(run, target), SIDE_FILE_SUFFIXES);
   if (run.root === undefined && !(await hasDatabase(run, target))) await replaceCertificates(run, target, files);
   await writeMissingFiles(run, target.folder, { hsm_secret: await readSecretWithEvidence(run, target) });
-  run.notes['files for closing'] = String(target.isClosing);
+  run.notes.set(FILES_FOR_CLOSING, target.isClosing);
 }
 
 /** Records that the decryption key has opened the backup. A restore test keeps its own record. */
@@ -159,11 +167,9 @@ export async function restoreSettings(run: RunState, target: LightningTarget): P
     await rm(join(folder, START_SCRIPT), { force: true });
     await writeMissingFiles(run, folder, { [START_SCRIPT]: `exec ${command} "$@"\n` });
   }
-  Object.assign(run.notes, {
-    args: listFolderArgs(folder, kept).join('\n'),
-    ...(spools !== undefined && { spools }),
-    ...(firstBlock !== undefined && { firstBlock: String(firstBlock) }),
-  });
+  run.notes.set(LIGHTNINGD_ARGS, listFolderArgs(folder, kept));
+  if (spools !== undefined) run.notes.set(SPOOLS_FOLDER, spools);
+  if (firstBlock !== undefined) run.notes.set(WALLET_FIRST_BLOCK, firstBlock);
   return files;
 }
 
@@ -196,7 +202,7 @@ export async function fetchDatabase(run: RunState, target: LightningTarget): Pro
   const lease = (await hasDatabase(run, target))
     ? await adoptDatabase(run, target)
     : await downloadDatabase(run, target);
-  run.notes['lease'] = String(lease);
+  run.notes.set(REPLICA_LEASE, lease);
   await assertStartIsGuarded(run.ctx, getArgs(run, target));
 }
 
@@ -228,7 +234,7 @@ async function downloadDatabase(run: RunState, target: LightningTarget): Promise
     if (!(await hasDatabase(run, target))) await setAside(run, [database], SIDE_FILE_SUFFIXES);
   };
   await makeRoom();
-  const spool = notes['spools'];
+  const spool = notes.get(SPOOLS_FOLDER);
   const result = await restoreDatabase(ctx, {
     args,
     makeRoom,
@@ -280,7 +286,7 @@ export async function prepareClosing(run: RunState, target: LightningTarget): Pr
       'Move it to another folder, keep it, and run this again.',
     );
   await setPluginLine(config, 'off');
-  Reflect.deleteProperty(run.notes, 'closing');
+  run.notes.delete(CLOSING_ASKED);
 }
 
 /** Only a person can know that a replica which does not answer will not come back. */

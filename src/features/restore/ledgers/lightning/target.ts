@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
+import { LIGHTNINGD_ARGS } from '../../../../core/restore/notes/ledgers.ts';
 import { createLightningRpc, type LightningRpc } from '../../../../protocols/lightning/rpc.ts';
 import { StoredSettings } from '../../../../protocols/lightning/settings.ts';
 import {
@@ -24,8 +25,9 @@ export const getNodeId = ({ manifest }: LightningTarget): string | undefined => 
 export const isDatabaseExternal = ({ manifest }: LightningTarget): boolean =>
   manifest.facts['settings.database'] === 'external';
 
-export const getArgs = ({ notes }: RunState, { folder }: LightningTarget): string[] =>
-  notes['args']?.split('\n') ?? listFolderArgs(folder, []);
+export const getArgs = ({ notes }: RunState, { folder }: LightningTarget): string[] => [
+  ...(notes.get(LIGHTNINGD_ARGS) ?? listFolderArgs(folder, [])),
+];
 
 export const readConfig = (run: RunState, target: LightningTarget): Promise<LightningdConfig> =>
   loadLightningdConfig(run.ctx, getArgs(run, target), run.root);

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { getErrorMessage } from '../../../../core/errors.ts';
+import { NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import type { OldNode } from '../../../../core/restore/takeover.ts';
 import type { Vault } from '../../../../core/vault.ts';
@@ -14,7 +15,7 @@ import { checkDeploymentDown } from '../../deployment/control.ts';
 import { inspectOldNode } from '../../kinds/node/running-node.ts';
 import { OldNodeActive } from '../../shared/errors.ts';
 import { loadSetOfPlan } from '../../shared/planned-set.ts';
-import { checkFolderPrepared, NEW_WALLET_NOTE } from './folder.ts';
+import { checkFolderPrepared } from './folder.ts';
 import type { NewNode } from './node.ts';
 
 /** A node that has stopped may have fallen behind, so it goes through these again. */
@@ -68,7 +69,7 @@ export const requireKeys = (node: NewNode, importStep: string): RunCondition => 
   id: 'own-keys',
   title: `${node.set.plan.node} has the keys of the backup`,
   read: async (run) => {
-    if (NEW_WALLET_NOTE in run.notes) return notDone('its wallet is new');
+    if (run.notes.has(NEW_WALLET)) return notDone('its wallet is new');
     const listed = await listWalletAddresses(await node.openRpc(run));
     const missing = (await node.readKeys(run)).keys.find(({ address }) => listed.get(address)?.ismine !== true);
     return missing === undefined ? DONE : notDone(`its wallet lacks that of ${missing.address}`);

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { isListening } from '../../../../io/http/is-listening.ts';
 import { rewriteFile } from '../../../../io/system/replace-file.ts';
@@ -21,9 +22,6 @@ import { type NodeFiles, readNodeFiles } from '../../../../protocols/shared/node
 import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
 import { unpackSecretFolder } from '../../shared/secret-files.ts';
 import { hasPart, openPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
-
-/** Set until the import. A new wallet may have the only key already, but not the subscriptions. */
-export const NEW_WALLET_NOTE = 'new wallet';
 
 interface FolderJob {
   /** For the config's login and port. A restore test has neither. */
@@ -81,7 +79,7 @@ export async function prepareFolder(run: RunState, folder: string, { live, set, 
     runtime: { handshakelocal: identity = '' },
   } = keys;
   const isNew = () => !existsSync(join(folder, 'wallet.dat'));
-  if (isNew()) run.notes[NEW_WALLET_NOTE] = 'yes';
+  if (isNew()) run.notes.set(NEW_WALLET, true);
   if (isNew() && live !== undefined) await setEarlyStartAside(run, folder, files, hasPart(set, 'state'));
   if (!isNew()) run.ctx.report({ type: 'warning', message: `${folder} has a wallet, so it keeps its data` });
   else if (hasPart(set, 'state')) await unpackSecretFolder(folder, await openPart(run, set, 'state'), run.ctx);

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { MINING_RESUMED_AT, MINING_RESUMED_HEIGHT } from '../../../../core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { readTip } from '../../../../protocols/multichain/chain.ts';
 import { type KeysDocument, parseKeysDocument } from '../../../../protocols/multichain/document.ts';
@@ -53,9 +54,10 @@ export function openNode(set: PlannedSet, folder: string | undefined) {
     if (alive.state !== 'done') return alive;
     const rpc = await openRpc(run);
     const { lastBlock, parameters } = await readKeys(run);
-    const { height = lastBlock.height, resumedAt = '' } = run.notes;
-    if ((await readTip(rpc)).height > Number(height)) return DONE;
-    const seconds = (run.ctx.clock.now().getTime() - Date.parse(resumedAt)) / 1000;
+    const height = run.notes.get(MINING_RESUMED_HEIGHT) ?? lastBlock.height;
+    const resumedAt = run.notes.get(MINING_RESUMED_AT)?.getTime() ?? Number.NaN;
+    if ((await readTip(rpc)).height > height) return DONE;
+    const seconds = (run.ctx.clock.now().getTime() - resumedAt) / 1000;
     const mayBeIdle =
       Number(parameters['mine-empty-rounds']) >= 0 &&
       seconds > IDLE_AFTER_BLOCKS * Number(parameters['target-block-time']);

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { MINING_RESUMED_AT, MINING_RESUMED_HEIGHT, NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { readTip } from '../../../../protocols/multichain/chain.ts';
@@ -20,7 +21,7 @@ import {
   requireOnlyMaster,
   requirePrepared,
 } from './conditions.ts';
-import { buildMakeRoomStep, NEW_WALLET_NOTE, prepareFolder, releaseFolder } from './folder.ts';
+import { buildMakeRoomStep, prepareFolder, releaseFolder } from './folder.ts';
 import { type NewNode, openNode } from './node.ts';
 
 const GIVE_UP_LATE_BLOCKS = byHand(
@@ -56,7 +57,7 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
     check: async (run) => {
       if (await node.isRunning(run)) return DONE;
       const { seeds = [] } = await node.readKeys(run);
-      if (folder !== undefined && NEW_WALLET_NOTE in run.notes && !existsSync(folder))
+      if (folder !== undefined && run.notes.has(NEW_WALLET) && !existsSync(folder))
         return notDone(
           'multichaind has deleted its folder, as it does if its peer is down. Start a peer, and run this again',
         );
@@ -98,10 +99,8 @@ export const buildMultiChainSteps: WalletRecovery = (source, set, { name, prepar
       requires: [alive, keys, requireLongestChain(node), onlyMaster],
       action: async (run) => {
         const rpc = await node.openRpc(run);
-        Object.assign(run.notes, {
-          height: String((await readTip(rpc)).height),
-          resumedAt: run.ctx.clock.now().toISOString(),
-        });
+        run.notes.set(MINING_RESUMED_HEIGHT, (await readTip(rpc)).height);
+        run.notes.set(MINING_RESUMED_AT, run.ctx.clock.now());
         if (folder !== undefined) await releaseFolder(folder);
         // It may be another node's standby.
         if ((await node.readKeys(run)).node['miningpaused'] !== true) return rpc.callOnce('resume', ['mining']);
@@ -178,7 +177,7 @@ function wrapImport(node: NewNode, { action, ...step }: Step): Step {
       // A replica would mine with the first key, before the conditions of mining are read.
       await (await node.openRpc(run)).callOnce('pause', ['mining']);
       const applied = await run.apply(...args);
-      Reflect.deleteProperty(run.notes, NEW_WALLET_NOTE);
+      run.notes.delete(NEW_WALLET);
       const { balances, offChain } = (applied.kind === 'node-restored' && applied.components[0]?.result) || {};
       if (balances !== undefined) run.ctx.report({ type: 'progress', message: `Balances: ${balances}` });
       if (offChain !== undefined) run.ctx.report({ type: 'warning', message: `off-chain ${offChain}` });

@@ -3,6 +3,8 @@ import { getRecoveryMachineName } from '../../../../core/aws/deployed-names.ts';
 import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '../../../../core/aws/executions.ts';
 import { type ErrorKind, queryWithFallback } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
+import { openNotes } from '../../../../core/restore/notes/notes.ts';
+import { OPEN_STEP_LINE } from '../../../../core/restore/notes/run.ts';
 import { buildWorkflowInput, type WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -71,7 +73,8 @@ async function followExecution(ctx: Context, executions: Executions, arn: string
       if (execution !== undefined && execution.status !== 'running')
         return toResult(arn, execution.status, tryParseJson(execution.error?.cause) ?? execution.output);
       const { answer: runs } = await queryWithFallback(() => listLastRuns(ctx), []);
-      const step = runs.find(({ run }) => run.holder === arn)?.run.notes['open step'] ?? shown;
+      const held = runs.find(({ run }) => run.holder === arn);
+      const step = (held && openNotes(held.run).get(OPEN_STEP_LINE)) ?? shown;
       if (step !== shown) ctx.report({ type: 'progress', message: `  → ${step}` });
       shown = step;
       await pause(seconds, ctx.signal);

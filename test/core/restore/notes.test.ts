@@ -1,0 +1,218 @@
+import { readdirSync } from 'node:fs';
+import { describe, expect, test } from '@jest/globals';
+import { readCheckpoint } from '../../../src/core/restore/checkpoint.ts';
+import * as databases from '../../../src/core/restore/notes/databases.ts';
+import type { Note } from '../../../src/core/restore/notes/define.ts';
+import * as ledgers from '../../../src/core/restore/notes/ledgers.ts';
+import * as loop from '../../../src/core/restore/notes/loop.ts';
+import { openNotes, type RunNotes } from '../../../src/core/restore/notes/notes.ts';
+import * as run from '../../../src/core/restore/notes/run.ts';
+
+interface Row {
+  readonly note: unknown;
+  readonly key: string;
+  readonly text: string;
+  readonly value: unknown;
+  readonly read: (notes: RunNotes) => unknown;
+  readonly write: (notes: RunNotes) => void;
+}
+
+const pin = <Value, Subject extends readonly string[]>(
+  key: string,
+  text: string,
+  note: Note<Value, Subject>,
+  value: NoInfer<Value>,
+  ...subject: NoInfer<Subject>
+): Row => ({
+  note,
+  key,
+  text,
+  value,
+  read: (notes) => notes.get<Value, Subject>(note, ...subject),
+  write: (notes) => notes.set<Value, Subject>(note, ...subject, value),
+});
+
+const AT = '2026-12-30T12:00:00.000Z';
+const at = new Date(AT);
+
+/** As 0.9.0 stores them. Runs in flight depend on these keys and texts, so never change a row. */
+const RELEASED: readonly Row[] = [
+  pin('choice', '{"use":[]}', run.REQUESTED_CHOICE, '{"use":[]}'),
+  pin('undoes', 'ab12', run.UNDONE_PLAN, 'ab12'),
+  pin('tolerance', '60', run.TOLERANCE_SECONDS, 60),
+  pin('set aside: db has PAR::new', 'yes', run.SET_ASIDE_ALLOWED, true, 'db has PAR::new'),
+  pin('readable by 0a1b', 'one,two', run.READABLE_DATABASES, ['one', 'two'], '0a1b'),
+  pin('steps', '[["stop","Stop it"]]', run.ALL_STEPS, [{ id: 'stop', title: 'Stop it' }]),
+  pin('open step', 'stop (2 of 7: Stop it (all))', run.OPEN_STEP, {
+    id: 'stop',
+    title: 'Stop it (all)',
+    place: { number: 2, of: 7 },
+  }),
+  pin('open step', 'stop (Stop it)', run.OPEN_STEP, { id: 'stop', title: 'Stop it' }),
+  pin('open step', 'stop (2 of 7: Stop it)', run.OPEN_STEP_LINE, 'stop (2 of 7: Stop it)'),
+  pin('open step done', 'stop', run.STEP_TO_CONFIRM, 'stop'),
+  pin('unchecked ready-bank', 'Make sure', run.UNMADE_CHECK, 'Make sure', 'ready-bank'),
+  pin('unchecked ready-bank', '', run.UNMADE_CHECK, '', 'ready-bank'),
+  pin('lost bank/app', 'two commits', run.KNOWN_LOSS, 'two commits', 'bank/app'),
+  pin('outcome', '{"outcome":"confirmed","unchecked":[{"id":"a","title":"A"}],"lost":["b"]}', run.FINAL_OUTCOME, {
+    outcome: 'confirmed',
+    unchecked: [{ id: 'a', title: 'A' }],
+    lost: ['b'],
+  }),
+
+  pin('ran start-bank', 'yes', loop.COMMANDS_STATE, 'started', 'start-bank'),
+  pin('ran start-bank', 'failed', loop.COMMANDS_STATE, 'failed', 'start-bank'),
+  pin('redo stop-bank', 'yes', loop.DUE_AGAIN, true, 'stop-bank'),
+  pin('confirmed down-bank', '0123', loop.ANSWERED_DOUBT, '0123', 'down-bank'),
+  pin('confirmed down-bank', '', loop.ANSWERED_DOUBT, '', 'down-bank'),
+  pin(
+    'checkpoint',
+    '{"action":{"attempts":1,"hasSucceeded":false},"ended":["a"],"isPlanWider":false,"lasting":["c"],"recent":["b"],"restored":["d"],"step":{"deadline f":"9"},"unconfirmed":["e"]}',
+    loop.LOOP_CHECKPOINT,
+    {
+      ended: ['a'],
+      recent: ['b'],
+      lasting: ['c'],
+      restored: ['d'],
+      unconfirmed: ['e'],
+      action: { attempts: 1, hasSucceeded: false },
+      step: { 'deadline f': '9', 'deadline g': undefined },
+      isPlanWider: false,
+    },
+  ),
+
+  pin(
+    'lacks bank/3',
+    '{"app":{"keys":["k"],"packages":[],"keyChanges":1,"isComplete":true}}',
+    databases.CHANGES_SINCE_BACKUP,
+    { app: { keys: ['k'], packages: [], keyChanges: 1, isComplete: true } },
+    'bank/3',
+  ),
+  pin('by-hand bank/app', 'no permission', databases.MANUAL_SERVER_REASON, 'no permission', 'bank/app'),
+  pin('seen databases db', '["a","b"]', databases.SEEN_NEIGHBORS, ['a', 'b'], 'db'),
+  pin('accepted databases db', '["a"]', databases.ACCEPTED_NEIGHBORS, ['a'], 'db'),
+  pin('restored databases db', '[]', databases.RESTORED_NEIGHBORS, [], 'db'),
+  pin('stopped bank', '1798632000000', databases.STOPPED_AT_MS, 1_798_632_000_000, 'bank'),
+  pin(
+    'writes bank/app',
+    '{"position":"1,2","rows":3,"eventAt":4}',
+    databases.WRITE_MARK,
+    { position: '1,2', rows: 3, eventAt: 4 },
+    'bank/app',
+  ),
+  pin('last commits logged', 'yes', databases.LAST_COMMITS_LOGGED, true),
+  pin('points chosen', 'bank/app,sync/mediator', databases.POINTS_CHOSEN, ['bank/app', 'sync/mediator']),
+  pin('points', 'bank/app,sync/mediator', databases.POINTS_REVIEWED, ['bank/app', 'sync/mediator']),
+  pin('survivors', 'bank/app,sync/mediator', databases.SURVIVORS_REVIEWED, ['bank/app', 'sync/mediator']),
+  pin('restore-bank-3', 'restored', databases.RESTORE_STATUS, 'restored', 'bank-3'),
+  pin('restore-bank-3', 'incomplete', databases.RESTORE_STATUS, 'incomplete', 'bank-3'),
+  pin('restore-bank-3-log', 'unchecked', databases.RESTORE_STATUS, 'unchecked', 'bank-3-log'),
+  pin('proven bank/3', 'yes', databases.PROVEN_BACKUP, true, 'bank/3'),
+  pin('endpoint bank/app', 'app: db.test:5432', databases.ENDPOINT_LINE, 'app: db.test:5432', 'bank/app'),
+  pin('restored again', '2', databases.RESTORE_REPEATS, 2),
+  pin('unused copy db-3', 'yes', databases.UNUSED_COPY, true, 'db-3'),
+  pin('renaming bank', 'yes', databases.RENAMING, true, 'bank'),
+  pin('old databases read after the switch', 'yes', databases.READ_AFTER_SWITCH, true),
+  pin('uncompared', '0', databases.UNCOMPARED_COUNT, 0),
+  pin('restoredAt', AT, databases.RESTORED_AT, at),
+  pin('position bank/app', '9007199254740993', databases.COMPARED_POSITION, 9_007_199_254_740_993n, 'bank/app'),
+  pin('identity bank/app', 'PAR::bank', databases.COMPARED_IDENTITY, 'PAR::bank', 'bank/app'),
+  pin('counters bank/app', '2', databases.COMPARED_COUNTERS, 2, 'bank/app'),
+  pin('restarted bank', AT, databases.RESTARTED_AT, at, 'bank'),
+  pin('gap bank', AT, databases.GAP_BEGAN_AT, at, 'bank'),
+
+  pin('events bank', '17,18', ledgers.CATCH_UP_PROGRESS, '17,18', 'bank'),
+  pin('events seen bank', '1798632000000', ledgers.CATCH_UP_CHANGED_AT_MS, 1_798_632_000_000, 'bank'),
+  pin('idle bank', 'yes', ledgers.RESTARTED_WHEN_IDLE, true, 'bank'),
+  pin('readiness unchecked bank', 'it has no URL', ledgers.READINESS_PROBLEM, 'it has no URL', 'bank'),
+  pin('app of bank answered 0a1b', 'yes', ledgers.APP_ANSWERED, true, 'bank', '0a1b'),
+  pin('readiness attempts bank', '3 1000', ledgers.READINESS_ATTEMPTS, { count: 3, since: 1000 }, 'bank'),
+  pin('key file', '/data/nodekey', ledgers.SEEN_KEY_FILE, '/data/nodekey'),
+  pin('files for closing', 'true', ledgers.FILES_FOR_CLOSING, true),
+  pin('files for closing', 'false', ledgers.FILES_FOR_CLOSING, false),
+  pin('args', '--lightning-dir=/a\n--network=b', ledgers.LIGHTNINGD_ARGS, ['--lightning-dir=/a', '--network=b']),
+  pin('spools', '/spool', ledgers.SPOOLS_FOLDER, '/spool'),
+  pin('firstBlock', '0', ledgers.WALLET_FIRST_BLOCK, 0),
+  pin('lease', '4', ledgers.REPLICA_LEASE, 4),
+  pin('closing', 'asked', ledgers.CLOSING_ASKED, true),
+  pin('new wallet', 'yes', ledgers.NEW_WALLET, true),
+  pin('height', '99', ledgers.MINING_RESUMED_HEIGHT, 99),
+  pin('resumedAt', AT, ledgers.MINING_RESUMED_AT, at),
+];
+
+const open = (notes: Record<string, string>): RunNotes => openNotes({ notes });
+
+describe('the notes of a recovery', () => {
+  test.each(RELEASED)('$key is read and written as 0.9.0 stores it', ({ key, text, value, read, write }) => {
+    expect(read(open({ [key]: text }))).toEqual(value);
+
+    const stored = {};
+    write(open(stored));
+    expect(stored).toEqual({ [key]: text });
+  });
+
+  test('every declared note has a row with its key and text', async () => {
+    const folder = '../../../src/core/restore/notes';
+    const files = readdirSync(`${import.meta.dirname}/${folder}`);
+    const modules: object[] = await Promise.all(files.map((file) => import(`${folder}/${file}`)));
+    const declared = modules.flatMap((each) => Object.entries(each)).filter(([, value]) => 'toKey' in Object(value));
+
+    const pinned = new Set(RELEASED.map(({ note }) => note));
+    expect(declared.filter(([, note]) => !pinned.has(note)).map(([name]) => name)).toEqual([]);
+    expect(declared).toHaveLength(pinned.size);
+  });
+
+  test('a note of a later release survives changes to the others', () => {
+    const stored = { 'from the future': '{', 'renaming bank': 'yes' };
+    open(stored).delete(databases.RENAMING, 'bank');
+    open(stored).set(ledgers.REPLICA_LEASE, 1);
+    expect(stored).toEqual({ 'from the future': '{', lease: '1' });
+  });
+
+  test('the first value stays when a note is set only if absent', () => {
+    const notes = open({});
+    const times = [0, 5].map((time) => notes.getOrSet(databases.STOPPED_AT_MS, 'bank', time));
+    expect(times).toEqual([0, 0]);
+  });
+
+  test('subjects are listed in the order of the record, also if their text is empty', () => {
+    expect(open({ 'lost b': '', lease: '1', 'lost a': 'x' }).listSubjects(run.KNOWN_LOSS)).toEqual(['b', 'a']);
+  });
+});
+
+describe('a malformed note', () => {
+  test('is present, but has no value, if it is JSON or one of a few words', () => {
+    const notes = open({ 'seen databases db': '[1]', outcome: '{', steps: '{}', 'restore-bank-3': 'new' });
+    expect([notes.has(databases.SEEN_NEIGHBORS, 'db'), notes.has(databases.RESTORE_STATUS, 'bank-3')]).toEqual([
+      true,
+      true,
+    ]);
+    expect(notes.get(databases.SEEN_NEIGHBORS, 'db')).toBeUndefined();
+    expect(notes.get(databases.RESTORE_STATUS, 'bank-3')).toBeUndefined();
+    expect(notes.get(run.FINAL_OUTCOME)).toBeUndefined();
+    expect(notes.get(run.ALL_STEPS)).toBeUndefined();
+  });
+
+  test('fails every comparison if it is a number or a time', () => {
+    const notes = open({ lease: 'x', restoredAt: '' });
+    expect([notes.get(ledgers.REPLICA_LEASE), notes.get(databases.RESTORED_AT)?.getTime()]).toEqual([NaN, NaN]);
+  });
+
+  test.each(['', ' ', '00', 'x'])('never says that every database was compared: %j', (text) => {
+    expect(open({ uncompared: text }).get(databases.UNCOMPARED_COUNT)).not.toBe(0);
+  });
+
+  test('counts as started if it is the state of commands', () => {
+    expect(open({ 'ran start-bank': '' }).get(loop.COMMANDS_STATE, 'start-bank')).toBe('started');
+  });
+
+  test('is still shown if it is the open step', () => {
+    const notes = open({ 'open step': 'stop' });
+    expect([notes.get(run.OPEN_STEP), notes.get(run.OPEN_STEP_LINE)]).toEqual([undefined, 'stop']);
+  });
+
+  test('is refused if it is the checkpoint', () => {
+    expect(() => readCheckpoint({ notes: { checkpoint: '' } })).toThrow();
+    expect(() => readCheckpoint({ notes: { checkpoint: '{"ended":1}' } })).toThrow();
+  });
+});
