@@ -4,7 +4,7 @@ import { openNotes } from '../../../src/core/restore/notes/notes.ts';
 import type { RunRecord } from '../../../src/core/restore/run-record.ts';
 import type { Recovery, Run } from '../../../src/features/restore/contracts/recovery.ts';
 import { type LoopOptions, runSteps } from '../../../src/features/restore/loop/loop.ts';
-import type { PendingStep } from '../../../src/features/restore/loop/wait.ts';
+import type { PendingStep } from '../../../src/features/restore/loop/result.ts';
 
 /** The commands with which a person drives a recovery. */
 export interface RecoveryCommands {

@@ -1,12 +1,12 @@
 import { ANSWERED_DOUBT, type LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
-import type { Command } from '../../../core/restore/plan.ts';
 import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
 import { byHand, DONE, type StepCheck } from '../../../core/restore/steps.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
 import { pause } from '../../../local/timers.ts';
 import type { RunCondition, Step } from '../contracts/recovery.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
-import { clearDeadline, type PendingStep, readCheck, type Waiter, waitForStep } from './wait.ts';
+import type { Obstacle, TurnResult } from './result.ts';
+import { clearDeadline, readCheck, type Waiter, waitForStep } from './wait.ts';
 
 /** What one runner knows about the conditions of its run. */
 export interface Watch extends Waiter {
@@ -14,15 +14,6 @@ export interface Watch extends Waiter {
   readonly staySeconds: number;
   readonly checkpoint: LoopCheckpoint;
 }
-
-/** Why a step cannot go on: the run must stop, do steps again, or leave this one to a person. */
-export type Obstacle =
-  | { readonly kind: 'stop'; readonly pending: PendingStep }
-  | { readonly kind: 'go-back'; readonly to: readonly string[] }
-  | { readonly kind: 'hand-over'; readonly direction: Command };
-
-/** Undefined if a condition holds. */
-type Verdict = Obstacle | 'waited' | undefined;
 
 /** A condition that fails a third time has a cause, such as a supervisor or a crash, that a person must remove. */
 const MAX_RESTORES = 2;
@@ -32,7 +23,7 @@ export async function findObstacle(conditions: readonly RunCondition[], watch: W
   for (const condition of conditions) {
     const found = await judgeCondition(condition, watch);
     // Time has passed, so what was read before is old.
-    if (found === 'waited') return findObstacle(conditions, watch);
+    if (found?.kind === 'ended') return findObstacle(conditions, watch);
     if (found !== undefined) return found;
   }
   const unwatched = conditions.filter((each) => each.mustLast === true && !watch.checkpoint.lasting.includes(each.id));
@@ -62,7 +53,7 @@ async function watchConditions(conditions: readonly RunCondition[], watch: Watch
     await pause(Math.min(left, 1), run.ctx.signal);
     for (const condition of conditions) {
       const found = await judgeCondition(condition, watch);
-      if (found !== undefined) return found === 'waited' ? undefined : found;
+      if (found !== undefined) return found.kind === 'ended' ? undefined : found;
     }
   }
   for (const { id } of conditions) checkpoint.lasting.push(id);
@@ -72,39 +63,51 @@ async function watchConditions(conditions: readonly RunCondition[], watch: Watch
 const findAnswer = ({ answeredBy }: RunCondition, { record }: Watch) =>
   answeredBy === undefined ? undefined : findOutcome(record, answeredBy);
 
-async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Verdict> {
+/** Resolves to undefined if the condition holds, and to `ended` if the run has waited for it or for a person's answer. */
+async function judgeCondition(condition: RunCondition, watch: Watch): Promise<TurnResult | undefined> {
   const { id, restoredBy = [] } = condition;
-  const { record, checkpoint } = watch;
-  const { recent, restored } = checkpoint;
+  const { run, checkpoint } = watch;
   const isSkipped = findAnswer(condition, watch) === 'skipped';
   if (isSkipped && condition.mustLast !== true) return undefined;
-  if (
-    condition.isPartial === true &&
-    restoredBy.some((each) => findOutcome(record, each) === 'ran' && !recent.includes(each))
-  )
+  if (condition.isPartial === true && restoredBy.some((step) => hasRunLongAgo(step, watch)))
     return { kind: 'go-back', to: restoredBy };
-  const [seen, isOutage] = await readCheck(condition.read, watch.run);
+
+  const [seen, isOutage] = await readCheck(condition.read, run);
+  if (seen.state === 'unknown') return askPerson(condition, seen, watch);
+
   // What a person has said of an earlier doubt does not cover the next.
-  if (seen.state !== 'unknown' && watch.run.notes.get(ANSWERED_DOUBT, id)) watch.run.notes.set(ANSWERED_DOUBT, id, '');
+  if (run.notes.get(ANSWERED_DOUBT, id)) run.notes.set(ANSWERED_DOUBT, id, '');
   if (seen.state === 'done') {
-    clearDeadline(watch.run, id);
+    clearDeadline(run, id);
     return undefined;
   }
-  if (seen.state === 'unknown') return askPerson(condition, seen, watch);
+
   checkpoint.lasting = checkpoint.lasting.filter((each) => each !== id);
   if (isSkipped) return waitForSkippedWork(condition, seen, watch);
   if (condition.leavesToPerson === true)
     return { kind: 'hand-over', direction: byHand(condition.remedy, seen.detail ?? condition.title) };
-  if ((restoredBy.length === 0 && isOutage) || (seen.isPassing === true && watch.timeoutSeconds > 0))
-    return waitOutOutage(condition, seen, watch);
-  if (restoredBy.length === 0 || restored.filter((each) => each === id).length >= MAX_RESTORES) {
-    await condition.contain?.(watch.run);
+
+  const mayEndByItself = (restoredBy.length === 0 && isOutage) || (seen.isPassing === true && watch.timeoutSeconds > 0);
+  return mayEndByItself ? waitOutOutage(condition, seen, watch) : goBackOrRefuse(condition, seen, watch);
+}
+
+/** Whether our action for the step ran before an interruption, or before a wait for a person. */
+const hasRunLongAgo = (step: string, { record, checkpoint }: Watch): boolean =>
+  findOutcome(record, step) === 'ran' && !checkpoint.recent.includes(step);
+
+/** Sends the run back to the steps that restore a failed condition. Rejects if there are none, or they did not help. */
+async function goBackOrRefuse(condition: RunCondition, seen: StepCheck, { run, checkpoint }: Watch): Promise<Obstacle> {
+  const { id, title, restoredBy = [] } = condition;
+  const restores = checkpoint.restored.filter((each) => each === id).length;
+  if (restoredBy.length === 0 || restores >= MAX_RESTORES) {
+    await condition.contain?.(run);
     throw new ConditionFailed(condition, seen.detail);
   }
-  restored.push(id);
-  watch.run.ctx.report({
+
+  checkpoint.restored.push(id);
+  run.ctx.report({
     type: 'warning',
-    message: `going back to make sure that ${condition.title}: ${seen.detail ?? 'it does not hold'}`,
+    message: `going back to make sure that ${title}: ${seen.detail ?? 'it does not hold'}`,
   });
   return { kind: 'go-back', to: restoredBy };
 }
@@ -116,7 +119,7 @@ const toStep = ({ id, title }: RunCondition, action: 'person' | 'wait'): Step =>
 });
 
 /** A person's word counts for as long as the same thing cannot be read. */
-async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<Verdict> {
+async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<TurnResult | undefined> {
   const { notes } = watch.run;
   const answered = notes.get(ANSWERED_DOUBT, condition.id);
   // Notes are not encrypted, and a detail can quote a command.
@@ -129,21 +132,22 @@ async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch)
     notes.set(ANSWERED_DOUBT, condition.id, doubt);
     return undefined;
   }
-  const end = await waitOrStop(toStep(condition, 'person'), seen, watch);
-  if (end === 'waited') notes.set(ANSWERED_DOUBT, condition.id, doubt);
-  return end;
+
+  const result = await waitForStep(toStep(condition, 'person'), seen, watch);
+  if (result.kind === 'ended') notes.set(ANSWERED_DOUBT, condition.id, doubt);
+  return result;
 }
 
-async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<Verdict> {
+async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<TurnResult> {
   const check = async () => {
     const [seen, isOutage] = await readCheck(condition.read, watch.run);
     return isOutage || seen.isPassing === true ? seen : DONE;
   };
-  return waitOrStop({ ...toStep(condition, 'wait'), check }, first, watch);
+  return waitForStep({ ...toStep(condition, 'wait'), check }, first, watch);
 }
 
 /** A skip takes the work from the run, but the recovery does not end without it. */
-async function waitForSkippedWork(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<Verdict> {
+async function waitForSkippedWork(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<TurnResult> {
   const { answeredBy, read } = condition;
   const directions = [
     byHand(
@@ -151,10 +155,5 @@ async function waitForSkippedWork(condition: RunCondition, seen: StepCheck, watc
       `if you do it outside the deployment, add --done ${answeredBy}`,
     ),
   ];
-  return waitOrStop({ ...toStep(condition, 'person'), directions, check: read }, seen, watch);
-}
-
-async function waitOrStop(step: Step, first: StepCheck, watch: Watch): Promise<Verdict> {
-  const end = await waitForStep(step, first, watch);
-  return typeof end === 'object' ? { kind: 'stop', pending: end } : 'waited';
+  return waitForStep({ ...toStep(condition, 'person'), directions, check: read }, seen, watch);
 }

@@ -1,14 +1,16 @@
 import { toInstant } from '../../../core/names.ts';
 import { closeOpenStep, readCheckpoint } from '../../../core/restore/checkpoint.ts';
 import { COMMANDS_STATE, DUE_AGAIN, type LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
+import type { Command } from '../../../core/restore/plan.ts';
 import { findOutcome, type RunRecord, type StepOutcome } from '../../../core/restore/run-record.ts';
-import type { ListedStep } from '../../../core/restore/steps.ts';
+import type { ListedStep, StepCheck } from '../../../core/restore/steps.ts';
 import { notDone, toListedStep } from '../../../core/restore/steps.ts';
 import { yieldIfDue } from '../../shared/system/invocation.ts';
 import type { Recovery, Run, Step } from '../contracts/recovery.ts';
 import type { Journal } from '../records/journal.ts';
-import { findObstacle, type Obstacle, selectFailedConditions, type Watch } from './conditions.ts';
-import { checkStep, type PendingStep, type WaitOptions, waitForStep } from './wait.ts';
+import { findObstacle, selectFailedConditions, type Watch } from './conditions.ts';
+import { endStep, type PendingStep, type StepEnd, type TurnResult } from './result.ts';
+import { checkStep, type WaitOptions, waitForStep } from './wait.ts';
 
 type Place = { readonly step: ListedStep; readonly number: number; readonly of: number };
 
@@ -21,7 +23,7 @@ export type StepEvent = Place &
         readonly isFirst: boolean;
         readonly isConditional: boolean;
       }
-    | { readonly type: 'ended'; readonly how: StepOutcome | 'earlier'; readonly milliseconds: number }
+    | { readonly type: 'ended'; readonly how: StepEnd; readonly milliseconds: number }
   );
 
 export interface LoopOptions extends WaitOptions {
@@ -43,11 +45,6 @@ interface Turn extends Watch, Pick<LoopOptions, 'skip'> {
   readonly journal: Journal;
   readonly onAct: () => void;
 }
-
-/** `earlier`: the record has the step already. */
-type TurnResult = { readonly kind: 'ended'; readonly how: StepOutcome | 'earlier' } | Obstacle;
-
-const endStep = (how: StepOutcome | 'earlier'): TurnResult => ({ kind: 'ended', how });
 
 /** The number of steps up to the last one with conditions that the run has done. */
 export const countPassedSteps = (steps: readonly Step[], record: Pick<RunRecord, 'steps'>): number =>
@@ -84,23 +81,22 @@ export async function runSteps(
     const next = steps.find((each) => isLeft(each) || run.notes.has(DUE_AGAIN, each.id));
     const step = next ?? steps.at(-1);
     if (step === undefined) return undefined;
+
     const place = { step: toListedStep(step), number: steps.indexOf(step) + 1, of: steps.length };
     const turn = openTurn(place);
     const startedAt = clock.now().getTime();
     // When no step is left, the conditions of the last one must still hold.
     const result = await (next === undefined ? findObstacle(step.requires ?? [], turn) : takeTurn(step, turn));
+
     switch (result?.kind) {
       case undefined:
         return undefined;
       case 'stop':
         return result.pending;
       case 'hand-over':
-        return { ...notDone(), step: { ...step, action: 'person', directions: [result.direction] } };
+        return { ...notDone(), step: leaveToPerson(step, [result.direction]) };
       case 'go-back':
-        // A person's word was about the last time. Whoever stands in for a command goes on doing so.
-        checkpoint.unconfirmed.push(...result.to.filter((id) => !steps.some((each) => isCommandStep(each, id))));
-        closeOpenStep(checkpoint);
-        await markDueAgain(result.to, turn);
+        await goBack(result.to, steps, turn);
         break;
       case 'ended': {
         const { how } = result;
@@ -115,6 +111,8 @@ export async function runSteps(
 }
 
 const isCommandStep = (step: Step, id: string): boolean => step.id === id && step.action === 'commands';
+
+const leaveToPerson = (step: Step, directions: readonly Command[]): Step => ({ ...step, action: 'person', directions });
 
 /** The turns of one runner share what it has seen of the conditions. */
 function createTurns(run: Run, journal: Journal, checkpoint: LoopCheckpoint, options: LoopOptions) {
@@ -140,8 +138,13 @@ async function recordStep({ id }: Step, how: StepOutcome, { run, journal, record
   await journal.save({ steps: [...record.steps.filter((each) => each.id !== id), { id, how, at }] });
 }
 
-/** A step that the run has not reached, or that a person has skipped, stays as it is. */
-async function markDueAgain(ids: readonly string[], { run, journal, record, checkpoint }: Turn): Promise<void> {
+/** Makes the steps with these ids due again. One that the run has not reached, or that a person has skipped, stays as it is. */
+async function goBack(ids: readonly string[], steps: readonly Step[], turn: Turn): Promise<void> {
+  const { run, journal, record, checkpoint } = turn;
+  // A person's word was about the last time. Whoever stands in for a command goes on doing so.
+  checkpoint.unconfirmed.push(...ids.filter((id) => !steps.some((each) => isCommandStep(each, id))));
+  closeOpenStep(checkpoint);
+
   for (const id of ids) run.notes.delete(COMMANDS_STATE, id);
   for (const id of ids.filter((each) => (findOutcome(record, each) ?? 'skipped') !== 'skipped')) {
     run.notes.set(DUE_AGAIN, id, true);
@@ -152,33 +155,55 @@ async function markDueAgain(ids: readonly string[], { run, journal, record, chec
 
 /** Looks whether the step is done, then whether its conditions hold. Only then it acts, or waits for whoever does. */
 async function runStep(step: Step, turn: Turn): Promise<TurnResult> {
-  const { id, action, requires = [] } = step;
-  const { run, journal, checkpoint } = turn;
+  const { run, checkpoint } = turn;
   // An earlier invocation has yielded or died within this step.
   if (checkpoint.action?.hasSucceeded === true) return waitForEffect(step, turn);
-  if (checkpoint.action !== undefined && typeof action === 'function')
-    return (await findObstacle(await selectFailedConditions(requires, turn), turn)) ?? runAction(step, turn);
+  if (checkpoint.action !== undefined && typeof step.action === 'function') return continueAction(step, turn);
 
-  const isAgain = run.notes.has(DUE_AGAIN, id) || (step.phase === 'check' && typeof action === 'function');
-  const earlier = isAgain ? undefined : findOutcome(journal.record, id);
+  const earlier = findValidOutcome(step, turn);
   if (earlier === 'skipped') return endStep('earlier');
-  if (turn.skip?.includes(id) === true) return endStep('skipped');
-  // A person can stand in for a command, but not for our own checks and records.
-  const acts = typeof action === 'function' || (action === 'commands' && turn.done?.includes(id) !== true);
-  const before = acts && step.alwaysActs === true && earlier === undefined ? notDone() : await checkStep(step, run);
+  if (turn.skip?.includes(step.id) === true) return endStep('skipped');
+
+  const acts = isOurAction(step, turn);
+  const mustAct = acts && step.alwaysActs === true && earlier === undefined;
+  const before = mustAct ? notDone() : await checkStep(step, run);
   if (earlier !== undefined && before.state !== 'not-done') return endStep('earlier');
   if (before.state === 'done') return endStep('seen');
 
+  return acts ? actIfSafe(step, turn) : waitForOthers(step, before, turn);
+}
+
+/** The recorded outcome, unless the step is due again, or is a check of ours, which every runner repeats. */
+function findValidOutcome({ id, phase, action }: Step, { run, journal }: Turn): StepOutcome | undefined {
+  const isRepeated = run.notes.has(DUE_AGAIN, id) || (phase === 'check' && typeof action === 'function');
+  return isRepeated ? undefined : findOutcome(journal.record, id);
+}
+
+/** A person can stand in for a command, but not for our own checks and records. */
+const isOurAction = ({ id, action }: Step, { done }: Turn): boolean =>
+  typeof action === 'function' || (action === 'commands' && done?.includes(id) !== true);
+
+async function actIfSafe(step: Step, turn: Turn): Promise<TurnResult> {
+  const obstacle = await findObstacle(step.requires ?? [], turn);
+  if (obstacle?.kind !== 'hand-over') return obstacle ?? runAction(step, turn);
+
+  return runStep(leaveToPerson(step, [obstacle.direction, ...(step.directions ?? [])]), turn);
+}
+
+async function continueAction(step: Step, turn: Turn): Promise<TurnResult> {
+  const failed = await selectFailedConditions(step.requires ?? [], turn);
+  return (await findObstacle(failed, turn)) ?? runAction(step, turn);
+}
+
+/** For a step that a person does, or that happens by itself. */
+async function waitForOthers(step: Step, first: StepCheck, turn: Turn): Promise<TurnResult> {
   // What guards only our own action does not hold a person up.
-  const conditions = acts
-    ? requires
-    : requires.filter((each) => each.leavesToPerson !== true).map((each) => ({ ...each, isPartial: false }));
+  const conditions = (step.requires ?? [])
+    .filter((each) => each.leavesToPerson !== true)
+    .map((each) => ({ ...each, isPartial: false }));
   const look = () => findObstacle(conditions, turn);
-  const obstacle = await look();
-  if (obstacle?.kind === 'hand-over')
-    return runStep({ ...step, action: 'person', directions: [obstacle.direction, ...(step.directions ?? [])] }, turn);
-  if (obstacle !== undefined) return obstacle;
-  return acts ? runAction(step, turn) : toTurnResult(await waitForStep(step, before, turn, look));
+
+  return (await look()) ?? waitForStep(step, first, turn, look);
 }
 
 async function runAction(step: Step, turn: Turn): Promise<TurnResult> {
@@ -194,13 +219,11 @@ async function runAction(step: Step, turn: Turn): Promise<TurnResult> {
 }
 
 async function waitForEffect(step: Step, turn: Turn): Promise<TurnResult> {
-  const { run } = turn;
-  const after = step.check === undefined ? 'seen' : await waitForStep(step, await checkStep(step, run), turn);
-  return toTurnResult(after === 'seen' ? 'ran' : after);
-}
+  if (step.check === undefined) return endStep('ran');
 
-const toTurnResult = (end: StepOutcome | PendingStep | Obstacle): TurnResult =>
-  typeof end === 'string' ? endStep(end) : 'kind' in end ? end : { kind: 'stop', pending: end };
+  const result = await waitForStep(step, await checkStep(step, turn.run), turn);
+  return result.kind === 'ended' && result.how === 'seen' ? endStep('ran') : result;
+}
 
 async function runCommands(
   { id, requires, directions = [] }: Step,

@@ -4,6 +4,7 @@ import { cannotTell, notDone } from '../../../core/restore/steps.ts';
 import { pause } from '../../../local/timers.ts';
 import { getStepMemory, yieldIfDue } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
+import { endStep, type Obstacle, stopAt, type TurnResult } from './result.ts';
 
 export interface WaitOptions {
   /** The ids of steps that a person says are done. That counts only where no check says otherwise. */
@@ -17,13 +18,6 @@ export interface WaitOptions {
 export interface Waiter extends WaitOptions {
   readonly run: RunState;
   readonly onWait: (step: Step, detail: string | undefined, isFirst: boolean) => void;
-}
-
-/** The step at which a run has stopped. */
-export interface PendingStep extends StepCheck {
-  readonly step: Step;
-  /** The check cannot tell because a configured probe fails. Then nothing may suggest a confirmation. */
-  readonly probeFailure?: LedgerholdError | undefined;
 }
 
 /** `isOutage`: what the check asks has not answered. */
@@ -61,29 +55,39 @@ export function clearDeadline({ ctx }: RunState, id: string): void {
   getStepMemory(ctx)[`deadline ${id}`] = undefined;
 }
 
+const isConfirmed = ({ id, impliedBy }: Step, done: readonly string[] = []): boolean =>
+  done.some((each) => each === id || each === impliedBy);
+
 /** Waits until the step is done. `findObstacle` is asked between the polls, and ends the wait if it finds one. */
-export async function waitForStep<Obstacle = never>(
+export async function waitForStep(
   step: Step,
   first: StepCheck,
   { run, done, askDone, onWait, timeoutSeconds }: Waiter,
   findObstacle?: () => Promise<Obstacle | undefined>,
-): Promise<'seen' | 'confirmed' | PendingStep | Obstacle> {
+): Promise<TurnResult> {
   const personSeconds = askDone === undefined ? 0 : Number.POSITIVE_INFINITY;
   const limit = 1000 * (step.action === 'person' ? personSeconds : timeoutSeconds);
   const isOverdue = startDeadline(run, step.id, limit);
+
   let shown: StepCheck | undefined;
   for (let seen = first, seconds = 0.1; seen.state !== 'done'; seen = await checkStep(step, run)) {
     const obstacle = shown && (await findObstacle?.());
     if (obstacle !== undefined) return obstacle;
+
     const isUnknown = seen.state === 'unknown';
-    if (isUnknown && done?.some((id) => id === step.id || id === step.impliedBy) === true) return 'confirmed';
-    if (isUnknown ? askDone === undefined : isOverdue(seen)) return { ...seen, step };
+    if (isUnknown && isConfirmed(step, done)) return endStep('confirmed');
+    if (isUnknown ? askDone === undefined : isOverdue(seen)) return stopAt(step, seen);
+
     if (shown === undefined || shown.detail !== seen.detail) onWait(step, seen.detail, shown === undefined);
     shown = seen;
-    if (isUnknown) return (await askDone?.()) === true ? ((await findObstacle?.()) ?? 'confirmed') : { ...seen, step };
+    if (isUnknown) {
+      if ((await askDone?.()) !== true) return stopAt(step, seen);
+      return (await findObstacle?.()) ?? endStep('confirmed');
+    }
+
     yieldIfDue(run.ctx);
     await pause(seconds, run.ctx.signal);
     seconds = Math.min(seconds * 2, MAX_POLL_SECONDS);
   }
-  return 'seen';
+  return endStep('seen');
 }

@@ -5,7 +5,7 @@ import { noteOpenStep } from '../../../core/restore/open-step.ts';
 import { Yielded } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
 import { runSteps, type StepEvent } from '../loop/loop.ts';
-import type { PendingStep } from '../loop/wait.ts';
+import type { PendingStep } from '../loop/result.ts';
 import type { Journal } from '../records/journal.ts';
 
 /** Far below the time after which the checks call a recovery stalled. */

@@ -1,83 +1,43 @@
 import { queryWithFallback } from '../../../core/errors.ts';
-import { type NodeName, toInstant } from '../../../core/names.ts';
+import { toInstant } from '../../../core/names.ts';
 import { openNotes } from '../../../core/restore/notes/notes.ts';
-import { REQUESTED_CHOICE, TOLERANCE_SECONDS, UNDONE_PLAN } from '../../../core/restore/notes/run.ts';
 import { concludeRun } from '../../../core/restore/outcome.ts';
-import { groupClassChoices } from '../../../core/restore/rds-settings.ts';
-import {
-  findOutcome,
-  isPausingBackups,
-  PAUSE_STEP,
-  type RecoveryOptions,
-  type RunRecord,
-} from '../../../core/restore/run-record.ts';
+import { findOutcome, isPausingBackups, PAUSE_STEP, type RunRecord } from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
 import { describeChanges } from '../../../core/rotation/inventory.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { createDatabaseAccess } from '../../shared/logins/database-access.ts';
 import { Yielded } from '../../shared/system/invocation.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import { assertSameNetwork } from '../apply/set-job.ts';
-import {
-  type Inspection,
-  PERMISSIONS_CHECK,
-  type Recovery,
-  type Run,
-  type RunnablePlan,
-} from '../contracts/recovery.ts';
+import type { Inspection, Recovery, Run } from '../contracts/recovery.ts';
 import type { ApplyResult } from '../contracts/results.ts';
-import { assertDeploymentsUsable } from '../deployment/control.ts';
-import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import type { LoopOptions } from '../loop/loop.ts';
-import type { PendingStep } from '../loop/wait.ts';
-import { buildRecovery } from '../plan/build-recovery.ts';
-import {
-  assertRunTrusted,
-  isOpenRun,
-  type Journal,
-  listLastRuns,
-  openJournal,
-  type RunEntry,
-} from '../records/journal.ts';
-import { assertNotRunning, closeRecovery, selectOpenRuns } from '../records/open-recovery.ts';
+import type { PendingStep } from '../loop/result.ts';
+import { closeRecovery } from '../records/open-recovery.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { protectDeliveredCopy } from '../shared/read-only.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 import { pauseBackups } from '../steps/backups.ts';
 import { PlanSuperseded } from '../steps/points.ts';
-import { noteChanges } from '../survey/changes.ts';
 import { type ActionOptions, createRun } from './actions.ts';
-import { choosePlan, describeChoice, findOpenRun, type PlanRequest } from './choose-plan.ts';
+import { choosePlan, findOpenRun } from './choose-plan.ts';
 import { listClosingItems, recordProvenSets, withRecoveryHold } from './conclusion.ts';
 import { checkWithoutChange } from './dry-run.ts';
-import { type LoadedPlan, loadPlan, openVaultOfPlan, packPlan, toUndoDigest, withScratchFolder } from './plans.ts';
+import { type OpenedRun, type OpenRequest, openRun } from './open-run.ts';
+import { type LoadedPlan, loadPlan, packPlan, withScratchFolder } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
-import { keepPointChoice, replacePlan } from './replan.ts';
-import { assertUndoable, buildUndo, noteUndoLoss } from './undo.ts';
+import { replacePlan } from './replan.ts';
 
 /** How long to wait for one command, or for the node. */
 export const DEFAULT_TIMEOUT_SECONDS = 1800;
 
-export interface RunRequest extends LoopOptions, ActionOptions, PlanRequest {
-  readonly options: RecoveryOptions;
+export interface RunRequest extends OpenRequest, ActionOptions {
   /** Make the checks, and change nothing. Nobody is asked to confirm. */
   readonly dryRun?: boolean | undefined;
-  /** The synchronizer's ledger-time tolerance. A run that continues keeps it. */
-  readonly toleranceSeconds?: number | undefined;
   /** Called once, before the first change. Rejects unless a person confirms that no other copy of the nodes runs. */
   readonly confirm: (recovery: Recovery, isContinued: boolean) => Promise<FenceConfirmation>;
-  readonly fill?: VaultFill | undefined;
-}
-
-/** What a recovery from a copy adds to a run. */
-interface VaultFill {
-  /** Called after the confirmation, and before the first record. */
-  readonly begin: () => Promise<void>;
-  readonly addStep: (recovery: Recovery) => Recovery;
 }
 
 export interface RunResult {
@@ -102,17 +62,17 @@ export async function runRecovery(base: Context, request: RunRequest): Promise<R
   return request.dryRun === true ? withScratchFolder('ledgerhold-plan-', run) : run();
 }
 
-/** A run whose steps are built, and whose record is open in memory. */
-interface OpenedRun {
+/** An opened run, with the context and the request of this runner. */
+interface Job extends OpenedRun {
   readonly ctx: Context;
   readonly request: RunRequest;
-  readonly loaded: LoadedPlan;
-  /** The node in whose log the records are. */
-  readonly node: NodeName;
-  readonly recovery: Recovery;
-  readonly journal: Journal;
-  readonly isContinued: boolean;
 }
+
+/** How the steps of one plan have ended. `isWider`: the new plan restores databases that nobody was asked about. */
+type PlanEnd =
+  | { readonly kind: 'finished' }
+  | { readonly kind: 'stopped'; readonly pending: PendingStep }
+  | { readonly kind: 'replaced'; readonly file: string; readonly isWider: boolean };
 
 /** `given`: the confirmation of the plan that this one replaces. */
 async function carryOutPlan(
@@ -121,120 +81,43 @@ async function carryOutPlan(
   request: RunRequest,
   given?: FenceConfirmation,
 ): Promise<RunResult> {
-  const [opened, inspections] = await inspectAccess(await openRun(ctx, loaded, request), given !== undefined);
-  if (request.dryRun === true) return previewRun(opened, inspections);
-  const { recovery, journal, isContinued } = opened;
+  const opened = { ...(await openRun(ctx, loaded, request)), ctx, request };
+  const [job, inspections] = await inspectAccess(opened, given !== undefined);
+  if (request.dryRun === true) return previewRun(job, inspections);
+
+  const { recovery, journal, isContinued } = job;
   const fenced = given ?? (await request.confirm(recovery, isContinued));
   await request.fill?.begin();
-  const { run, applied } = await beginRun(opened, fenced);
-  const end = await advanceRun(opened, run);
-  if (end === undefined) return { ...(await finishRun(opened, run)), applied };
-  if ('isWider' in end) {
-    const isUninterrupted = !end.isWider && (request.isUninterrupted ?? !isContinued);
-    const again = { ...request, planFile: end.file, choice: {}, isUninterrupted };
-    return carryOutPlan(ctx, await loadPlan(ctx, end.file), again, end.isWider ? undefined : fenced);
+  const { run, applied } = await beginRun(job, fenced);
+  const end = await advanceRun(job, run);
+
+  switch (end.kind) {
+    case 'finished':
+      return { ...(await finishRun(job, run)), applied };
+    case 'stopped':
+      await journal.save({ state: 'stopped' });
+      return { status: 'WAITING', recovery, record: journal.record, applied, pending: end.pending };
+    case 'replaced': {
+      const isUninterrupted = !end.isWider && (request.isUninterrupted ?? !isContinued);
+      const again = { ...request, planFile: end.file, choice: {}, isUninterrupted };
+      return carryOutPlan(ctx, await loadPlan(ctx, end.file), again, end.isWider ? undefined : fenced);
+    }
   }
-  await journal.save({ state: 'stopped' });
-  return { status: 'WAITING', recovery, record: journal.record, applied, pending: end };
-}
-
-/** Builds the steps, and refuses whatever the records or the request rule out. Stores nothing. */
-async function openRun(ctx: Context, given: LoadedPlan, request: RunRequest): Promise<OpenedRun> {
-  const { plan, file, nodePlans } = given;
-  assertSameNetwork(ctx, plan);
-  const runs = await listLastRuns(ctx);
-  const { loaded, earlier, undone } = await findEarlierRun(ctx, given, request, runs);
-  const options = resolveOptions(ctx, plan, request, earlier);
-  const source = { ctx, vault: await openVaultOfPlan(ctx, plan), identity: request.identity, options };
-  const built = await (loaded.undoes === undefined
-    ? buildRecovery(source, plan, file, nodePlans)
-    : buildUndo(source, loaded));
-  const recovery = addFillStep(built, request);
-  const [first = requireNamedOrOnlyNode(ctx.config, undefined).name] = recovery.nodes.map(
-    (name) => requireNamedOrOnlyNode(ctx.config, name).name,
-  );
-  const node = (earlier ?? undone)?.node ?? first;
-  if (earlier?.run.state === 'finished')
-    throw new PlanOutdated(
-      `it was carried out already, at ${earlier.at}`,
-      'To recover again, run `ledgerhold restore run` without a plan.',
-    );
-  for (const open of selectOpenRuns(runs, recovery.nodes)) {
-    await assertNotRunning(ctx, open, request.takeOver);
-    if (open !== earlier && open !== undone)
-      throw new RecoveryConflict(
-        `the unfinished recovery of ${open.node} has another plan than ${file}, or that was edited`,
-        'use its plan unchanged',
-      );
-  }
-  checkNamedSteps(ctx, recovery, request);
-  await assertDeploymentsUsable(ctx, recovery, [...(request.done ?? []), ...listStepsDoneByOthers(earlier)]);
-
-  const begun = {
-    turn: runs.find((each) => each.node === node)?.run.turn ?? 0,
-    holder: '',
-    nodes: [...(undone?.run.nodes ?? recovery.nodes)],
-    startedAt: toInstant(ctx.clock.now()),
-    steps: [],
-    notes: {},
-  };
-  const firstNotes = openNotes(begun);
-  firstNotes.set(REQUESTED_CHOICE, describeChoice(request.choice));
-  if (loaded.undoes !== undefined) firstNotes.set(UNDONE_PLAN, loaded.undoes);
-  if (undone !== undefined) noteUndoLoss(firstNotes, undone);
-  const journal = openJournal(ctx, {
-    node,
-    plan: loaded.digest,
-    run: { ...begun, ...earlier?.run, state: 'running', file: ctx.resolvePath(file), options },
-  });
-  const notes = openNotes(journal.record);
-  if (request.toleranceSeconds !== undefined) notes.set(TOLERANCE_SECONDS, request.toleranceSeconds);
-  if (loaded.undoes === undefined) noteChanges(notes, nodePlans);
-  ctx.databaseAccess?.keepIn(notes);
-  return { ctx, request, loaded, node, recovery, journal, isContinued: earlier !== undefined };
-}
-
-const addFillStep = (recovery: Recovery, { fill }: RunRequest): Recovery => fill?.addStep(recovery) ?? recovery;
-
-/** `earlier`: the run that this one continues. `undone`: the recovery that a new undo takes back. */
-async function findEarlierRun(ctx: Context, given: LoadedPlan, { undo }: RunRequest, runs: readonly RunEntry[]) {
-  const ofUndo = runs.find(({ run }) => openNotes(run).get(UNDONE_PLAN) === given.digest);
-  const isUndo = undo === true || (ofUndo !== undefined && isOpenRun(ofUndo));
-  const loaded = isUndo ? { ...given, digest: toUndoDigest(given.digest), undoes: given.digest } : given;
-  const earlier = runs.find((each) => each.plan === loaded.digest && each.run.state !== 'abandoned');
-  const undone =
-    isUndo && earlier === undefined ? (ofUndo ?? runs.find(({ plan }) => plan === given.digest)) : undefined;
-  if (isUndo && (earlier ?? undone) === undefined)
-    throw new UsageError(`${given.file} is not the plan of a node’s last recovery`, 'Leave the plan out.');
-  for (const entry of [earlier, undone]) if (entry !== undefined) await assertRunTrusted(ctx, entry);
-  if (undone !== undefined) assertUndoable(ctx, given, undone);
-  return { loaded, earlier, undone };
-}
-
-function resolveOptions(ctx: Context, plan: RunnablePlan, request: RunRequest, earlier?: RunEntry): RecoveryOptions {
-  const isOwnPlan = request.planFile === undefined && request.undo !== true;
-  const own = isOwnPlan ? keepPointChoice(ctx, plan, request.choice) : {};
-  const { classes } = groupClassChoices(request.choice.use);
-  for (const kind of RESTORE_KINDS) kind.plan.assertOptions?.({ use: classes ?? [] }, ctx.config);
-  // Accepting one more hazard must not withdraw those that have shaped the run's steps.
-  const accept = [...new Set([...(earlier?.run.options.accept ?? []), ...(request.options?.accept ?? [])])];
-  const chosen = { ...(classes && { classes }), ...(accept.length > 0 && { accept }) };
-  return { ...(earlier?.run.options ?? own), ...request.options, ...chosen };
 }
 
 /** Adds to the summary what this runner can read and do, unless the first change is made or confirmed. */
-async function inspectAccess(opened: OpenedRun, isConfirmed: boolean): Promise<[OpenedRun, Inspection[]]> {
-  const { ctx, request, recovery, journal } = opened;
+async function inspectAccess(job: Job, isConfirmed: boolean): Promise<[Job, Inspection[]]> {
+  const { ctx, request, recovery, journal } = job;
   const { record } = journal;
-  if (request.dryRun !== true && (isConfirmed || findOutcome(record, PAUSE_STEP) !== undefined)) return [opened, []];
+  if (request.dryRun !== true && (isConfirmed || findOutcome(record, PAUSE_STEP) !== undefined)) return [job, []];
   const state = { ctx, identity: request.identity, notes: openNotes(record), done: request.done };
   const inspections = await mapConcurrent(recovery.inspections ?? [], (inspect) => inspect(state));
   const summary = [...recovery.summary, ...inspections.flatMap((each) => each.summary)];
-  return [{ ...opened, recovery: { ...recovery, summary } }, inspections];
+  return [{ ...job, recovery: { ...recovery, summary } }, inspections];
 }
 
-async function previewRun(opened: OpenedRun, inspections: readonly Inspection[]): Promise<RunResult> {
-  const { ctx, request, recovery, journal } = opened;
+async function previewRun(job: Job, inspections: readonly Inspection[]): Promise<RunResult> {
+  const { ctx, request, recovery, journal } = job;
   const { record } = journal;
   const run = {
     ...createRun(ctx, { ...request, ...record.options }, {}, openNotes(record)),
@@ -253,10 +136,7 @@ async function previewRun(opened: OpenedRun, inspections: readonly Inspection[])
 }
 
 /** Stores the first record of this runner, and gives it the actions. `applied` grows with each data step. */
-async function beginRun(
-  { ctx, request, loaded, recovery, journal, isContinued }: OpenedRun,
-  fenced: FenceConfirmation,
-) {
+async function beginRun({ ctx, request, loaded, recovery, journal, isContinued }: Job, fenced: FenceConfirmation) {
   const { record } = journal;
   if (!isContinued) record.startedAt = toInstant(ctx.clock.now());
   await journal.save({ files: isContinued ? undefined : await packPlan(ctx, loaded) });
@@ -271,21 +151,17 @@ async function beginRun(
   return { run: { ...actions, apply, done: request.done }, applied };
 }
 
-/** Resolves to the step at which the run stops, to the plan that replaces this one, or to undefined at the end. */
-async function advanceRun({ ctx, request, loaded, node, recovery, journal, isContinued }: OpenedRun, run: Run) {
-  const { steps } = recovery;
+/** Runs the steps. If they fail, the record says whether the run can continue. */
+async function advanceRun(job: Job, run: Run): Promise<PlanEnd> {
+  const { recovery, journal, isContinued } = job;
   try {
-    return await runRecordedSteps(withRecoveryHold(recovery, journal.record), run, journal, request).catch(
-      (error: unknown) => {
-        if (!(error instanceof PlanSuperseded)) throw error;
-        return replacePlan(ctx, { ...loaded, node, steps, journal, identity: request.identity }, error);
-      },
-    );
+    return await runOrReplacePlan(job, run);
   } catch (error) {
     if (error instanceof Yielded) throw error;
+
     // A run that has failed its first checks leaves nothing to continue, and must not stand in the way of a better plan.
     const isUnbegun = journal.record.steps.every(
-      ({ id }) => !isContinued && steps.find((step) => step.id === id)?.phase === 'check',
+      ({ id }) => !isContinued && recovery.steps.find((step) => step.id === id)?.phase === 'check',
     );
     await queryWithFallback(() => journal.save({ state: isUnbegun ? 'abandoned' : 'stopped' }), undefined);
     if (error instanceof PlanOutdated && !isUnbegun) throw new RecoveryConflict(error.message);
@@ -293,31 +169,24 @@ async function advanceRun({ ctx, request, loaded, node, recovery, journal, isCon
   }
 }
 
-async function finishRun({ ctx, loaded, recovery, journal }: OpenedRun, run: Run): Promise<Omit<RunResult, 'applied'>> {
+async function runOrReplacePlan({ ctx, request, loaded, node, recovery, journal }: Job, run: Run): Promise<PlanEnd> {
+  try {
+    const pending = await runRecordedSteps(withRecoveryHold(recovery, journal.record), run, journal, request);
+    return pending === undefined ? { kind: 'finished' } : { kind: 'stopped', pending };
+  } catch (error) {
+    if (!(error instanceof PlanSuperseded)) throw error;
+
+    const superseded = { ...loaded, node, steps: recovery.steps, journal, identity: request.identity };
+    return { kind: 'replaced', ...(await replacePlan(ctx, superseded, error)) };
+  }
+}
+
+async function finishRun({ ctx, loaded, recovery, journal }: Job, run: Run): Promise<Omit<RunResult, 'applied'>> {
   const { record } = journal;
   await journal.save(concludeRun(recovery.steps, record));
   await recordProvenSets(ctx, loaded.nodePlans, record);
   const after = await listClosingItems(recovery, run, record);
   return { status: 'RECOVERED', recovery: { ...recovery, after }, record };
-}
-
-const listStepsDoneByOthers = (entry: RunEntry | undefined): string[] =>
-  (entry?.run.steps ?? []).filter(({ how }) => how !== 'ran').map(({ id }) => id);
-
-/** An unknown id only warns: a script may name a step that this recovery does not need. */
-function checkNamedSteps(
-  { report }: Context,
-  { steps, preconditions = [] }: Recovery,
-  { done = [], skip = [] }: LoopOptions,
-): void {
-  const needed = steps.find(({ id, isSkippable }) => skip.includes(id) && isSkippable !== true);
-  if (needed !== undefined) throw new UsageError(`the step ${needed.id} cannot be skipped`, 'Leave it out of --skip.');
-  const known = steps.map(({ id }) => id);
-  const conditions = [...preconditions, ...steps.flatMap(({ requires = [] }) => requires)].map(({ id }) => id);
-  for (const id of [...done.filter((each) => each !== PERMISSIONS_CHECK && !conditions.includes(each)), ...skip].filter(
-    (each) => !known.includes(each),
-  ))
-    report({ type: 'warning', message: `this recovery has no step ${id}. Its steps are ${known.join(', ')}` });
 }
 
 /** Gives up the unfinished run. Changes no node. Backups stay paused, because a node may be half restored. */

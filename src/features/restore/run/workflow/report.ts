@@ -9,7 +9,7 @@ import { isByHand, toListedStep } from '../../../../core/restore/steps.ts';
 import type { WorkflowInput, WorkflowReport } from '../../../../core/restore/workflow.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { Recovery } from '../../contracts/recovery.ts';
-import type { PendingStep } from '../../loop/wait.ts';
+import type { PendingStep } from '../../loop/result.ts';
 import type { RunEntry } from '../../records/journal.ts';
 import { formatStepTitle } from '../../shared/wording.ts';
 import type { RunResult } from '../run.ts';
