@@ -1,6 +1,7 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listReaderSourcePairs, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import type { WriteMark } from '../../../core/restore/notes/databases.ts';
 import {
   LAST_COMMITS_LOGGED,
   POINTS_CHOSEN,
@@ -123,40 +124,71 @@ async function isStillLive({ ctx }: RunState, { part, target: { replaces } }: Ol
 const noteUnread = ({ notes }: RunState, { id }: ConfiguredPart, when: string): void =>
   notes.set(UNMADE_CHECK, `${ID}-${id}`, `Make sure that nothing wrote to the old ${id} ${when}`);
 
+const isLossAccepted = ({ done }: RunState): boolean => done?.includes(ID) === true;
+
+const describePoint = ({ at }: OldDatabase): string => `after ${formatIsoSeconds(at)}, to which it is restored`;
+
 /** Leaves out the loss that a person has accepted, and notes it for the result. */
 async function findLateWrites(run: RunState, old: OldDatabase, isReviewed: boolean): Promise<LateWrite[]> {
-  const { notes } = run;
-  const { part, at, target } = old;
-  const isAccepted = run.done?.includes(ID) === true;
-  const mark = await readWriteMark(run, part).catch((error: unknown) => {
-    if (!(error instanceof DatabaseSilent)) throw error;
-    if (isAccepted) return undefined;
-    throw new DatabaseSilent(`${error.message}. To continue without this check, add --done ${ID}`, error.remedy);
-  });
+  const { part } = old;
+  const mark = await readCurrentMark(run, part);
   const before = run.notes.get(WRITE_MARK, part.id);
-  const after = `after ${formatIsoSeconds(at)}, to which it is restored`;
-  const isCovered = notes.has(LAST_COMMITS_LOGGED) && notes.has(POINTS_CHOSEN);
   // Only a mark from before the point shows every later write.
   if (mark === undefined || before?.rows === undefined) noteUnread(run, part, 'after its point in time');
 
-  if (mark === undefined) {
-    const hasRun =
-      (notes.get(RESTARTED_AT, part.node)?.getTime() ?? Number.NaN) > at && !notes.has(KNOWN_LOSS, part.id);
-    const text = `${part.node} ran again, so the old ${part.id} may have commits ${after}`;
-    if (hasRun && isAccepted) notes.set(KNOWN_LOSS, part.id, text);
-    return hasRun && !isAccepted ? [{ text, isRecoverable: false }] : [];
+  return mark === undefined ? judgeByRestart(run, old) : judgeByMarks(run, old, { before, mark }, isReviewed);
+}
+
+/** A database that has stopped answering holds the run up, unless a person has accepted the loss. */
+async function readCurrentMark(run: RunState, part: ConfiguredPart): Promise<WriteMark | undefined> {
+  try {
+    return await readWriteMark(run, part);
+  } catch (error) {
+    if (!(error instanceof DatabaseSilent)) throw error;
+    if (isLossAccepted(run)) return undefined;
+    throw new DatabaseSilent(`${error.message}. To continue without this check, add --done ${ID}`, error.remedy);
   }
+}
+
+/** For a database that cannot be read, the only sign of a write is that its node ran again. */
+function judgeByRestart(run: RunState, old: OldDatabase): LateWrite[] {
+  const { notes } = run;
+  const { part, at } = old;
+  const restartedAt = notes.get(RESTARTED_AT, part.node);
+  const hasRunAgain = restartedAt !== undefined && restartedAt.getTime() > at;
+  if (!hasRunAgain || notes.has(KNOWN_LOSS, part.id)) return [];
+
+  const text = `${part.node} ran again, so the old ${part.id} may have commits ${describePoint(old)}`;
+  if (!isLossAccepted(run)) return [{ text, isRecoverable: false }];
+
+  notes.set(KNOWN_LOSS, part.id, text);
+  return [];
+}
+
+/** Unless it finds a write that holds the run up, the next look compares with `mark`. */
+function judgeByMarks(
+  run: RunState,
+  old: OldDatabase,
+  { before, mark }: { readonly before: WriteMark | undefined; readonly mark: WriteMark },
+  isReviewed: boolean,
+): LateWrite[] {
+  const { notes } = run;
+  const { part, at, target } = old;
   const eventAt = mark.eventAt ?? 0;
   const hasLateEvent = eventAt > at && !old.isReader;
   const isWritten = before !== undefined && isWrittenSince(before, mark);
   const until = hasLateEvent ? `, with ledger events until ${formatIsoSeconds(eventAt)}` : '';
-  const text = `the old ${part.id} has commits ${after}${until}`;
+  const text = `the old ${part.id} has commits ${describePoint(old)}${until}`;
+
+  const isCovered = notes.has(LAST_COMMITS_LOGGED) && notes.has(POINTS_CHOSEN);
   // Whoever skips the wait for the log gives up what it lacks at that time.
   const isGivenUp = (isReviewed && !isCovered) || notes.has(KNOWN_LOSS, part.id);
-  if (!isAccepted && (isWritten || (hasLateEvent && !isGivenUp))) {
+  const isNewLoss = isWritten || (hasLateEvent && !isGivenUp);
+  if (isNewLoss && !isLossAccepted(run)) {
     const isRecoverable = isCovered && (hasLateEvent || target.snapshot.kind === 'instance');
     return [{ text, isRecoverable }];
   }
+
   if (isWritten || hasLateEvent) notes.set(KNOWN_LOSS, part.id, text);
   notes.set(WRITE_MARK, part.id, mark);
   return [];

@@ -73,60 +73,96 @@ export function buildStartupSteps(
  * a key that it lacks, it crashes at every start. So it gets them before it connects, and before an app connects it.
  */
 export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode[], catchUp: readonly Step[]): Step[] {
-  const { name, control, protocol } = node;
-  const hasParticipant = node.parts.some(({ role }) => role === 'participant');
-  const hasApps = node.parts.some(({ role }) => role.endsWith('app'));
-  const otherwise = protocol.restore.steps?.start ?? [byHand('start the node', `start ${name} in the usual way`)];
-  const start = (
-    id: string,
-    title: string,
-    commands: readonly Command[] | undefined,
-    directions = otherwise,
-  ): Step => ({
-    id: `${id}-${name}`,
-    title,
-    phase: 'start',
-    ...commandsOrPerson(commands, ...directions),
-    alwaysActs: control?.isRepeatable === true,
-    requires:
-      control?.isRepeatable === false
-        ? [
-            requireNoLeftover(`${id}-${name}`, `stop-${name}`),
-            requireNotBegun(`${id}-${name}`, (run) => isPartlyRunning(run, node)),
-          ]
-        : control && [requireNoOtherCopy(node, `${id}-${name}`)],
-    check: listReadableParts(node).length === 0 ? undefined : (run) => checkStarted(run, node, id === 'start'),
-    isSkippable: true,
-  });
-  const whole = start(
-    'start',
-    `Start ${control?.split ? 'the apps of ' : ''}${name}`,
-    control?.split?.apps ?? control?.start,
-  );
-  const isSplit = control?.split !== undefined || hasApps;
-  const first = isSplit
-    ? start('start-nodes', `Start ${name} without its apps`, control?.split?.nodes, [START_ALONE])
-    : whole;
-  const running = [requireRunning(node, first.id)];
-  const last = isSplit ? guardSteps(running, [...catchUp, whole]) : [];
-  const usual = control?.split === undefined ? [whole] : [first, ...last];
+  const start = buildUsualStart(node, catchUp);
+  const { steps: usual } = start;
 
   const additions = listAdditions(node);
   const mayLackDars = additions.some(
     (part) => part.role === 'participant' && (!part.isComplete || part.packages.length > 0),
   );
   const losesVetting = mayLackDars && all.some(({ parts }) => parts.some(({ role }) => role === 'sequencer'));
-  const connect = losesVetting ? [CONNECT, VET_AGAIN] : [CONNECT];
   const added = buildAdditionsStep(node, additions, mayLackDars, losesVetting);
   if (added === undefined) return usual;
+
+  const hasParticipant = node.parts.some(({ role }) => role === 'participant');
   if (!hasParticipant) return [...usual, { ...added, requires: [requireRunning(node)] }];
+
+  const connect = losesVetting ? [CONNECT, VET_AGAIN] : [CONNECT];
+  if (added.check !== undefined) return buildOfflineStart(node, start, { ...added, check: added.check }, connect);
+
   // Nothing is known to be missing, so one question covers the whole detour.
-  if (added.check === undefined) {
-    const alone = control?.split?.nodes ?? [START_ALONE];
-    const { directions = [] } = added;
-    return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...directions, ...connect] }, ...usual];
-  }
+  const alone = node.control?.split?.nodes ?? [START_ALONE];
+  const { directions = [] } = added;
+  return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...directions, ...connect] }, ...usual];
+}
+
+/** How a node starts if it lacks nothing. */
+interface UsualStart {
+  readonly steps: Step[];
+  /** Starts the node without its apps, if it has any. */
+  readonly first: Step;
+  /** Waits until the node has caught up, and starts its apps. Empty if `first` starts everything. */
+  readonly rest: readonly Step[];
+}
+
+function buildUsualStart(node: RecoveredNode, catchUp: readonly Step[]): UsualStart {
+  const { name, control, protocol } = node;
+  const split = control?.split;
+  const otherwise = protocol.restore.steps?.start ?? [byHand('start the node', `start ${name} in the usual way`)];
+  const title = split === undefined ? `Start ${name}` : `Start the apps of ${name}`;
+  const whole = defineStartStep(node, 'start', title, split?.apps ?? control?.start, otherwise);
+
+  const hasApps = node.parts.some(({ role }) => role.endsWith('app'));
+  if (split === undefined && !hasApps) return { steps: [whole], first: whole, rest: [] };
+
+  const first = defineStartStep(node, 'start-nodes', `Start ${name} without its apps`, split?.nodes, [START_ALONE]);
+  const rest = guardSteps([requireRunning(node, first.id)], [...catchUp, whole]);
+  // Without commands for each half, a person starts the halves apart only to add what the node lacks.
+  return { steps: split === undefined ? [whole] : [first, ...rest], first, rest };
+}
+
+/** `directions`: for a person, if the deployment has no `commands`. */
+function defineStartStep(
+  node: RecoveredNode,
+  kind: 'start' | 'start-nodes',
+  title: string,
+  commands: readonly Command[] | undefined,
+  directions: readonly Command[],
+): Step {
+  const id = `${kind}-${node.name}`;
+  return {
+    id,
+    title,
+    phase: 'start',
+    ...commandsOrPerson(commands, ...directions),
+    alwaysActs: node.control?.isRepeatable === true,
+    requires: listStartConditions(node, id),
+    check: listReadableParts(node).length === 0 ? undefined : (run) => checkStarted(run, node, kind === 'start'),
+    isSkippable: true,
+  };
+}
+
+/** What keeps the commands of a step from starting a second copy. Undefined if a person starts the node. */
+function listStartConditions(node: RecoveredNode, step: string): Step['requires'] {
+  const { name, control } = node;
+  if (control === undefined) return undefined;
+  if (control.isRepeatable) return [requireNoOtherCopy(node, step)];
+
+  return [requireNoLeftover(step, `stop-${name}`), requireNotBegun(step, (run) => isPartlyRunning(run, node))];
+}
+
+/** Starts a participant unconnected, and lets it connect only when it has what `added` checks. */
+function buildOfflineStart(
+  node: RecoveredNode,
+  { first, rest }: UsualStart,
+  added: Step & { readonly check: NonNullable<Step['check']> },
+  connect: readonly Command[],
+): Step[] {
+  const { name, control } = node;
   const person = { action: 'person', phase: 'start' } as const;
+  const running = requireRunning(node, first.id);
+  const stillAdded = requireStillDone(added, `${name} has the changes that were made after the backup`, [added.id]);
+
   return [
     {
       ...person,
@@ -136,18 +172,15 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
       requires: [requireDown(node)],
     },
     control === undefined ? first : insistOnOwnStart(first, node, added.check),
-    { ...added, requires: running },
+    { ...added, requires: [running] },
     {
       ...person,
       id: `connect-${name}`,
       title: `Connect ${name}`,
       directions: connect,
-      requires: [
-        ...running,
-        requireStillDone(added, `${name} has the changes that were made after the backup`, [added.id]),
-      ],
+      requires: [running, stillAdded],
     },
-    ...last,
+    ...rest,
   ];
 }
 

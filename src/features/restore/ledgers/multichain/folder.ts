@@ -72,37 +72,66 @@ export const buildMakeRoomStep = (
  * Prepares a data folder so that the node's usual command starts it paused. A new one joins a peer with the old node's
  * key, and so needs no grant. One that has a wallet keeps its data.
  */
-export async function prepareFolder(run: RunState, folder: string, { live, set, keys }: FolderJob): Promise<void> {
-  const {
-    files = {},
-    seeds = [],
-    runtime: { handshakelocal: identity = '' },
-  } = keys;
-  const isNew = () => !existsSync(join(folder, 'wallet.dat'));
-  if (isNew()) run.notes.set(NEW_WALLET, true);
-  if (isNew() && live !== undefined) await setEarlyStartAside(run, folder, files, hasPart(set, 'state'));
-  if (!isNew()) run.ctx.report({ type: 'warning', message: `${folder} has a wallet, so it keeps its data` });
-  else if (hasPart(set, 'state')) await unpackSecretFolder(folder, await openPart(run, set, 'state'), run.ctx);
+export async function prepareFolder(run: RunState, folder: string, job: FolderJob): Promise<void> {
+  const { live, keys } = job;
+  await restoreStoredData(run, folder, job);
+
+  const rpc = await resolveRpcSettings(live);
+  const conf = [...rpc.login, ...(rpc.port === '' ? [] : [`rpcport=${rpc.port}`]), ''].join('\n');
+  await writeMissingFiles(run, folder, { 'multichain.conf': conf, ...keys.files });
+  await configureFirstStart(folder, keys, rpc);
+
+  // Last, because a supervisor may start the node at any time, and with a peer it makes its wallet.
+  const needsSeed = lacksWallet(folder) && !existsSync(join(folder, 'seed.dat'));
+  if (needsSeed) await writeSeed(run, folder, keys.seeds ?? [], live !== undefined);
+}
+
+/** Asked again before each change, because the stored data or a node that starts may add a wallet. */
+const lacksWallet = (folder: string): boolean => !existsSync(join(folder, 'wallet.dat'));
+
+/** Unpacks the stored data folder, if the backup has one, and the folder has no wallet. */
+async function restoreStoredData(run: RunState, folder: string, { live, set, keys }: FolderJob): Promise<void> {
+  const hasStoredData = hasPart(set, 'state');
+  if (lacksWallet(folder)) run.notes.set(NEW_WALLET, true);
+  if (lacksWallet(folder) && live !== undefined) await setEarlyStartAside(run, folder, keys.files ?? {}, hasStoredData);
+
+  if (!lacksWallet(folder))
+    run.ctx.report({ type: 'warning', message: `${folder} has a wallet, so it keeps its data` });
+  else if (hasStoredData) await unpackSecretFolder(folder, await openPart(run, set, 'state'), run.ctx);
+}
+
+/** How the config reaches the node. */
+interface RpcSettings {
+  /** Lines for multichain.conf. Without a known password, they have a random one. */
+  readonly login: readonly string[];
+  readonly password: string | undefined;
+  /** Empty if the config names none. */
+  readonly port: string;
+}
+
+async function resolveRpcSettings(live: FolderJob['live']): Promise<RpcSettings> {
   const password = live && (await ignoreNodeError(live.ports.secret(live.node.auth.password)));
   const login = [`rpcuser=${live?.node.auth.user ?? 'test'}`, `rpcpassword=${password ?? randomUUID()}`];
-  const port = live === undefined ? '' : new URL(live.node.rpc).port;
-  await writeMissingFiles(run, folder, {
-    'multichain.conf': [...login, ...(port === '' ? [] : [`rpcport=${port}`]), ''].join('\n'),
-    ...files,
-  });
+  return { login, password, port: live === undefined ? '' : new URL(live.node.rpc).port };
+}
+
+/** Makes the next start a paused one that accepts the config's login. A new wallet gets the old node's key. */
+async function configureFirstStart(folder: string, keys: KeysDocument, rpc: RpcSettings): Promise<void> {
   // Without the chain's parameters, a node opens its RPC on a built-in port, and stays there.
-  const lacksPort = isNew() && readOption((await readNodeFiles(folder, CONF_FILES)).files, 'rpcport') === undefined;
-  const firstPort = lacksPort ? port || keys.parameters['default-rpc-port']?.toString() : undefined;
-  const key = isNew() ? keys.keys.find(({ address }) => address === identity)?.key : undefined;
+  const lacksPort =
+    lacksWallet(folder) && readOption((await readNodeFiles(folder, CONF_FILES)).files, 'rpcport') === undefined;
+  const firstPort = lacksPort ? rpc.port || keys.parameters['default-rpc-port']?.toString() : undefined;
+
+  const { handshakelocal: identity = '' } = keys.runtime;
+  const key = lacksWallet(folder) ? keys.keys.find(({ address }) => address === identity)?.key : undefined;
   if (key !== undefined) await chmod(join(folder, 'multichain.conf'), 0o600);
+
   await editConf(folder, (found) => {
     // An earlier attempt may have had no need for the key.
     const text = key === undefined ? found : removeFirstStartOptions(found);
-    const isCurrent = password === undefined || password === readOption(text, 'rpcpassword');
-    return addFirstStartOptions(isCurrent ? text : [...login, text].join('\n'), key, firstPort);
+    const isCurrent = rpc.password === undefined || rpc.password === readOption(text, 'rpcpassword');
+    return addFirstStartOptions(isCurrent ? text : [...rpc.login, text].join('\n'), key, firstPort);
   });
-  // Last, because a supervisor may start the node at any time, and with a peer it makes its wallet.
-  if (isNew() && !existsSync(join(folder, 'seed.dat'))) await writeSeed(run, folder, seeds, live !== undefined);
 }
 
 /** A start without a peer ends at once. It leaves a login of its own and an empty database, but no wallet. */
