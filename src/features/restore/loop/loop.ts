@@ -138,7 +138,7 @@ async function recordStep({ id }: Step, how: StepOutcome, { run, journal, record
   await journal.save({ steps: [...record.steps.filter((each) => each.id !== id), { id, how, at }] });
 }
 
-/** Makes the steps with these ids due again. One that the run has not reached, or that a person has skipped, stays as it is. */
+/** Makes steps due again. One that the run has not reached, or that a person has skipped, stays as it is. */
 async function goBack(ids: readonly string[], steps: readonly Step[], turn: Turn): Promise<void> {
   const { run, journal, record, checkpoint } = turn;
   // A person's word was about the last time. Whoever stands in for a command goes on doing so.

@@ -63,7 +63,7 @@ export async function runRecovery(base: Context, request: RunRequest): Promise<R
 }
 
 /** An opened run, with the context and the request of this runner. */
-interface Job extends OpenedRun {
+interface RunJob extends OpenedRun {
   readonly ctx: Context;
   readonly request: RunRequest;
 }
@@ -106,7 +106,7 @@ async function carryOutPlan(
 }
 
 /** Adds to the summary what this runner can read and do, unless the first change is made or confirmed. */
-async function inspectAccess(job: Job, isConfirmed: boolean): Promise<[Job, Inspection[]]> {
+async function inspectAccess(job: RunJob, isConfirmed: boolean): Promise<[RunJob, Inspection[]]> {
   const { ctx, request, recovery, journal } = job;
   const { record } = journal;
   if (request.dryRun !== true && (isConfirmed || findOutcome(record, PAUSE_STEP) !== undefined)) return [job, []];
@@ -116,7 +116,7 @@ async function inspectAccess(job: Job, isConfirmed: boolean): Promise<[Job, Insp
   return [{ ...job, recovery: { ...recovery, summary } }, inspections];
 }
 
-async function previewRun(job: Job, inspections: readonly Inspection[]): Promise<RunResult> {
+async function previewRun(job: RunJob, inspections: readonly Inspection[]): Promise<RunResult> {
   const { ctx, request, recovery, journal } = job;
   const { record } = journal;
   const run = {
@@ -136,7 +136,7 @@ async function previewRun(job: Job, inspections: readonly Inspection[]): Promise
 }
 
 /** Stores the first record of this runner, and gives it the actions. `applied` grows with each data step. */
-async function beginRun({ ctx, request, loaded, recovery, journal, isContinued }: Job, fenced: FenceConfirmation) {
+async function beginRun({ ctx, request, loaded, recovery, journal, isContinued }: RunJob, fenced: FenceConfirmation) {
   const { record } = journal;
   if (!isContinued) record.startedAt = toInstant(ctx.clock.now());
   await journal.save({ files: isContinued ? undefined : await packPlan(ctx, loaded) });
@@ -152,7 +152,7 @@ async function beginRun({ ctx, request, loaded, recovery, journal, isContinued }
 }
 
 /** Runs the steps. If they fail, the record says whether the run can continue. */
-async function advanceRun(job: Job, run: Run): Promise<PlanEnd> {
+async function advanceRun(job: RunJob, run: Run): Promise<PlanEnd> {
   const { recovery, journal, isContinued } = job;
   try {
     return await runOrReplacePlan(job, run);
@@ -169,7 +169,7 @@ async function advanceRun(job: Job, run: Run): Promise<PlanEnd> {
   }
 }
 
-async function runOrReplacePlan({ ctx, request, loaded, node, recovery, journal }: Job, run: Run): Promise<PlanEnd> {
+async function runOrReplacePlan({ ctx, request, loaded, node, recovery, journal }: RunJob, run: Run): Promise<PlanEnd> {
   try {
     const pending = await runRecordedSteps(withRecoveryHold(recovery, journal.record), run, journal, request);
     return pending === undefined ? { kind: 'finished' } : { kind: 'stopped', pending };
@@ -181,7 +181,7 @@ async function runOrReplacePlan({ ctx, request, loaded, node, recovery, journal 
   }
 }
 
-async function finishRun({ ctx, loaded, recovery, journal }: Job, run: Run): Promise<Omit<RunResult, 'applied'>> {
+async function finishRun({ ctx, loaded, recovery, journal }: RunJob, run: Run): Promise<Omit<RunResult, 'applied'>> {
   const { record } = journal;
   await journal.save(concludeRun(recovery.steps, record));
   await recordProvenSets(ctx, loaded.nodePlans, record);

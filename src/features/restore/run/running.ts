@@ -12,12 +12,8 @@ export async function describeRunningNodes(ctx: Context, { nodes, steps }: Recov
     if (deployed?.state === 'not-done') continue;
     const check = async (verb: string) => {
       const step = steps.find(({ id }) => id === `${verb}-${node}` || id === `${verb}-node`);
-      return (
-        await queryWithFallback(
-          async () => step?.check?.({ ctx, identity: undefined, notes: createNotes() }),
-          undefined,
-        )
-      ).answer;
+      const state = { ctx, identity: undefined, notes: createNotes() };
+      return (await queryWithFallback(async () => step?.check?.(state), undefined)).answer;
     };
     const stopped = await check('stop');
     const answers = stopped === undefined ? (await check('start'))?.state === 'done' : stopped.state === 'not-done';
