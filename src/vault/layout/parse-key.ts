@@ -39,7 +39,7 @@ type KeyDetails =
 export type KeyKind = KeyDetails['kind'];
 
 export type ParsedKey = KeyDetails & {
-  /** The first segment. `core/vault-folders.ts` describes each folder. */
+  /** The first segment. `core/storage/vault-folders.ts` describes each folder. */
   readonly folder: string;
   /** The name of the subfolder, which in most folders is that of a node or member. Undefined if there is none. */
   readonly owner: string | undefined;

@@ -98,7 +98,7 @@ await replaceExports('io/postgres/restore', {
   },
 });
 await replaceExports('io/postgres/restores/permissions', { queryNodeRoles: async () => ({ owners: [], writers: [] }) });
-await replaceExports('local/key-file-signer', { createKeyFileSigner: async () => keys.signer });
+await replaceExports('local/keys/key-file-signer', { createKeyFileSigner: async () => keys.signer });
 await replaceExports('features/shared/vaults', { openVault, openWritableVault: openVault, openPlanVault: openVault });
 export const { prepareReplacements } = await import('../../../src/features/restore/kinds/volume/claims.ts');
 const claim = {

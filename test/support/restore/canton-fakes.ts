@@ -14,7 +14,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   const close = async () => {};
   const openVault = async () => world().vault;
   mockSource('aws/snapshots/open', { openSnapshotRestorer: world, fetchRdsQuotas: async () => [] });
-  mockSource('aws/permissions', { simulatePermissions: async () => 'IAM is not part of this world' });
+  mockSource('aws/account/permissions', { simulatePermissions: async () => 'IAM is not part of this world' });
   // Each module comes after those that it imports.
   await replace('io/postgres/sessions/session', { openSession: async () => ({ close, [Symbol.asyncDispose]: close }) });
   await replace('io/postgres/sessions/snapshot', {
@@ -27,7 +27,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
     withDatabaseServer: async (source: PostgresSource, _tools: unknown, work: (server: unknown) => unknown) =>
       work(world().connect(parseConnection(source))),
   });
-  await replace('protocols/server-databases', {
+  await replace('protocols/readers/server-databases', {
     listServerDatabases: async (source: PostgresSource) => world().listServerDatabases(parseConnection(source)),
   });
   const failover = () => world() as FailoverWorld;
@@ -52,7 +52,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   await replace('io/postgres/wal/restored', {
     readRecoveryStatus: async () => (world().isPromoted() ? { since: 0 } : { why: 'is not restored' }),
   });
-  await replace('local/key-file-signer', { createKeyFileSigner: async () => world().keys.signer });
+  await replace('local/keys/key-file-signer', { createKeyFileSigner: async () => world().keys.signer });
   await replace('features/shared/state', { createStateStore: () => ({ read: close }) });
   await replace('features/shared/vaults', { openVault, openWritableVault: openVault, openPlanVault: openVault });
   await replace('features/restore/deployment/query-deployment', { findLedgerholdSystemdUnit: close });

@@ -23,11 +23,13 @@ export interface Commit {
 
 let current: RdsParticipant;
 
-mockSource('aws/probe', {
+mockSource('aws/deployment/probe', {
   openProbe: () => ({ openDatabase: (_: string, name: string) => current.openReader(name) }),
 });
 const unreachable = () => Promise.reject(new DatabaseUnavailable('no route to the database', 'Use the probe.'));
-mockSource('protocols/database-reader', { createDirectReader: () => new Proxy({}, { get: () => unreachable }) });
+mockSource('protocols/readers/database-reader', {
+  createDirectReader: () => new Proxy({}, { get: () => unreachable }),
+});
 await replaceExports('local/timers', { pause: async () => current.wait() });
 const loop = await import('../../../src/features/restore/loop/loop.ts');
 const runWatchedSteps: typeof runSteps = (recovery, run, journal, options) =>

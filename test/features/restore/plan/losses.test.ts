@@ -16,7 +16,7 @@ await replaceExports('features/restore/survey/parts', {
     return { status: state === 'empty' ? 'unknown' : 'known' };
   },
 });
-await replaceExports('features/shared/database-readers', { openDatabase: () => ({}) });
+await replaceExports('features/shared/databases/database-readers', { openDatabase: () => ({}) });
 const { describeSurvivors } = await import('../../../../src/features/restore/plan/losses.ts');
 
 interface Setup {
