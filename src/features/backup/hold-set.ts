@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import { HOLD_PLACED } from '../../core/restore/notes/step-memory.ts';
 import { type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { VaultReadOnly } from '../../vault/access/as-of.ts';
 import { placeRetentionHold } from '../../vault/sets/holds.ts';
@@ -36,7 +37,7 @@ export async function withSetProtectedFromRetention<T>(
     }
   };
   const memory = getStepMemory({ invocation });
-  if (memory['hold'] === undefined && (await tryHoldSetForHours(HOLD_HOURS))) memory['hold'] = 'placed';
+  if (!memory.has(HOLD_PLACED) && (await tryHoldSetForHours(HOLD_HOURS))) memory.set(HOLD_PLACED, true);
   let hasYielded = false;
   try {
     return await work();
@@ -44,8 +45,8 @@ export async function withSetProtectedFromRetention<T>(
     hasYielded = error instanceof Yielded;
     throw error;
   } finally {
-    if (memory['hold'] !== undefined && !hasYielded) {
-      memory['hold'] = undefined;
+    if (memory.has(HOLD_PLACED) && !hasYielded) {
+      memory.delete(HOLD_PLACED);
       await tryHoldSetForHours(0);
     }
   }

@@ -7,6 +7,7 @@ import {
   FailedOnAws,
   parseCauseMessage,
 } from '../../core/aws/executions.ts';
+import { BACKUP_EXECUTION } from '../../core/restore/notes/step-memory.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { Interrupted } from '../shared/errors/interrupted.ts';
 import { getStepMemory, yieldIfDue } from '../shared/system/invocation.ts';
@@ -41,7 +42,9 @@ export async function runExecution(
 ): Promise<{ readonly execution: string; readonly output: unknown }> {
   const name = buildExecutionName(run.node, run.slot, ctx.clock.now());
   // Later invocations of the recovery workflow wait for the same backup.
-  const execution = (getStepMemory(ctx)[`execution ${run.slot}`] ??= await executions.start(name, { run }));
+  const memory = getStepMemory(ctx);
+  const execution = memory.get(BACKUP_EXECUTION, run.slot) ?? (await executions.start(name, { run }));
+  memory.set(BACKUP_EXECUTION, run.slot, execution);
   await ctx.invocation?.journal?.save();
   return { execution, output: await waitForExecutionOutput(ctx, execution, executions) };
 }

@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { readCheckpoint } from '../../../src/core/restore/checkpoint.ts';
 import * as databases from '../../../src/core/restore/notes/databases.ts';
@@ -7,6 +7,7 @@ import * as ledgers from '../../../src/core/restore/notes/ledgers.ts';
 import * as loop from '../../../src/core/restore/notes/loop.ts';
 import { openNotes, type RunNotes } from '../../../src/core/restore/notes/notes.ts';
 import * as run from '../../../src/core/restore/notes/run.ts';
+import * as memory from '../../../src/core/restore/notes/step-memory.ts';
 
 interface Row {
   readonly note: unknown;
@@ -138,6 +139,15 @@ const RELEASED: readonly Row[] = [
   pin('new wallet', 'yes', ledgers.NEW_WALLET, true),
   pin('height', '99', ledgers.MINING_RESUMED_HEIGHT, 99),
   pin('resumedAt', AT, ledgers.MINING_RESUMED_AT, at),
+
+  pin('since restore', AT, memory.WAIT_BEGAN_AT, at, 'restore'),
+  pin('deadline stop-bank', '1500.5', memory.DEADLINE_MS, 1500.5, 'stop-bank'),
+  pin('progress ready-bank', '7', memory.LAST_PROGRESS, '7', 'ready-bank'),
+  pin('hold', 'placed', memory.HOLD_PLACED, true),
+  pin('execution 2026-12-30T12:00:00Z', 'arn:a', memory.BACKUP_EXECUTION, 'arn:a', '2026-12-30T12:00:00Z'),
+  pin('password db-2', 'set', memory.PASSWORD_SET, true, 'db-2'),
+  pin('first backup', 'seen', memory.FIRST_BACKUP_SEEN, true),
+  pin('backed up db-2', 'yes', memory.FIRST_BACKUP_ENDED, true, 'db-2'),
 ];
 
 const open = (notes: Record<string, string>): RunNotes => openNotes({ notes });
@@ -160,6 +170,18 @@ describe('the notes of a recovery', () => {
     const pinned = new Set(RELEASED.map(({ note }) => note));
     expect(declared.filter(([, note]) => !pinned.has(note)).map(([name]) => name)).toEqual([]);
     expect(declared).toHaveLength(pinned.size);
+  });
+
+  test('are indexed nowhere outside the registry', () => {
+    const root = `${import.meta.dirname}/../../..`;
+    // The dumps' code reads the notes of receipts, which are not those of a recovery.
+    const files = globSync('src/{core,features}/restore/**/*.ts', { cwd: root, exclude: ['**/kinds/dump/**'] });
+    const indexing = files.filter((file) =>
+      /\bnotes\[|\bin (\w+\.)*notes\b/.test(readFileSync(`${root}/${file}`, 'utf8')),
+    );
+
+    expect(files).not.toHaveLength(0);
+    expect(indexing).toEqual([]);
   });
 
   test('a note of a later release survives changes to the others', () => {

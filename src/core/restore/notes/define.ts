@@ -36,7 +36,9 @@ export const defineNoteFamily = <Value>(prefix: string, format: Format<Value>): 
 export const TEXT: Format<string> = { write: (text) => text, read: (text) => text };
 
 /** Only its presence counts, whatever its text is. */
-export const FLAG: Format<true> = { write: () => 'yes', read: () => true };
+export const flagWrittenAs = (text: string): Format<true> => ({ write: () => text, read: () => true });
+
+export const FLAG = flagWrittenAs('yes');
 
 /** A malformed text reads as `NaN`. */
 export const NUMBER: Format<number> = { write: String, read: Number };

@@ -1,4 +1,15 @@
-import { defineNote, defineNoteFamily, FLAG, joinedBy, type Note, NUMBER, oneOf, TEXT, TIME } from './define.ts';
+import {
+  defineNote,
+  defineNoteFamily,
+  FLAG,
+  flagWrittenAs,
+  joinedBy,
+  type Note,
+  NUMBER,
+  oneOf,
+  TEXT,
+  TIME,
+} from './define.ts';
 
 // The notes that only the recovery of one ledger has.
 
@@ -60,7 +71,7 @@ export const WALLET_FIRST_BLOCK = defineNote('firstBlock', NUMBER);
 export const REPLICA_LEASE = defineNote('lease', NUMBER);
 
 /** Set once the peers were asked to close the channels. */
-export const CLOSING_ASKED = defineNote<true>('closing', { ...FLAG, write: () => 'asked' });
+export const CLOSING_ASKED = defineNote('closing', flagWrittenAs('asked'));
 
 // MultiChain
 

@@ -35,7 +35,7 @@ export const LoopCheckpoint = z.object({
   unconfirmed: Ids,
   /** The action of the open step, once it has begun. */
   action: z.object({ attempts: z.int(), hasSucceeded: z.boolean() }).optional(),
-  /** The open step's deadlines, and the calls that it must not repeat. Never a secret. */
+  /** The notes of `step-memory.ts`: the open step's deadlines, and the calls that it must not repeat. */
   step: z.record(z.string(), z.string().optional()).default(() => ({})),
   /** The plan was replaced by one that restores more, which nobody has confirmed. */
   isPlanWider: z.boolean().optional(),

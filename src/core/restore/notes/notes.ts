@@ -17,7 +17,7 @@ export interface RunNotes {
 }
 
 /** Reads and changes the notes of the record in place, so that its next save stores them. */
-export function openNotes({ notes: stored }: { readonly notes: Record<string, string> }): RunNotes {
+export function openNotes({ notes: stored }: { readonly notes: Record<string, string | undefined> }): RunNotes {
   const read = <Value>(key: string, { format }: Pick<Note<Value>, 'format'>): Value | undefined => {
     const text = stored[key];
     return text === undefined ? undefined : format.read(text);

@@ -1,4 +1,5 @@
 import { LedgerholdError } from '../../../core/errors.ts';
+import { DEADLINE_MS, LAST_PROGRESS } from '../../../core/restore/notes/step-memory.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { cannotTell, notDone } from '../../../core/restore/steps.ts';
 import { pause } from '../../../local/timers.ts';
@@ -40,19 +41,20 @@ function startDeadline({ ctx }: RunState, id: string, limit: number): (seen: Ste
   const memory = getStepMemory(ctx);
   // A process has a monotonic clock, but invocations share only the wall clock.
   const now = (): number => (ctx.invocation === undefined ? performance.now() : ctx.clock.now().getTime());
-  memory[`deadline ${id}`] ??= String(now() + limit);
+  memory.getOrSet(DEADLINE_MS, id, now() + limit);
+
   return ({ progress }) => {
-    if (progress !== undefined && progress !== memory[`progress ${id}`]) {
-      memory[`progress ${id}`] = progress;
-      memory[`deadline ${id}`] = String(now() + limit);
+    if (progress !== undefined && progress !== memory.get(LAST_PROGRESS, id)) {
+      memory.set(LAST_PROGRESS, id, progress);
+      memory.set(DEADLINE_MS, id, now() + limit);
     }
-    return now() >= Number(memory[`deadline ${id}`]);
+    return now() >= (memory.get(DEADLINE_MS, id) ?? Number.POSITIVE_INFINITY);
   };
 }
 
 /** The next wait for this condition gets the whole time limit again. */
 export function clearDeadline({ ctx }: RunState, id: string): void {
-  getStepMemory(ctx)[`deadline ${id}`] = undefined;
+  getStepMemory(ctx).delete(DEADLINE_MS, id);
 }
 
 const isConfirmed = ({ id, impliedBy }: Step, done: readonly string[] = []): boolean =>

@@ -1,5 +1,7 @@
 import type { Clock } from '../../../core/ports.ts';
 import type { LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
+import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
+import { WAIT_BEGAN_AT } from '../../../core/restore/notes/step-memory.ts';
 import { pause } from '../../../local/timers.ts';
 
 /** One of the short Lambda invocations with which an execution of the recovery workflow runs the recovery loop. */
@@ -34,12 +36,11 @@ export async function pauseOrYield(ctx: PollContext, seconds: number): Promise<v
   await ctx.invocation?.journal?.assertOwn();
 }
 
-/** Values that last until the open step ends. Outside the workflow, they last only as long as the result. */
-export const getStepMemory = ({ invocation }: Pick<PollContext, 'invocation'>): LoopCheckpoint['step'] =>
-  invocation?.checkpoint.step ?? {};
+/** Notes that last until the open step ends. Outside the workflow, they last only as long as the result. */
+export const getStepMemory = ({ invocation }: Pick<PollContext, 'invocation'>): RunNotes =>
+  openNotes({ notes: invocation?.checkpoint.step ?? {} });
 
 /** When the open step first reached the wait with this name, in milliseconds since 1970. */
 export function getWaitStart(ctx: Omit<PollContext, 'signal'>, name: string): number {
-  const memory = getStepMemory(ctx);
-  return Date.parse((memory[`since ${name}`] ??= ctx.clock.now().toISOString()));
+  return getStepMemory(ctx).getOrSet(WAIT_BEGAN_AT, name, ctx.clock.now()).getTime();
 }

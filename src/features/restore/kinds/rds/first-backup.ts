@@ -1,3 +1,4 @@
+import { FIRST_BACKUP_ENDED } from '../../../../core/restore/notes/step-memory.ts';
 import { listRdsTargets } from '../../../../core/restore/rds.ts';
 import { BACKING_UP } from '../../../../core/snapshots/rds.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -14,8 +15,7 @@ export async function waitForFirstBackups(ctx: Context, sets: readonly PlannedSe
   for (const { plan } of sets) {
     for (const [component, target] of listRdsTargets(plan)) {
       // Our own snapshot, which follows, gives the database the same status.
-      const note = `backed up ${target.beside}`;
-      if (note in memory) continue;
+      if (memory.has(FIRST_BACKUP_ENDED, target.beside)) continue;
       const rds = await openRdsClientInPlanRegion(plan);
       for (let polls = 0; (await rds.find(target))?.status === BACKING_UP; polls += 1) {
         const message = `${plan.node} runs. Its backup waits until RDS has backed up the restored ${component}, which can take hours`;
@@ -25,7 +25,7 @@ export async function waitForFirstBackups(ctx: Context, sets: readonly PlannedSe
           throw new RestoreTooSlow([target.replaces?.id ?? target.beside], MAX_LONG_WAIT_HOURS);
         await pauseOrYield(ctx, getPollSeconds(waited));
       }
-      memory[note] = 'yes';
+      memory.set(FIRST_BACKUP_ENDED, target.beside, true);
     }
   }
 }

@@ -1,3 +1,4 @@
+import { FIRST_BACKUP_SEEN } from '../../../../core/restore/notes/step-memory.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { buildRestoreTags, listRdsTargets, type SnapshotCopies } from '../../../../core/restore/rds.ts';
 import { advanceRenames } from '../../../../core/restore/rds-names.ts';
@@ -9,7 +10,6 @@ import { getPollSeconds, MAX_LONG_WAIT_HOURS } from './snapshots.ts';
 
 /** A rename takes minutes, and each instance of a cluster needs two. */
 const MAX_WAIT_HOURS = 2;
-const FIRST_BACKUP = 'first backup';
 
 /** Gives a plan's restored databases the names of the old ones, or gives those back. Continues after an interruption. */
 export async function swapRdsNames(
@@ -36,11 +36,11 @@ export async function swapRdsNames(
     }
     if (!isStuck) continue;
     for (const target of open.keys()) {
-      if (FIRST_BACKUP in memory || (await rds.find(target))?.status !== BACKING_UP) continue;
-      memory[FIRST_BACKUP] = 'seen';
+      if (memory.has(FIRST_BACKUP_SEEN) || (await rds.find(target))?.status !== BACKING_UP) continue;
+      memory.set(FIRST_BACKUP_SEEN, true);
       ctx.report({ type: 'progress', message: `RDS backs up ${target.beside}, and may rename it only afterwards` });
     }
-    const maxHours = FIRST_BACKUP in memory ? MAX_LONG_WAIT_HOURS : MAX_WAIT_HOURS;
+    const maxHours = memory.has(FIRST_BACKUP_SEEN) ? MAX_LONG_WAIT_HOURS : MAX_WAIT_HOURS;
     const names = [...open.keys()].map(({ beside }) => beside);
     const waited = ctx.clock.now().getTime() - began;
     if (waited > maxHours * 3_600_000) throw new RestoreTooSlow(names, maxHours);

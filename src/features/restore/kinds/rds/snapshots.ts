@@ -1,4 +1,5 @@
 import { formatIsoSeconds } from '../../../../core/names.ts';
+import { PASSWORD_SET } from '../../../../core/restore/notes/step-memory.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { OutsideLog, type ReadLogWindow } from '../../../../core/restore/points.ts';
 import {
@@ -202,13 +203,13 @@ export async function provisionInstances(
     for (const [component, target] of targets) {
       options.signal?.throwIfAborted();
       let step = await queryNextCopyStepOrThrow(plan, component, target, options);
-      if (step.next === 'done' && target.secret !== undefined && memory[`password ${target.beside}`] === undefined) {
+      if (step.next === 'done' && target.secret !== undefined && !memory.has(PASSWORD_SET, target.beside)) {
         if (!(await setMasterPassword(target, target.secret, options))) {
           options.onStep?.(component, `RDS takes no password for ${target.beside} yet, as during its first backup`);
           maxHours = MAX_LONG_WAIT_HOURS;
           continue;
         }
-        memory[`password ${target.beside}`] = 'set';
+        memory.set(PASSWORD_SET, target.beside, true);
         step = await queryNextCopyStepOrThrow(plan, component, target, options);
       }
       const text = await runCopyStep(plan, target, step, options);
