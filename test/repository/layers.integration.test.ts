@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -110,6 +110,17 @@ interface Diagnostic {
   readonly filename: string;
   readonly labels: readonly { readonly span: { readonly line: number } }[];
 }
+
+test('no file of the recovery is exempt from the limit of 20 on complexity', () => {
+  const { rules, overrides } = JSON.parse(readFileSync(join(ROOT, '.oxlintrc.json'), 'utf8')) as {
+    rules: Record<string, unknown>;
+    overrides: { files: string[]; rules: Record<string, unknown> }[];
+  };
+  const exempt = overrides.filter((each) => 'complexity' in each.rules).flatMap(({ files }) => files);
+
+  expect(rules['complexity']).toEqual(['error', 20]);
+  expect(exempt.filter((file) => /^src\/.*(restore|recover)|\*/.test(file))).toEqual([]);
+});
 
 describe('lint', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-layers-'));
