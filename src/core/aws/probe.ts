@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { Digest } from '../canonical.ts';
 import { ComponentName, NodeName } from '../names.ts';
-import type { Inventory } from '../rotation/inventory.ts';
+import type { CantonInventory } from '../rotation/inventory.ts';
 import type { NodeKeys } from '../rotation/node-keys.ts';
 import { Commitments } from '../sets/commitments.ts';
 import type { Facts } from '../sets/facts.ts';
@@ -67,7 +67,7 @@ export interface DatabaseReader {
   readonly readPositions: () => Promise<Facts>;
   /** The rows for one of the ledger's `restore.waits`. */
   readonly readWaitProgress: (waitId: string) => Promise<Facts>;
-  readonly readInventory: () => Promise<Inventory & Partial<Pick<NodeKeys, 'kmsKeys'>>>;
+  readonly readInventory: () => Promise<CantonInventory & Partial<Pick<NodeKeys, 'kmsKeys'>>>;
   readonly readSynchronizers: () => Promise<string[]>;
   /** What a backup records of keys, packages, pruning and synchronizers. */
   readonly readNotes: () => Promise<Record<string, string>>;

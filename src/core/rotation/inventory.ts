@@ -2,7 +2,7 @@ import { formatCount } from '../text/format-count.ts';
 import { getSetKeyFingerprints } from './node-keys.ts';
 
 /** What a Canton database has that its synchronizer cannot give back after a restore. An absent field is not known. */
-export interface Inventory {
+export interface CantonInventory {
   /** Fingerprints of the private keys. */
   readonly keys?: readonly string[] | undefined;
   /** The first digits of each package's id. A DAR's main package is followed by `=name-version`. */
@@ -16,13 +16,13 @@ export interface Inventory {
 const NO_PACKAGES = 'none';
 
 /** Notes for a component's receipt, besides those of its keys. */
-export const buildInventoryNotes = ({ packages, keySerial }: Inventory): Record<string, string> => ({
+export const buildInventoryNotes = ({ packages, keySerial }: CantonInventory): Record<string, string> => ({
   ...(packages !== undefined && { packages: packages.join(' ') || NO_PACKAGES }),
   ...(keySerial !== undefined && { keySerial: String(keySerial) }),
 });
 
 /** The inventory of a backup's component, from the facts of its manifest. */
-export function getBackupInventory(facts: Readonly<Record<string, string>>, component: string): Inventory {
+export function getBackupInventory(facts: Readonly<Record<string, string>>, component: string): CantonInventory {
   const serial = facts[`${component}.keySerial`];
   return {
     keys: getSetKeyFingerprints(facts, component),
@@ -31,7 +31,7 @@ export function getBackupInventory(facts: Readonly<Record<string, string>>, comp
   };
 }
 
-export const isKnown = ({ keys, packages }: Inventory): boolean => keys !== undefined || packages !== undefined;
+export const isKnown = ({ keys, packages }: CantonInventory): boolean => keys !== undefined || packages !== undefined;
 
 export interface Changes {
   readonly keys: readonly string[];
@@ -41,7 +41,7 @@ export interface Changes {
 }
 
 /** What any of the `later` inventories has and `saved` lacks. What either side does not know is no change. */
-export function findChanges(saved: Inventory, ...later: readonly Inventory[]): Changes {
+export function findChanges(saved: CantonInventory, ...later: readonly CantonInventory[]): Changes {
   const listAdded = (field: 'keys' | 'packages') => {
     const held = saved[field]?.map(getId);
     const all = new Map(later.flatMap((each) => each[field] ?? []).map((entry) => [getId(entry), entry]));
@@ -74,7 +74,7 @@ export function describePackages(packages: readonly string[]): string {
  * Describes key changes that the node has made before a restore, and then forgotten. It numbers its next change as one
  * of those, and the synchronizer rejects that without an error. Undefined if there are none.
  */
-export function describeForgottenKeyChanges(id: string, { keySerial, confirmedKeySerial = 0 }: Inventory) {
+export function describeForgottenKeyChanges(id: string, { keySerial, confirmedKeySerial = 0 }: CantonInventory) {
   if (keySerial === undefined || keySerial >= confirmedKeySerial) return undefined;
   const forgotten = formatCount(confirmedKeySerial - keySerial, 'key change');
   return {

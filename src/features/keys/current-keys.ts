@@ -1,6 +1,6 @@
 import type { SetNode } from '../../config/nodes.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import type { Inventory } from '../../core/rotation/inventory.ts';
+import type { CantonInventory } from '../../core/rotation/inventory.ts';
 import type { NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { PostgresSource } from '../../io/postgres/connection.ts';
 import { queryInventory } from '../../protocols/canton/inventory.ts';
@@ -24,7 +24,7 @@ export interface UnreadableComponent {
 }
 
 export interface CurrentKeys {
-  readonly keys: ReadonlyMap<string, NodeKeys & Inventory>;
+  readonly keys: ReadonlyMap<string, NodeKeys & CantonInventory>;
   /** Components in RDS. Their keys are backed up only in snapshots, so no manifest lists them. */
   readonly inRds: readonly string[];
   readonly unread: readonly UnreadableComponent[];

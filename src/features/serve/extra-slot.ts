@@ -1,10 +1,10 @@
 import type { SetNode } from '../../config/nodes.ts';
 import { isUnderWay, type Maintenance } from '../../core/alarms/maintenance.ts';
 import {
+  type CantonInventory,
   describeChanges,
   findChanges,
   getBackupInventory,
-  type Inventory,
   isKnown,
 } from '../../core/rotation/inventory.ts';
 import { type BackupNeed, chooseBackupNeed, isExtraBackup, listBackupNeeds } from '../../core/sets/extra-backup.ts';
@@ -160,7 +160,7 @@ async function listReaderChanges({ vault, clock }: ServeContext, readers: readon
 const mapInventories = ({ components, facts }: Manifest) =>
   new Map(components.map(({ component }) => [component, getBackupInventory(facts, component)]));
 
-const listChanges = ({ node, facts }: Manifest, later: ReadonlyMap<string, Inventory>): string[] =>
+const listChanges = ({ node, facts }: Manifest, later: ReadonlyMap<string, CantonInventory>): string[] =>
   [...later].flatMap(([component, inventory]) =>
     describeChanges(findChanges(getBackupInventory(facts, component), inventory)).map(
       (change) => `${change} of ${node}/${component}`,

@@ -1,6 +1,6 @@
 import { ignoreError } from '../../core/errors.ts';
 import type { QueryFacts } from '../../core/ports.ts';
-import { buildInventoryNotes, type Inventory } from '../../core/rotation/inventory.ts';
+import { buildInventoryNotes, type CantonInventory } from '../../core/rotation/inventory.ts';
 import { buildKeyNotes, type NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
@@ -44,7 +44,7 @@ const QUERIES: readonly FactQuery[] = [
 ];
 
 /** Reads a database's inventory. A part whose tables are missing or unclear is left out, and never fails a backup. */
-export async function queryInventory(query: QueryFacts): Promise<Inventory & Partial<Pick<NodeKeys, 'kmsKeys'>>> {
+export async function queryInventory(query: QueryFacts): Promise<CantonInventory & Partial<Pick<NodeKeys, 'kmsKeys'>>> {
   const facts = await query(QUERIES);
   return {
     ...readUnlessPositionUnclear(() => readPrivateKeyIds(facts)),
@@ -91,7 +91,7 @@ function readPackages(facts: Facts): string[] | undefined {
   return [...names].map(([id, name]) => `${id.slice(0, PACKAGE_ID_LENGTH)}${name.replaceAll(/\s/g, '_')}`).sort();
 }
 
-async function queryKeySerials(facts: Facts, query: QueryFacts): Promise<Inventory> {
+async function queryKeySerials(facts: Facts, query: QueryFacts): Promise<CantonInventory> {
   // These versions make a key change in its synchronizer's store, which a restored node gets back as it catches up.
   if (isCanton37OrLater(readSchemaVersion(facts))) return {};
   const node = requireSingleRow(facts, NODE_TABLE);

@@ -1,14 +1,14 @@
 import { expect, test } from '@jest/globals';
 import {
   buildInventoryNotes,
+  type CantonInventory,
   describeChanges,
   describeForgottenKeyChanges,
   findChanges,
   getBackupInventory,
-  type Inventory,
 } from '../../../src/core/rotation/inventory.ts';
 
-const store = (inventory: Inventory) =>
+const store = (inventory: CantonInventory) =>
   getBackupInventory(
     Object.fromEntries(Object.entries(buildInventoryNotes(inventory)).map(([name, text]) => [`bank.${name}`, text])),
     'bank',

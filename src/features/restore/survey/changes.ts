@@ -3,11 +3,11 @@ import { CHANGES_SINCE_BACKUP } from '../../../core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import {
+  type CantonInventory,
   type Changes,
   describeChanges,
   findChanges,
   getBackupInventory,
-  type Inventory,
   isKnown,
 } from '../../../core/rotation/inventory.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
@@ -55,7 +55,7 @@ export async function findChangesSinceBackup(
     const saved = getBackupInventory(facts, component);
     const stranger = strangers?.get(component);
     const live = stranger === undefined ? (inventories?.get(component) ?? {}) : {};
-    const earlier = noted.flatMap((each): Inventory[] => {
+    const earlier = noted.flatMap((each): CantonInventory[] => {
       const added = each.changes?.[component];
       if (added === undefined || (each.facts[`${component}.identity`] ?? id) !== id) return [];
       return [{ ...added, keySerial: (getBackupInventory(each.facts, component).keySerial ?? 0) + added.keyChanges }];
@@ -98,10 +98,14 @@ export async function assertNoChangesSincePlan(...args: Parameters<typeof descri
   if (text !== undefined) throw new PlanOutdated(text);
 }
 
-const toInventory = ({ keys, packages, keyChanges }: Changes): Inventory => ({ keys, packages, keySerial: keyChanges });
+const toInventory = ({ keys, packages, keyChanges }: Changes): CantonInventory => ({
+  keys,
+  packages,
+  keySerial: keyChanges,
+});
 
 /** A damaged or newly initialized database lacks something that the backup has. */
-const isContinuationOf = (saved: Inventory, live: Inventory): boolean =>
+const isContinuationOf = (saved: CantonInventory, live: CantonInventory): boolean =>
   isKnown(saved) &&
   (['keys', 'packages', 'keySerial'] as const).every(
     (field) => (saved[field] === undefined) === (live[field] === undefined),

@@ -1,5 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
-import { getBackupInventory, type Inventory, isKnown } from '../../../core/rotation/inventory.ts';
+import { type CantonInventory, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryOtherIdentity } from '../../../protocols/canton/inventory.ts';
@@ -8,7 +8,7 @@ import type { PreparedNode } from '../../shared/nodes.ts';
 
 export interface LiveInventories {
   /** By component. */
-  readonly inventories: ReadonlyMap<string, Inventory>;
+  readonly inventories: ReadonlyMap<string, CantonInventory>;
   /** By component: why its database did not answer. */
   readonly unread: ReadonlyMap<string, string>;
   /** By component: its identity, if that is not the backup's. Then its inventory says nothing about that node. */
@@ -31,7 +31,7 @@ export async function queryLiveInventories(
       if (other !== undefined) strangers.set(component, other);
       return database.readInventory();
     };
-    return { component, ...(await queryWithFallback<Inventory>(query, {})) };
+    return { component, ...(await queryWithFallback<CantonInventory>(query, {})) };
   });
   return {
     inventories: new Map(answers.map(({ component, answer }) => [component, answer])),
