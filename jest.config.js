@@ -1,5 +1,5 @@
-// decisions/0023-what-tests-share.md explains each departure from Jest's defaults.
-import { availableParallelism, totalmem } from 'node:os';
+// decisions/0023-what-tests-share.md explains the two tiers, and each departure from Jest's defaults.
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 
 // Workers and the programs that tests start inherit these.
@@ -16,36 +16,44 @@ delete process.env.AWS_CA_BUNDLE;
 process.env.LEDGERHOLD_STAY = '0';
 // Dozens of tests start `node`, each time with the same hundreds of modules.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'node_modules/.cache/compiled');
-// To start a program, a worker copies its page tables, which is several times faster with huge pages.
-process.env.GLIBC_TUNABLES =
-  'glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=134217728';
 
 // One more than there are cores, because many tests wait for a disk or another process.
 const maxWorkers = availableParallelism() + 1;
 
-// Without these, each file has Jest's own environment and runtime.
-const moduleSharing = {
-  testEnvironment: '<rootDir>/test/runner/environment.js',
-  // Jest would clear the objects that later files still use.
-  testEnvironmentOptions: { globalsCleanup: 'off' },
-  runtime: '<rootDir>/test/runner/runtime.js',
-};
+const isCpuLogged = process.env.LEDGERHOLD_CPU_LOG !== undefined;
+const setupFiles = [...(isCpuLogged ? ['log-cpu.js'] : []), 'setup.js', 'watch-thread-pool.js'];
+
+// Each read of a global is slow in Jest's sandbox, so a module reads these once. Jest's `sandboxInjectedGlobals` does
+// the same, but only for CommonJS. A test therefore cannot replace them, unlike `Date` and the timers.
+const CONSTANT_GLOBALS =
+  'Array, BigInt, Buffer, Error, JSON, Map, Math, Number, Object, Promise, Set, String, Symbol, Uint8Array';
 
 const swcOptions = {
   // A separate map reaches Istanbul as a string, which it copies into the module as one property for each character.
   sourceMaps: 'inline',
   inlineSourcesContent: false,
-  jsc: { target: 'es2023', parser: { syntax: 'typescript' } },
+  jsc: {
+    target: 'es2023',
+    parser: { syntax: 'typescript' },
+    output: { preamble: `const { ${CONSTANT_GLOBALS} } = globalThis;` },
+  },
   module: { type: 'es6' },
 };
 
 const shared = {
-  ...(process.env.LEDGERHOLD_OWN_SANDBOXES ? {} : moduleSharing),
   roots: ['bench', 'bin', 'lambdas', 'lib', 'scripts', 'src', 'test'].map((folder) => `<rootDir>/${folder}`),
   extensionsToTreatAsEsm: ['.ts'],
-  transform: { '^.+\\.ts$': ['@swc/jest', swcOptions] },
-  setupFilesAfterEnv: ['<rootDir>/test/runner/setup.js'],
-  moduleNameMapper: { '^fast-check$': '<rootDir>/test/runner/fast-check.js' },
+  // Of all packages, zod computes most in the tests.
+  transform: { '\\.ts$|/node_modules/zod/.+\\.js$': ['@swc/jest', swcOptions] },
+  transformIgnorePatterns: ['/node_modules/(?!zod/)'],
+  setupFilesAfterEnv: setupFiles.map((file) => `<rootDir>/test/runner/${file}`),
+  moduleNameMapper: {
+    '^fast-check$': '<rootDir>/test/runner/fast-check.js',
+    // Each file would load zod's 60 translations, which nothing uses.
+    '^\\.\\./locales/index\\.js$': '<rootDir>/node_modules/zod/v4/locales/en.js',
+  },
+  // Clearing the globals after each file takes time, and frees no module. See `workerIdleMemoryLimit`.
+  testEnvironmentOptions: { globalsCleanup: 'off' },
   clearMocks: true,
   // See test/support/clock.ts.
   globals: { TEST_CLOCK: 'running' },
@@ -68,19 +76,19 @@ export default {
     { ...shared, displayName: 'smoke', testMatch: ['<rootDir>/test/**/*.smoke.test.ts'] },
     // With what a unit test may not use, against mocks. Also a file that computes for more than about four seconds.
     { ...shared, displayName: 'integration', testMatch: ['<rootDir>/test/**/*.integration.test.ts'] },
-    // Against real PostgreSQL, S3, geth and AWS emulators, or with the built CLI. The tests of a file run in order.
+    // The gate's tests with real PostgreSQL, S3, geth, AWS emulators or the built CLI. The tests of a file run in order.
     {
       ...inRealTime,
       displayName: 'slow',
       testMatch: ['<rootDir>/test/**/*.slow.test.ts'],
     },
-    // Seeded runs, by the thousand in virtual time and some dozens over real stores: they compute for the most part.
+    // The simulations: seeded runs over fakes, which compute for the most part.
     {
       ...inRealTime,
       displayName: 'model',
       testMatch: ['<rootDir>/test/**/*.model.test.ts'],
     },
-    // The benchmarks, at a tiny size, and whole files that repeat what the gate shows. Only `npm run test:long` runs them.
+    // All other slow tests. `npm run test:long` runs them, in the parts of test/runner/parts.ts.
     { ...inRealTime, displayName: 'long', testMatch: ['<rootDir>/test/**/*.long.test.ts'] },
     // The stories of test/stories on real nodes, which the user names in the environment. Not part of the gate.
     { ...inRealTime, displayName: 'live', testMatch: ['<rootDir>/test/**/*.live.test.ts'] },
@@ -90,8 +98,8 @@ export default {
   globalSetup: '<rootDir>/test/runner/global-setup.js',
   globalTeardown: '<rootDir>/test/runner/global-teardown.js',
   maxWorkers,
-  // A new worker loads everything again. But Jest never frees the ES modules of a finished file.
-  workerIdleMemoryLimit: totalmem() / maxWorkers > 6e9 ? '2000MB' : '1000MB',
+  // Jest never frees the ES modules of a finished file, and a large worker is slow to start a program.
+  workerIdleMemoryLimit: '1000MB',
   // A worker with nothing left to do can take a second to exit, and after 500 ms Jest would report it as a leak.
   workerGracefulExitTimeout: 30_000,
   // One limit for all, and only for what hangs: a machine that has others to do takes its time.

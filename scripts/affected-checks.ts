@@ -4,7 +4,7 @@ export interface Change {
   readonly deleted: readonly string[];
   /** The tests that read the repository's files instead of importing them. */
   readonly readingTests: readonly string[];
-  /** Whether to add the slow and model tests. */
+  /** Whether to add the gate's slow and model tests. */
   readonly slow: boolean;
 }
 

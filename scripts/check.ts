@@ -53,6 +53,6 @@ for (const { name, argv } of checks) {
 
 if (checks.length === 0) console.log(`Nothing has changed since ${since}. To check commits: npm run check -- main`);
 else if (failed.length > 0) console.log(`\n== failed: ${failed.join(', ')}`);
-else console.log(slow ? '\n== passed' : '\n== passed, without the slow tests');
+else console.log(slow ? '\n== passed, without `npm run test:long`' : '\n== passed, without the slow tests');
 if (failed.includes('format')) console.log('`npm run format` corrects the format.');
 process.exitCode = failed.length === 0 ? 0 : 1;

@@ -7,7 +7,7 @@ on:
   pull_request:
   # release.yaml runs the gate on a tag.
   workflow_call:
-  # These two run `test:long` instead of the gate.
+  # These two run the parts of `test:long`, the gate's variants and the coverage.
   schedule:
     - cron: '17 2 * * *'
   workflow_dispatch:
@@ -24,17 +24,19 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The parts of test/runner/long.sh.
+        # The parts of test/runner/parts.ts.
         run: >-
           ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name)
-          && '["long quick", "long variants", "long simulation", "long models", "long acceptance", "long emulators", "long servers", "long extras"]'
+          && '["long backups", "long recovery", "long disasters", "long postgres", "long canton", "long chains",
+          "long lightning", "long members", "long stores", "long console", "long constructs", "long aws-deployment",
+          "long aws-recovery", "long packaging", "long benchmarks", "variants", "coverage"]'
           || '["gate"]') }}
     runs-on: ubuntu-24.04
     # Debian and root, as the gate is developed. Some tests mount file systems and run commands as other users.
     container:
       image: node:24-bookworm
       options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --security-opt seccomp=unconfined
-    timeout-minutes: 120
+    timeout-minutes: ${{ matrix.run == 'gate' && 120 || 240 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -50,15 +52,21 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/ledgerhold
-          key: tools-${{ runner.arch }}-${{ hashFiles('scripts/install-*.sh', 'python/*') }}
+          # The parts need more programs than the gate, and a saved cache is never added to.
+          key: tools-${{ runner.arch }}-${{ startsWith(matrix.run, 'long') && 'long' || 'gate' }}-${{ hashFiles('scripts/install-*.sh', 'python/*') }}
           restore-keys: tools-${{ runner.arch }}-
+      # Each night has a new seed, five times the seeded runs, and the variants that only such a run has.
+      - if: matrix.run != 'gate' && matrix.run != 'coverage'
+        run: |
+          echo "LEDGERHOLD_SEED=$(shuf -i 1-1000000000 -n 1)" | tee -a "$GITHUB_ENV"
+          echo LEDGERHOLD_TIMES=5 | tee -a "$GITHUB_ENV"
       - run: .ci/run ${{ matrix.run }}
       - if: always()
         uses: actions/upload-artifact@v4
         with:
           name: cpu-seconds-${{ strategy.job-index }}
           path: cpu-seconds.log
-      - if: always() && matrix.run == 'long quick'
+      - if: always() && matrix.run == 'coverage'
         uses: actions/upload-artifact@v4
         with:
           name: coverage

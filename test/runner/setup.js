@@ -1,9 +1,9 @@
 import { types } from 'node:util';
 import { expect } from '@jest/globals';
-import { setProcessProxy } from '../../src/io/http/process-proxy.ts';
 
-// The last command of another file may have set one.
-setProcessProxy(undefined);
+// This is the test file's copy of the environment. A program to which a test passes it starts as it does for users,
+// without the preload that global-setup.js has added for the bundler.
+delete process.env.NODE_OPTIONS;
 
 // `toMatchObject({ message: /text/ })` accepts any message, because Jest takes a RegExp for an object without
 // properties. Lint finds the literal form; this also fails the test if the RegExp comes from a variable.

@@ -7,7 +7,7 @@ import type { YearKind } from '../support/simulation/year.ts';
 /** The search for an injected bug ends at the first of these that shows it. */
 const BUG_SEEDS = Array.from({ length: 2000 }, (_, n) => n + 1);
 
-/** Long enough for a busy machine, and for `npm run test:long`. */
+/** Long enough for a busy machine, and for the nightly run. */
 const TIMEOUT_MS = 3_600_000;
 
 const isSingleSeed = process.env['SEED'] !== undefined;

@@ -1,6 +1,6 @@
 /**
- * Replaces a global function such as `Date.now`, and returns what undoes that. Unlike a spy, the replacement then
- * calls the original, so a package that has kept it meanwhile can be shared with later test files.
+ * Replaces a global function such as `Date.now`, and returns what undoes that. Unlike a spy, it records no
+ * calls, and a package that has kept the replacement reaches the original again after the undo.
  */
 export function overrideFunction<Owner extends object, Name extends keyof Owner>(
   owner: Owner,

@@ -1,6 +1,6 @@
 import { jest, test } from '@jest/globals';
 
-/** How many times as many runs as the gate a seeded test makes. `npm run test:long` raises it. */
+/** How many times as many runs as the gate a seeded test makes. The nightly workflow raises it. */
 export const TIMES = Number(process.env['LEDGERHOLD_TIMES'] ?? 1);
 // Otherwise a model test would pass without a single run.
 if (!Number.isInteger(TIMES) || TIMES < 1) throw new Error('LEDGERHOLD_TIMES must be a whole number, 1 or more');

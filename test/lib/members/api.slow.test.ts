@@ -116,7 +116,6 @@ describe('the API of members on AWS', () => {
   });
 
   test('the members’ API passes the AWS security linter (cdk-nag), even if a newer Lambda runtime exists', () => {
-    // @own-sandbox: this changes the CDK for good.
     Runtime.ALL.push(new Runtime('nodejs98.x', RuntimeFamily.NODEJS));
     // Another one: an app that was synthesized is not looked at again.
     const { app: checked } = appOf([member('bank-a', '222222222222')]);

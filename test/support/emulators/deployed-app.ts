@@ -19,7 +19,7 @@ export const createCdkApp = (
   prepareCdkApp(ministack, yaml, {
     context,
     env: {
-      NODE_OPTIONS: `--import=${new URL('../../runner/bundle-once.js', import.meta.url).href}`,
+      NODE_OPTIONS: `--import=${new URL('../bundle-once.mjs', import.meta.url).href}`,
       NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
       LEDGERHOLD_TEST_RUN: process.env['LEDGERHOLD_TEST_RUN'],
     },

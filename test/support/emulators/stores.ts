@@ -83,8 +83,9 @@ const SERVERS: Record<ServerName, Server> = {
   },
 };
 
-/** `scripts/install-conda-servers.sh` and `scripts/install-store-emulators.sh` install them. */
-export const isInstalled = (name: ServerName): boolean => existsSync(join(cache, SERVERS[name].program));
+/** `scripts/install-conda-servers.sh` and `scripts/install-store-emulators.sh` install them. In CI, a missing one fails its tests. */
+export const isInstalled = (name: ServerName): boolean =>
+  process.env['CI'] !== undefined || existsSync(join(cache, SERVERS[name].program));
 
 export interface StoreServer {
   /** The empty bucket `backups`. Its credentials are files, and differ from those of every other server. */
