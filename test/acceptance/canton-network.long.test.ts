@@ -4,12 +4,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '../../src/io/crypto/age.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { readAllSetsOrThrow } from '../../src/vault/logs/manifests.ts';
 import { verifySetContents } from '../../src/vault/verify/deep.ts';
 import { verifyVault } from '../../src/vault/verify/verify.ts';
 import { MemoryVault } from '../fakes/memory-vault.ts';
+import { startTestPostgres } from '../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 import { type BackupFixture, runBackupInProcess } from '../support/sets/splice-backups.ts';
@@ -33,7 +34,7 @@ describeWithRecordings('the databases of a real Canton network', () => {
   let vault: MemoryVault;
 
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     const age = await generateAgeIdentity();
     identity = age.identity;
     vault = new MemoryVault();

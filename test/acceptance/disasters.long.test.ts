@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { NetworkPlan } from '../../src/core/restore/network-plan.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { startTestPostgres } from '../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { recover } from '../support/restore/recover.ts';
 import { startToySynchronizer, type ToyRole, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
@@ -19,7 +20,7 @@ type Sets = Readonly<Record<'older' | 'sync' | 'newer', string>>;
 
 interface Disaster {
   readonly name: string;
-  /** Left to the long run, because another disaster or `lost-nodes.slow.test.ts` has the same loss. */
+  /** Left to the long run, because another disaster or `lost-nodes.long.test.ts` has the same loss. */
   readonly isRepeat?: true;
   readonly lost: readonly string[];
   /** After `older`, a copy of this database is kept as `old_ROLE`. */
@@ -84,7 +85,7 @@ nodes:
     await onServerOf(role, `ALTER DATABASE old_${role} RENAME TO ${role}`);
   };
   const killSequencer = async () => {
-    const server = await startThrowawayPostgres();
+    const server = await startTestPostgres();
     newServers.push(server);
     network.start();
     await network.oneEvent();

@@ -2,10 +2,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { reserveFreePorts } from '../../src/io/process/supervised-program.ts';
 import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { startTestPostgres } from '../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { SCHEMA } from '../support/restore/toy-synchronizer.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
@@ -24,7 +25,7 @@ describeWithPostgres('a node has two participants, and an app that reads from th
   let env: Record<string, string | undefined>;
 
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     const tell = async (database: string, command: string) => {
       const client = await connectPostgres(server.url(database));
       await client.query(command);

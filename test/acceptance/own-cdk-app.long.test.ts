@@ -7,7 +7,7 @@ import { IS_LONG_RUN, testInLongRun } from '../support/seeds.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 
-/** The newest release that this was tested with. `python-app.slow.test.ts` uses the oldest that the package allows. */
+/** The newest release that this was tested with. `python-app.long.test.ts` uses the oldest that the package allows. */
 const NEWEST_CDK = 'aws-cdk-lib@2.278.0';
 /** What people run their apps with. The second is the last TypeScript that ts-node can load. */
 const RUNNERS = ['tsx@4.23.0', 'ts-node@10.9.2', 'typescript5@npm:typescript@5.9.3'];

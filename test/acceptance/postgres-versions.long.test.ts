@@ -2,9 +2,10 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../support/cli/cli.ts';
+import { startTestPostgres } from '../support/postgres/test-server.ts';
 import { describeWithEveryPostgres, isOnlyInCache } from '../support/postgres-versions.ts';
 import { getTimeAfterReleases } from '../support/released.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
@@ -19,7 +20,7 @@ describeWithEveryPostgres('databases of several versions of PostgreSQL', () => {
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     for (const major of [15, newest]) {
-      const server = await startThrowawayPostgres({ major });
+      const server = await startTestPostgres({ major });
       servers.push(server);
       for (const database of ['one', 'another']) {
         const admin = await connectPostgres(server.url('postgres'));

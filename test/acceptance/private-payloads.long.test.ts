@@ -5,7 +5,7 @@ import type { Artifact } from '../../src/core/sets/receipts.ts';
 import { captureDatabase } from '../../src/features/backup/capture/database-capture.ts';
 import { noEncryption } from '../../src/io/crypto/no-encryption.ts';
 import { summarizeDump } from '../../src/io/postgres/dumps/reader.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { tessera } from '../../src/protocols/tessera/tessera.ts';
 import { getAttemptPrefix, getChainFileKey } from '../../src/vault/layout/layout.ts';
 import { openDecodedArtifactStream } from '../../src/vault/transfer/artifact.ts';
@@ -19,6 +19,7 @@ import {
   TESSERA_SCHEMA,
 } from '../support/chain/private-payloads.ts';
 import { CHAIN_NODE, createHistoryRunner, type HistoryFixture } from '../support/chain/toy-history.ts';
+import { startTestPostgres } from '../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { IS_LONG_RUN } from '../support/seeds.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
@@ -33,7 +34,7 @@ describeWithPostgres(`a node of a chain with private transactions, ${ROUNDS} tim
   let server: ThrowawayPostgres;
   let client: Client;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     client = await connectPostgres(server.url('postgres'));
     await client.query(TESSERA_SCHEMA);
   });

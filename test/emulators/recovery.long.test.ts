@@ -17,7 +17,6 @@ import { CONFIG_OUTPUT, getBackupMachineName, getSecondVaultKeyAlias } from '../
 import { buildStateMachineArn } from '../../src/core/aws/executions.ts';
 import { toInstant } from '../../src/core/names.ts';
 import type { Vault } from '../../src/core/vault.ts';
-import { startThrowawayPostgres } from '../../src/io/postgres/servers/server.ts';
 import { copyMissingVaultObjects } from '../../src/vault/copies/copy-vault.ts';
 import { createFakeRds, type FakeRds } from '../fakes/snapshots/rds.ts';
 import { holdStatus } from '../fakes/snapshots/state.ts';
@@ -29,6 +28,7 @@ import { describeWithEmulator } from '../support/emulators/emulator.ts';
 import { ACCOUNT, type Ministack, REGION, startMinistack } from '../support/emulators/ministack.ts';
 import { encryptBucket } from '../support/emulators/operator.ts';
 import { destroySite, findPrinted, openEmulatorSite, type Site } from '../support/emulators/site.ts';
+import { startTestPostgres } from '../support/postgres/test-server.ts';
 import { copySnapshotsBetweenFakes } from '../support/restore/lost-region.ts';
 import { onlyInLongRun, testInLongRun } from '../support/seeds.ts';
 
@@ -220,7 +220,7 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
   }
 
   async function restoreValidator(site: Site, steps: string): Promise<string> {
-    const server = await startThrowawayPostgres();
+    const server = await startTestPostgres();
     stops.push(() => server.stop());
     for (const name of ['VALIDATOR_DB_URL', 'PARTICIPANT_DB_URL'])
       site.variables[name] = server.url(new URL(fixture.env[name] ?? '').pathname.slice(1));

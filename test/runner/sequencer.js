@@ -3,11 +3,11 @@ import Sequencer from '@jest/test-sequencer';
 
 /** The files that take longest, in groups, longest first. The end of `.ci/run` lists the current ones. */
 const LONGEST = [
-  /\/test\/emulators\/|\/(own-cdk-app|python-app|pgbackrest-backups|attack)\./,
-  /\/(disasters|one-backup-per-time|drill-needs|restore|state|killed|apply|demo|run)\.slow\./,
-  /\/test\/acceptance\/|\.model\./,
-  /\/(volumes|quiesce|members|every-version|points|disaster|backup|serve|recorded|every-check|conformance|api-server|stacks|release)\.slow\./,
-  /\/test\/(cli|stories)\/.*\.slow\./,
+  /\/test\/emulators\/|\/(own-cdk-app|python-app|pgbackrest-backups|attack|benchmarks|previous-reader)\./,
+  /\/(disasters|one-backup-per-time|drill-needs|restore|state|killed|apply|demo|run)\.(slow|long)\./,
+  /\/test\/acceptance\/|\.model\.|\/(deliver|disturbed-rds|seeded-runs)\.long\./,
+  /\/(volumes|quiesce|members|every-version|points|disaster|backup|serve|recorded|every-check|conformance|api-server|stacks|release)\.(slow|long)\./,
+  /\/test\/(cli|stories)\/.*\.(slow|long)\./,
   /\/(own-policies|canton-disturbances|lightning|workflow|in-stack)\.integration\.|\/disturbances\.test\.|\/ledgerhold\.smoke\./,
 ];
 

@@ -14,7 +14,7 @@ const run = (...argv: string[]) => runProgram(argv, '', checkout);
 const read = (path: string) => readFileSync(join(checkout, path));
 
 function commit(changes: object): void {
-  // The real build takes long, and `own-cdk-app.slow.test.ts` installs what it makes.
+  // The real build takes long, and `own-cdk-app.long.test.ts` installs what it makes.
   const scripts = { prepare: 'mkdir dist && echo "console.log(process.execPath)" > dist/ledgerhold.js' };
   writeFileSync(join(checkout, 'package.json'), JSON.stringify({ ...manifest, scripts, ...changes }));
   run('git', 'add', '.');

@@ -5,7 +5,6 @@ import { expect, test } from '@jest/globals';
 import { APP_DATABASE, PARTICIPANT_DATABASE } from '../../../src/cli/demo/network/engines.ts';
 import { startValidatorEndpoint } from '../../../src/cli/demo/network/validator-endpoint.ts';
 import { findDatabases } from '../../../src/features/setup/discover/databases.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import {
   createTempFolder,
   describeWithGeth,
@@ -15,6 +14,7 @@ import {
 } from '../../support/chain/geth.ts';
 import { PROGRAM, waitForResult } from '../../support/cli/fixture.ts';
 import { createTestContext } from '../../support/context.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { SCHEMA, startToySynchronizer } from '../../support/restore/toy-synchronizer.ts';
 import { connectPostgres, startPostgresDemoNetwork } from '../../support/sets/demo-network.ts';
@@ -102,7 +102,7 @@ describeWithPostgres('init with an address', () => {
 
   test('`init` reports missing database grants, and asks again for a mistyped password', async () => {
     await using stack = new AsyncDisposableStack();
-    const server = stack.adopt(await startThrowawayPostgres({}), (each) => each.stop());
+    const server = stack.adopt(await startTestPostgres({}), (each) => each.stop());
     const connect = async (name: string) => stack.adopt(await connectPostgres(server.url(name)), (each) => each.end());
     await (await connect('postgres')).query('CREATE DATABASE node');
     const admin = await connect('node');

@@ -5,11 +5,11 @@ import { findLastGoodRestore, getReadAt } from '../../../src/core/evidence/queri
 import { testFreshBackup } from '../../../src/features/restore/drill/keyless-test.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { readEvidence } from '../../../src/vault/records/evidence.ts';
 import { type CliFixture, startCliFixture, waitForResult } from '../../support/cli/fixture.ts';
 import { loadTestContext } from '../../support/context.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 
@@ -106,7 +106,7 @@ describeWithPostgres('automatic restore tests under serve', () => {
   test('on a new machine, the off-site vault, public key and decryption key are enough to restore', async () => {
     await mkdir(at('new'));
     await rm(at('vault'), { recursive: true });
-    const server = await startThrowawayPostgres();
+    const server = await startTestPostgres();
     stops.push(server.stop);
     const env = { VALIDATOR_DB_URL: server.url('validator'), PARTICIPANT_DB_URL: server.url('participant') };
     const run = async (...args: string[]) => {

@@ -4,12 +4,13 @@ import { Assessment } from '../../../src/core/checks/findings.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.ts';
 import { planBackups } from '../../../src/features/status/plan/plan.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { createLeaseHolderId } from '../../../src/local/holder.ts';
 import { createCantonDatabases } from '../../support/checks/canton.ts';
 import { backUpChain, findVaultFile, haltMultiChain } from '../../support/checks/faults.ts';
 import { AWS_ACCOUNT, HOUR_MS, MINUTE_MS, openFakeSite, type Site } from '../../support/checks/site.ts';
 import { serve, serveTcp } from '../../support/loopback.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import '../../support/no-pauses.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 
@@ -146,7 +147,7 @@ test('the health check before a restore reports "needs attention", and does not 
 describeWithPostgres('a participant and its sequencer', () => {
   let server: ThrowawayPostgres;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
   });
   afterAll(() => server.stop());
 

@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Assessment } from '../../../src/core/checks/findings.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../src/io/postgres/sessions/session.ts';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { createDirectReader } from '../../../src/protocols/readers/database-reader.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { SCHEMA } from '../../support/restore/toy-synchronizer.ts';
 
@@ -27,7 +28,7 @@ describeWithPostgres('a participant’s ACS commitments', () => {
     return execute(`INSERT INTO ${TABLE} VALUES (1, ${end - 1}, ${end}, '${toId(name)}', ${state})`);
   };
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     await execute('CREATE DATABASE bank', 'postgres');
     const now = Date.now() * 1000;
     await execute(`${SCHEMA.participant}; INSERT INTO common_sequenced_events VALUES (1, ${now});

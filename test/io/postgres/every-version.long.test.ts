@@ -5,7 +5,7 @@ import type { PostgresSource } from '../../../src/io/postgres/connection.ts';
 import { dumpDatabase } from '../../../src/io/postgres/dumps/dump.ts';
 import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import {
   createFeatureDatabase,
   type FeatureServer,
@@ -16,6 +16,7 @@ import {
 } from '../../support/postgres/features.ts';
 import { dumpAndConvert } from '../../support/postgres/imported.ts';
 import { dumpAsSortedSql } from '../../support/postgres/restore-dump.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithEveryPostgres, getPostgresBin, MAJORS } from '../../support/postgres-versions.ts';
 import { IS_LONG_RUN, onlyInLongRun } from '../../support/seeds.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
@@ -52,7 +53,7 @@ describeWithEveryPostgres('restores across PostgreSQL versions', () => {
   const servers = new Map<number, FeatureServer & { readonly own: ThrowawayPostgres }>();
   beforeAll(async () => {
     for (const version of SERVERS) {
-      const own = await startThrowawayPostgres({ major: version });
+      const own = await startTestPostgres({ major: version });
       const admin = await connectPostgres(own.url('postgres'));
       const connect = (database: string, user?: string) => connectPostgres(own.url(database, user));
       const server = { own, admin, connect, version, folder: own.socketDir };

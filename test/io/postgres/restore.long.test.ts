@@ -6,8 +6,9 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { queryDatabaseFacts } from '../../../src/io/postgres/restore.ts';
 import { type DatabaseServer, openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { restoreDump } from '../../support/postgres/restore-dump.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -20,7 +21,7 @@ describeWithPostgres('a database restored from its dump', () => {
   let folder: string;
   let dump: Buffer;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     databases = await openDatabaseServer({ url: server.url('gone') }, options);
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     await databases.create('origin', 'none');

@@ -8,7 +8,7 @@ import { isMissingRequiredObject, type LeftOut } from '../../../src/core/restore
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { openDumpForRestore, restoreOpenedDump } from '../../../src/io/postgres/restore.ts';
 import { openDatabaseServer } from '../../../src/io/postgres/servers/database-server.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSnapshot } from '../../../src/io/postgres/sessions/snapshot.ts';
 import {
   createFeatureDatabase,
@@ -21,6 +21,7 @@ import {
   runNodeWorkload,
 } from '../../support/postgres/features.ts';
 import { dumpAndConvert } from '../../support/postgres/imported.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -33,7 +34,7 @@ describeWithPostgres('a database with every kind of object', () => {
   let dump: Buffer;
   let admin: pg.Client;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     admin = await connectPostgres(server.url('postgres'));
     for (const role of Object.values(ROLES)) {
       await admin.query(`CREATE ROLE ${role} LOGIN PASSWORD '${server.password}'`);

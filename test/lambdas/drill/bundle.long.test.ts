@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, expect, test } from '@jest/globals';
 import { ensureStepBundleFolder } from '../../../lib/bundle-step.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-drill-bundle-'));
@@ -16,7 +16,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 describeWithPostgres('the bundle that reads restored databases', () => {
   test('the restore test’s bundled Lambda connects to PostgreSQL, and logs no password', async () => {
     const file = pathToFileURL(join(ensureStepBundleFolder('drill-read', folder), 'index.mjs')).href;
-    const server = await startThrowawayPostgres();
+    const server = await startTestPostgres();
     try {
       const { host, port, user, password } = parseConnection({ url: server.url('postgres') });
       const event = { host, port, user, password, protocol: 'canton' };

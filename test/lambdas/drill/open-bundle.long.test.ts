@@ -12,13 +12,13 @@ import { ComponentName, Instant } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import { Captured } from '../../../src/core/sets/receipts.ts';
 import { summarizeDump } from '../../../src/io/postgres/dumps/reader.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { storeArtifact } from '../../../src/vault/transfer/artifact.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
 import { createFakeKms } from '../../fakes/aws/kms.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { serveAwsJson } from '../../support/aws-json.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { fillCantonNode } from '../../support/sets/canton-databases.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
@@ -30,7 +30,7 @@ const CONTENT = 'pg_dump-custom';
 const ACCOUNT = '111111111111';
 
 async function writeParticipantDump(file: string): Promise<void> {
-  const server = await startThrowawayPostgres();
+  const server = await startTestPostgres();
   try {
     fillCantonNode(server, 'postgres', 'participant');
     await promisify(execFile)(join(server.tools, 'pg_dump'), ['-Fc', '-f', file, server.url('postgres')]);

@@ -76,8 +76,8 @@ const raisedBy = (metrics: readonly Datapoint[]): string[] =>
 const RPO = ['toy-1_app_RPO_EXCEEDED', 'toy-1_ledger_RPO_EXCEEDED'];
 
 /**
- * Those of chains and of members are in stacks of their own, and driven in `chain.slow` and in `test/lambdas/delivery`. Those
- * of a declared replication are driven in `replication.slow.test.ts`.
+ * Those of chains and of members are in stacks of their own, and driven in `chain.long` and in `test/lambdas/delivery`. Those
+ * of a declared replication are driven in `replication.long.test.ts`.
  */
 const ofSets = awsAlarms.filter(
   (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getCloudWatchAlarmRule(name).each),

@@ -14,8 +14,8 @@ beforeAll(() => {
 describe('the alarms of a network', () => {
   test('the stack’s CloudWatch alarms match the alarm definitions, with the expected number per node', () => {
     const named = (part: string) => made.alarms.filter(({ AlarmName }) => AlarmName.includes(part));
-    // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.slow.test.ts, delivery-stack.
-    // These nodes declare no replication: test/lambdas/watchdog/replication.slow.test.ts.
+    // Those of a chain and of members are in stacks of their own: test/lambdas/watchdog/chain.long.test.ts, delivery-stack.
+    // These nodes declare no replication: test/lambdas/watchdog/replication.long.test.ts.
     const here = awsAlarms.filter(
       (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getCloudWatchAlarmRule(name).each),
     );

@@ -412,7 +412,7 @@ test('the IAM policy tests cover every step and every role', () => {
   const isGrant = (path: string) => GRANTS.some((level) => path.endsWith(`/${level}/Resource`));
   const untested = deployment.listUntestedRoles().filter((path) => !isGrant(path));
   expect(untested.map(shortenConstructPath).sort()).toEqual([
-    // These need PostgreSQL. drill-task.slow.test.ts judges their programs in the same way.
+    // These need PostgreSQL. drill-task.long.test.ts judges their programs in the same way.
     'CopyDrills/dumped/TaskRole',
     'DrillTasks/dumped/TaskRole',
     'Dumps/dumped/TaskRole',
@@ -434,7 +434,7 @@ test('the tasks of both accounts test the restores that need no database', () =>
 
 test('the IAM policy tests cover every ledger type and data source supported on AWS', () => {
   const protocols = config.nodes.map(({ protocol }): string => protocol);
-  // config-keys.slow.test.ts shows that these two are refused on AWS.
+  // config-keys.long.test.ts shows that these two are refused on AWS.
   expect(ledgers.map(({ name }) => name).filter((name) => !protocols.includes(name))).toEqual(['tessera', 'lightning']);
   const used = Object.values(getCaptureSources(config)).flatMap(Object.values).flatMap(Object.keys);
   const kinds = CaptureSource.options.flatMap(({ shape }) => Object.keys(shape));

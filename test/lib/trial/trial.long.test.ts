@@ -5,9 +5,9 @@ import { selectComponentDatabaseReading } from '../../../lambdas/drill-check/eva
 import { run as readDatabases } from '../../../lambdas/drill-read/run.ts';
 import { evaluateInvariants } from '../../../src/core/sets/positions.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { parseIdentitiesReading } from '../../../src/protocols/splice/identities.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -32,7 +32,7 @@ test('the trial’s toy validator gives its identities only to the holder of its
 
 describeWithPostgres('the trial’s toy ledger', () => {
   test('the trial fills its databases so that the restore test’s check passes', async () => {
-    const server = await startThrowawayPostgres();
+    const server = await startTestPostgres();
     try {
       const admin = await connectPostgres(server.url('postgres'));
       for (const name of ['validator', 'participant']) await admin.query(`CREATE DATABASE ${name}`);

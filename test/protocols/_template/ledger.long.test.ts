@@ -2,11 +2,12 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { templateLedger } from '../../../src/protocols/_template/ledger.ts';
 import { loadCliWithLedger } from '../../support/cli/with-ledger.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -27,7 +28,7 @@ describeWithPostgres('a ledger that is defined only in its own folder', () => {
   beforeAll(async () => {
     run = await loadCliWithLedger(templateLedger);
     rpc = await serve((_, response) => void response.end(JSON.stringify(KEYS)));
-    postgres = await startThrowawayPostgres();
+    postgres = await startTestPostgres();
     await sql('postgres', 'CREATE DATABASE node', 'CREATE DATABASE indexer');
     await sql('node', 'CREATE TABLE blocks (number bigint)', 'INSERT INTO blocks VALUES (11), (12)');
     await sql('indexer', 'CREATE TABLE indexer_cursor (block bigint)', 'INSERT INTO indexer_cursor VALUES (11)');

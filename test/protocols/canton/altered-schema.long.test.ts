@@ -4,10 +4,11 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../src/io/postgres/restore.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../src/io/postgres/sessions/session.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { restoreDump } from '../../support/postgres/restore-dump.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { onlyInLongRun } from '../../support/seeds.ts';
 import { CANTON_ROLES, type CantonRole, loadRecordedFacts } from '../../support/sets/canton-facts.ts';
@@ -28,7 +29,7 @@ describeWithPostgres('the restored databases of a recorded network', () => {
     };
 
     beforeAll(async () => {
-      server = await startThrowawayPostgres();
+      server = await startTestPostgres();
       for (const role of CANTON_ROLES) {
         await sql('postgres', `CREATE DATABASE ${role}`);
         const dump = createReadStream(join(fixtures ?? '', 'canton', `a-${role}.dump`));

@@ -8,7 +8,7 @@ import { describeForgottenKeyChanges } from '../../../src/core/rotation/inventor
 import { EndReceipt } from '../../../src/core/sets/receipts.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { getNeededColumns } from '../../../src/io/postgres/dumps/fold-facts.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { createFactsQuerier } from '../../../src/io/postgres/sessions/query-facts.ts';
 import { openSession } from '../../../src/io/postgres/sessions/session.ts';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
@@ -19,6 +19,7 @@ import { queryUsers } from '../../../src/protocols/canton/users.ts';
 import { createDirectReader } from '../../../src/protocols/readers/database-reader.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
 import { runCli } from '../../support/cli/cli.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { CANTON_SCHEMAS } from '../../support/sets/canton-schemas.ts';
 
@@ -30,7 +31,7 @@ describeWithPostgres('the databases of each version of Canton', () => {
   let server: ThrowawayPostgres;
   let count = 0;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
   });
   afterAll(() => server.stop());
 

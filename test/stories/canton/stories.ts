@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { TerminationSignal } from '../../../src/features/shared/errors/interrupted.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { type CliOptions, runCli } from '../../support/cli/cli.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { recover } from '../../support/restore/recover.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
@@ -134,7 +135,7 @@ export function defineStories(openDriver: OpenDriver, { isReal = false } = {}): 
     pollUntilDefined(async () => !(await listAnnouncedKeys()).includes(key) || undefined, `the revocation of ${key}`);
 
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-canton-'));
     for (const name of DATABASES) await runSql(`CREATE DATABASE ${name}`);
     await generateSigningKeyFile(join(folder, 'signing-key.pem'));

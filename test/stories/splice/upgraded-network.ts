@@ -1,10 +1,10 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { loadTestContext } from '../../support/context.ts';
+import { startTestPostgres } from '../../support/postgres/test-server.ts';
 import { recover } from '../../support/restore/recover.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -30,7 +30,7 @@ const TABLES = `
 
 /** The databases of a super validator through an upgrade. Its app and participant alone are those of a validator. */
 export async function startUpgradedNetwork() {
-  const server = await startThrowawayPostgres({});
+  const server = await startTestPostgres({});
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-upgrade-'));
   await generateSigningKeyFile(join(folder, 'signing-key.pem'));
   let shiftMs = 0;

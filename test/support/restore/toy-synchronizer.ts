@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type pg from 'pg';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { readTestTime } from '../clock.ts';
+import { startTestPostgres } from '../postgres/test-server.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
 
 const SCOPE = `toy::1220${'ab'.repeat(32)}::34-0`;
@@ -115,7 +116,7 @@ export async function startToySynchronizer(
   };
   try {
     for (const role of ROLES) {
-      servers.set(role, await startThrowawayPostgres({ settings }));
+      servers.set(role, await startTestPostgres({ settings }));
       await runAdminSql(role, `CREATE DATABASE ${role}`);
       await query(role, SCHEMA[role]);
     }

@@ -1,5 +1,6 @@
 import type pg from 'pg';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { startTestPostgres } from '../postgres/test-server.ts';
 import { connectPostgres } from './demo-network.ts';
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;
@@ -58,7 +59,7 @@ function buildSchemaSql(part: TopologyPart): string {
 }
 
 export async function startTopology(parts: readonly TopologyPart[]): Promise<Topology> {
-  const server = await startThrowawayPostgres();
+  const server = await startTestPostgres();
   const clients = new Map<string, pg.Client>();
   const stop = async () => {
     for (const client of clients.values()) await client.end();

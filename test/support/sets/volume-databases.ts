@@ -1,4 +1,5 @@
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { startTestPostgres } from '../postgres/test-server.ts';
 import { connectPostgres } from './demo-network.ts';
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;
@@ -26,7 +27,7 @@ export const CRASH_SAFE_SETTINGS = { fsync: 'on', full_page_writes: 'on', synchr
 export async function startVolumeDatabases(
   settings: Readonly<Record<string, string>> = CRASH_SAFE_SETTINGS,
 ): Promise<ThrowawayPostgres> {
-  const server = await startThrowawayPostgres({ settings });
+  const server = await startTestPostgres({ settings });
   for (const [name, tables] of Object.entries(TABLES)) {
     await queryValue(server.url('postgres'), `CREATE DATABASE ${name}`);
     await queryValue(server.url(name), tables);

@@ -10,13 +10,13 @@ import { openProbe } from '../../../src/aws/deployment/probe.ts';
 import { PARTICIPANT_SCHEMA } from '../../../src/cli/demo/network/schema.ts';
 import type { Probe } from '../../../src/core/aws/probe.ts';
 import { parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
-import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { createLoopbackCertificate } from '../certificate.ts';
+import { startTestPostgres } from '../postgres/test-server.ts';
 import { VALIDATOR_ID } from '../sets/canton-facts.ts';
 
 /** Starts PostgreSQL with TLS. Its database `postgres` has a participant at offset 7, with one private key. */
 export async function startProbedServer() {
-  const server = await startThrowawayPostgres();
+  const server = await startTestPostgres();
   const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-probe-'));
   await chmod(folder, 0o755);
   const { key, cert } = await createLoopbackCertificate();

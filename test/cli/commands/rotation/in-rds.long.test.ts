@@ -7,7 +7,7 @@ import { createCaptureDispatcher } from '../../../../src/aws/sets/deployed-captu
 import { createRdsSource, createRdsTracker } from '../../../../src/aws/snapshots/captures.ts';
 import { getBackupMachineName } from '../../../../src/core/aws/deployed-names.ts';
 import { buildStateMachineArn } from '../../../../src/core/aws/executions.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { copyMissingVaultObjects } from '../../../../src/vault/copies/copy-vault.ts';
@@ -21,6 +21,7 @@ import { databaseCalls } from '../../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../../fakes/snapshots/state.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 import { createToySteps, generateKeys } from '../../../support/sets/toy-sets.ts';
@@ -86,7 +87,7 @@ describeWithPostgres('a key rotation of a node whose databases are in RDS', () =
   };
 
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     const admin = await connectPostgres(server.url('postgres'));
     await admin.query('CREATE DATABASE ledger');
     await admin.end();

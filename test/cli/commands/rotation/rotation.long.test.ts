@@ -3,11 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { NetworkName, NodeName } from '../../../../src/core/names.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { getLeaseKey } from '../../../../src/vault/layout/layout.ts';
 import { type CliOptions, runCli } from '../../../support/cli/cli.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { createCantonNetwork, getKeyId } from '../../../support/sets/canton-databases.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
@@ -59,7 +60,7 @@ ${more}`,
   const setsNow = async () => ((await json('sets'))['sets'] as unknown[]).length;
 
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-rotation-'));
     await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     createCantonNetwork(server);

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { VALIDATOR_APP_SCHEMA } from '../../../../src/cli/demo/network/schema.ts';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { requireParticipantId } from '../../../../src/protocols/canton/positions.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { serve } from '../../../support/loopback.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { fillCantonNode, RECORDED_AT, runSql } from '../../../support/sets/canton-databases.ts';
 import { CANTON_ROLES, loadRecordedFacts } from '../../../support/sets/canton-facts.ts';
@@ -28,7 +28,7 @@ function setDumpTime(file: string, at: Date): void {
 
 /** Set a is in the right order, and set b has the sequencer first. The validator app has no data yet. */
 async function writeDumps(folder: string): Promise<void> {
-  const server = await startThrowawayPostgres();
+  const server = await startTestPostgres();
   let seconds = 0;
   const writeDump = (database: string, fill: (database: string) => void) => {
     const file = join(folder, `${database}.dump`);

@@ -7,10 +7,11 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
 import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { type EthereumNode, startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { buildPrivateChain, storePayload, TESSERA_SCHEMA } from '../../../support/chain/private-payloads.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
@@ -36,7 +37,7 @@ describeWithPostgres('a chain with Tessera in its config', () => {
     runCli([...args, '--json'], { cwd, env: { ...process.env, TESSERA: server.url('postgres') } });
 
   beforeEach(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     client = await connectPostgres(server.url('postgres'));
     await client.query(TESSERA_SCHEMA);
     fixture = await buildPrivateChain(HIGHEST);

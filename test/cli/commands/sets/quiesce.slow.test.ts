@@ -7,13 +7,14 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { databaseCalls } from '../../../fakes/snapshots/databases.ts';
 import { createFakeRds, type FakeRds } from '../../../fakes/snapshots/rds.ts';
 import { holdStatus } from '../../../fakes/snapshots/state.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { listHaltNotes } from '../../../support/cli/halt-notes.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { createCantonNetwork } from '../../../support/sets/canton-databases.ts';
@@ -80,7 +81,7 @@ describeWithPostgres('a backup that stops the writers of a Canton network’s da
   };
 
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-quiesce-'));
     await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
     createCantonNetwork(server);

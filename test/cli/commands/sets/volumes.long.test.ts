@@ -5,9 +5,10 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 import {
@@ -85,7 +86,7 @@ nodes:
     ['fsync', { ...CRASH_SAFE_SETTINGS, fsync: 'off' }],
     ['full_page_writes', { ...CRASH_SAFE_SETTINGS, full_page_writes: 'off' }],
   ])('a volume backup is refused before stopping the node if PostgreSQL has %s off', async (name, settings) => {
-    const other = await startThrowawayPostgres({ settings });
+    const other = await startTestPostgres({ settings });
     const participant = { PARTICIPANT: other.url('postgres') };
     const { json } = await runCli(['backup', '--json'], { cwd: folder, env: { ...env(), ...participant } });
     await other.stop();
@@ -108,7 +109,7 @@ nodes:
   });
 
   test('a volume backup is refused if its server has pg_wal on another volume', async () => {
-    const other = await startThrowawayPostgres({ settings: CRASH_SAFE_SETTINGS });
+    const other = await startTestPostgres({ settings: CRASH_SAFE_SETTINGS });
     const log = join(other.socketDir, 'data', 'pg_wal');
     await rename(log, `${log}-old`);
     const elsewhere = await mkdtemp('/dev/shm/ledgerhold-wal-');

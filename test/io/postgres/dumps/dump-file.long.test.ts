@@ -6,8 +6,8 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { summarizeDumpFile } from '../../../../src/io/postgres/dumps/dump-file.ts';
 import { DumpDamaged } from '../../../../src/io/postgres/errors.ts';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithEveryPostgres, getPostgresBin, MAJORS, type Major } from '../../../support/postgres-versions.ts';
 import { IS_LONG_RUN } from '../../../support/seeds.ts';
 import { renderPlainDump } from '../../../support/sets/canton-dumps.ts';
@@ -46,7 +46,7 @@ describeWithEveryPostgres('a dump by another tool', () => {
   test.each(IS_LONG_RUN ? MAJORS : ([14, 18] as const))(
     'a PostgreSQL %i dump is read in every format',
     async (major) => {
-      const server = await startThrowawayPostgres({ major });
+      const server = await startTestPostgres({ major });
       const run = (program: string, ...args: string[]) => {
         const env = { ...process.env, PGPASSWORD: server.password };
         execFileSync(join(getPostgresBin(major), program), args, { env, stdio: ['ignore', 'ignore', 'pipe'] });

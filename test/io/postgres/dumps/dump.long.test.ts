@@ -10,11 +10,12 @@ import { createAgeDecryption, createAgeEncryption, generateAgeIdentity } from '.
 import { type PostgresSource, parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { type DumpOptions, dumpDatabase, listUnreadDumps } from '../../../../src/io/postgres/dumps/dump.ts';
 import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { findWaiter } from '../../../../src/io/postgres/sessions/give-way.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { openDecodedArtifactStream, storeArtifact } from '../../../../src/vault/transfer/artifact.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { readLinkedFile } from '../../../support/secret-finder.ts';
@@ -30,7 +31,7 @@ describeWithPostgres('dumping a database', () => {
   let client: Client;
   let folder: string;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     client = await connectPostgres(server.url('postgres'));
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
     await client.query(`CREATE ROLE reader LOGIN SUPERUSER PASSWORD '${SENTINEL}'`);

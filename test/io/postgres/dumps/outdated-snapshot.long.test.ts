@@ -6,10 +6,11 @@ import type { Artifact } from '../../../../src/core/sets/receipts.ts';
 import { type PostgresSource, parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase } from '../../../../src/io/postgres/dumps/dump.ts';
 import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSnapshot } from '../../../../src/io/postgres/sessions/snapshot.ts';
 import { toByteStream } from '../../../../src/io/streams/chunks.ts';
 import { WrongDatabase } from '../../../../src/protocols/readers/position-reader.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { IS_LONG_RUN } from '../../../support/seeds.ts';
@@ -66,7 +67,7 @@ describeWithPostgres('a dump during a migration', () => {
   let positions: Facts;
 
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     node = await connectPostgres(server.url('postgres'));
     await node.query(`CREATE ROLE reader LOGIN PASSWORD '${server.password}' IN ROLE pg_read_all_data`);
   });

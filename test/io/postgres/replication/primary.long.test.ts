@@ -7,9 +7,9 @@ import { expect, test } from '@jest/globals';
 import type { Primary } from '../../../../src/core/replication/posture.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { queryPrimaryReplicationStatus } from '../../../../src/io/postgres/replication/primary.ts';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { REPLICATION_SETTINGS, startStandby } from '../../../support/postgres/standby.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
@@ -26,7 +26,7 @@ async function read(url: string): Promise<Primary> {
 
 describeWithPostgres('the replication of a server', () => {
   test('the replication check counts standby servers, but not clients that only archive the WAL', async () => {
-    const server = await startThrowawayPostgres({ settings: REPLICATION_SETTINGS });
+    const server = await startTestPostgres({ settings: REPLICATION_SETTINGS });
     const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-archive-'));
     const url = server.url('postgres');
     const archiver = spawn(join(server.tools, 'pg_receivewal'), ['-d', url, '-D', folder, '--no-loop']);

@@ -6,9 +6,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import pLimit from 'p-limit';
 import type { LoadProgress } from '../../../../src/core/restore/progress.ts';
 import type { RestoreOptions } from '../../../../src/io/postgres/restore.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
 import { dumpAsSortedSql, restoreDump } from '../../../support/postgres/restore-dump.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
@@ -55,7 +56,7 @@ describeWithPostgres('a restore with several jobs', () => {
   let dump: Buffer;
   let original: string;
   beforeAll(async () => {
-    server = await startThrowawayPostgres({ settings: { autovacuum: 'off' } });
+    server = await startTestPostgres({ settings: { autovacuum: 'off' } });
     await query('postgres', 'CREATE DATABASE origin');
     await query('origin', SCHEMA);
     dump = await dumpDatabase('origin', '-Z0');

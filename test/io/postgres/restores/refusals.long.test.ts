@@ -7,10 +7,11 @@ import { CUSTOM_DUMP } from '../../../../src/io/postgres/dumps/dump.ts';
 import { openDumpForRestore, type RestoreOptions, restoreOpenedDump } from '../../../../src/io/postgres/restore.ts';
 import { listDatabaseClients } from '../../../../src/io/postgres/servers/clients.ts';
 import { type IsolatedServer, startIsolatedPostgres } from '../../../../src/io/postgres/servers/isolated.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
 import { restoreBareDump } from '../../../support/postgres/load-dump.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 
@@ -49,7 +50,7 @@ describeWithPostgres('a dump of which the server refuses a part', () => {
   let server: ThrowawayPostgres;
   let isolated: IsolatedServer;
   beforeAll(async () => {
-    [server, isolated] = await Promise.all([startThrowawayPostgres(), startIsolatedPostgres(options)]);
+    [server, isolated] = await Promise.all([startTestPostgres(), startIsolatedPostgres(options)]);
   });
   afterAll(() => Promise.all([server.stop(), isolated.stop()]));
 

@@ -4,16 +4,17 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Artifact } from '../../../../src/core/sets/receipts.ts';
 import type { PostgresSource } from '../../../../src/io/postgres/connection.ts';
 import { dumpDatabase } from '../../../../src/io/postgres/dumps/dump.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { queryOnce } from '../../../support/postgres/managed.ts';
 import { REPLICATION_SETTINGS, type StandbyServer, startStandby } from '../../../support/postgres/standby.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 
 describeWithPostgres('the connections of a dump', () => {
   let primary: ThrowawayPostgres;
   let standby: StandbyServer;
   beforeAll(async () => {
-    primary = await startThrowawayPostgres({ settings: REPLICATION_SETTINGS });
+    primary = await startTestPostgres({ settings: REPLICATION_SETTINGS });
     standby = await startStandby(primary, 'standby');
   });
   afterAll(async () => {

@@ -7,7 +7,7 @@ import type { Client } from 'pg';
 import type { FactQuery, Facts } from '../../../../src/core/sets/facts.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
 import { summarizeDump } from '../../../../src/io/postgres/dumps/reader.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import {
   beginReadOnlySnapshotTransaction,
   createFactsQuerier,
@@ -15,6 +15,7 @@ import {
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { openSnapshotWithoutNotes } from '../../../../src/io/postgres/sessions/snapshot.ts';
 import { splitIntoChunks } from '../../../support/bytes.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
@@ -26,7 +27,7 @@ describeWithPostgres('queries for a database’s facts', () => {
   let server: ThrowawayPostgres;
   let client: Client;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
     client = await connectPostgres(server.url('postgres'));
   });
   afterAll(async () => {

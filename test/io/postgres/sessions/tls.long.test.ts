@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { resolveDumpSource } from '../../../../src/features/backup/aws/dump-source.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 
 const openssl = (...args: string[]) => execFileSync('openssl', args, { stdio: 'pipe' });
@@ -52,7 +53,7 @@ describeWithTls('a session with a server that speaks TLS', () => {
     }
     await certificate('server', 'DNS:localhost');
     const settings = { ssl: 'on', ssl_cert_file: join(folder, 'server.crt'), ssl_key_file: join(folder, 'server.key') };
-    server = await startThrowawayPostgres({ settings });
+    server = await startTestPostgres({ settings });
   });
   afterAll(async () => {
     await server?.stop();

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { createStatementRunner } from '../../../../src/io/postgres/sessions/statement-runner.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 
 const options = { environment: process.env };
@@ -14,7 +15,7 @@ const VIA = `bash -o pipefail -c '{ "$@" 2>&1 >&3 | sed -u "${TRANSLATE}" >&2; }
 describeWithPostgres('a server with German messages behind a command', () => {
   let server: ThrowawayPostgres;
   beforeAll(async () => {
-    server = await startThrowawayPostgres();
+    server = await startTestPostgres();
   });
   afterAll(() => server.stop());
 

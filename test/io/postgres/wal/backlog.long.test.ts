@@ -1,15 +1,15 @@
 import { expect, test } from '@jest/globals';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
-import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { openSession } from '../../../../src/io/postgres/sessions/session.ts';
 import { readArchiveWaitSeconds } from '../../../../src/io/postgres/wal/backlog.ts';
+import { startTestPostgres } from '../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 
 describeWithPostgres('a server whose archive_command hangs', () => {
   test('has a waiting log file only once it has finished one, also for a user without pg_monitor', async () => {
     const settings = { wal_level: 'replica', archive_mode: 'on' };
-    const server = await startThrowawayPostgres({ settings });
+    const server = await startTestPostgres({ settings });
     try {
       await using session = await openSession(parseConnection({ url: server.url('postgres') }), { environment: {} });
       const finishFile = () =>
