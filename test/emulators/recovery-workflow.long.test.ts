@@ -27,7 +27,7 @@ async function listLambdaProcesses({ home }: Ministack): Promise<number[]> {
   return found;
 }
 
-// In the gate, the AWS demo recovers through the workflow, and workflow.integration.test.ts kills invocations.
+// The AWS demo recovers through the workflow, and workflow.integration.test.ts kills invocations.
 describeWithEmulator('ministack', 'the recovery workflow, with IAM enforced', (python) => {
   describeOnLinux('in the example app', () =>
     describeWithPostgres('with PostgreSQL', () => {

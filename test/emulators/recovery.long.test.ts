@@ -38,7 +38,7 @@ const PLACES = {
   key: { account: '333333333333', region: 'eu-west-1' },
 };
 type Story = keyof typeof PLACES;
-/** In the gate, the stolen key's story also moves to another Region, and `cdk-app.slow.test.ts` continues in a second vault. */
+/** By default, the stolen key's story also moves to another Region, and `cdk-app.slow.test.ts` continues in a second vault. */
 const STORIES: readonly Story[] = [...onlyInLongRun('region'), 'key'];
 const DATABASES = ['acme-participant', 'acme-mediator'];
 const clock = { now: () => new Date() };

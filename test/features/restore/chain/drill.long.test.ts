@@ -172,7 +172,7 @@ describeWithGeth('1.17.8', 'a real chain of geth', (binary) => {
 });
 
 describeWithGeth('1.13.15', 'a real Clique network of three signers', (binary) => {
-  // In the gate, `consortium.long.test.ts` tests and restores a Clique chain with this version.
+  // By default, `consortium.long.test.ts` tests and restores a Clique chain with this version.
   testInLongRun(
     'a multi-node proof-of-authority (Clique) chain is restored to the same last block and state',
     async () => {

@@ -165,7 +165,7 @@ function listFaults(world: RdsParticipant, result: Told | undefined, until?: num
 }
 
 describe.each(Object.entries(RUNNERS))('a disturbed recovery in RDS through %s', (_, createRunner) => {
-  // Three seeds in a row give each step each disturbance. The CLI has the same loop, and one seed in the gate.
+  // Three seeds in a row give each step each disturbance. The CLI has the same loop, and one seed by default.
   const seeds = listSeeds(IS_LONG_RUN || createRunner === createWorkflowRunner ? 3 : 1);
 
   test.each(seeds)('loses no commit silently, and claims only what it saw (seed %d)', async (seed) => {
