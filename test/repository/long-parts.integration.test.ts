@@ -93,6 +93,6 @@ describe('in a checkout with one passing and one failing long test', () => {
     ['an empty part', 'benchmarks', 'The part "benchmarks" has no test file'],
     ['an unknown part', 'typo', 'There is no part "typo"'],
   ])('%s fails, even beside a passing one', (_, part, message) => {
-    expect(runParts('console', part)).toMatchObject({ status: 2, stderr: expect.stringContaining(message) });
+    expect(runParts('console', part)).toMatchObject({ status: 1, stderr: expect.stringContaining(message) });
   });
 });
