@@ -212,13 +212,6 @@ export const findEarliestRestorePoint = (plan: Pick<RestorePlan, 'components'>):
 export const findLatestRestorePoint = (plan: Pick<RestorePlan, 'components'>): Instant | undefined =>
   listRestorePoints(plan).at(-1);
 
-/** A note of a plan that was made for the end of the logs. The released format has no field that says so. */
-export const LOG_END_NOTE =
-  'The end of the log repeats every mistake until then, such as deleted rows. To leave one out, choose an earlier time with --at.';
-
-export const isPlannedToLogEnd = ({ components }: Pick<RestorePlan, 'components'>): boolean =>
-  components.some(({ notes }) => notes?.includes(LOG_END_NOTE));
-
 export const ServersCrossed = defineError('ServersCrossed', 'usage', (server: string) => [
   `no order of points in time fits: the server of ${server} both reads from another server’s databases and is read by them`,
   'Plan from backups with `ledgerhold restore plan --lost NODE`, and run that plan.',

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { type ComponentName, type Instant, toInstant } from '../../../core/names.ts';
+import { LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
 import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/objections.ts';
 import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
-import { findEarliestRestorePoint, LOG_END_NOTE, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
+import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';

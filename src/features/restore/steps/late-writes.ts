@@ -14,10 +14,10 @@ import {
   STOPPED_AT_MS,
   WRITE_MARK,
 } from '../../../core/restore/notes/databases.ts';
+import { isPlannedToLogEnd } from '../../../core/restore/notes/log-end.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { isPlannedToLogEnd } from '../../../core/restore/points.ts';
 import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { DOWN_STATUSES } from '../../../core/snapshots/rds.ts';

@@ -1,8 +1,9 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { isPlannedToLogEnd, LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
-import { findLatestRestorePoint, isPlannedToLogEnd, LOG_END_NOTE } from '../../../core/restore/points.ts';
+import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
