@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import {
   cpSync,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -38,9 +39,24 @@ test('the nightly workflow runs every part', () => {
   expect(Array.from(runs, ([, part]) => part)).toEqual(NAMES);
 });
 
-test('CONTRIBUTING.md describes every part', () => {
+describe('the table in CONTRIBUTING.md', () => {
   const [, table = ''] = /^\| Part \|.*?\n(.*?)\n\n/ms.exec(readText('CONTRIBUTING.md')) ?? [];
-  expect(Array.from(table.matchAll(/^\| `([\w-]+)` \|/gm), ([, part]) => part)).toEqual(NAMES);
+  const patterns = Array.from(table.matchAll(/(?<!^\| )`([\w{},/-]+)`/gm), ([, pattern = '']) => pattern);
+
+  test('describes every part', () => {
+    expect(Array.from(table.matchAll(/^\| `([\w-]+)` \|/gm), ([, part]) => part)).toEqual(NAMES);
+  });
+
+  test('names only folders that exist', () => {
+    expect(patterns.filter((pattern) => globSync(pattern, { cwd: ROOT }).length === 0)).toEqual([]);
+  });
+
+  test('has a part for every folder of the source', () => {
+    const named = globSync(patterns, { cwd: ROOT });
+    const isCovered = (path: string) => named.some((folder) => `${path}/`.startsWith(`${folder}/`));
+
+    expect(globSync('{src/*/*,lambdas,lib}', { cwd: ROOT }).filter((path) => !isCovered(path))).toEqual([]);
+  });
 });
 
 describe('in a checkout with one passing and one failing long test', () => {
