@@ -112,7 +112,7 @@ async function loadPoint(cleanup: AsyncDisposableStack, point: string) {
   stack.rds.onCall(({ action, params }) => {
     const newName = params['NewDBInstanceIdentifier'];
     if (newName === 'ledger') changes.push('rename to ledger');
-    else if (newName !== undefined) changes.push(`rename ${String(params['DBInstanceIdentifier'])}`);
+    else if (newName !== undefined) changes.push(`rename ${params['DBInstanceIdentifier'] as string}`);
     else if (!action.startsWith('Describe')) changes.push(action);
     return undefined;
   });
