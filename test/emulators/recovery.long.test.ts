@@ -38,7 +38,7 @@ const PLACES = {
   key: { account: '333333333333', region: 'eu-west-1' },
 };
 type Story = keyof typeof PLACES;
-/** By default, the stolen key's story also moves to another Region, and `cdk-app.slow.test.ts` continues in a second vault. */
+/** By default, the stolen key's story also moves to another Region, and `cdk-app.long.test.ts` continues in a second vault. */
 const STORIES: readonly Story[] = [...onlyInLongRun('region'), 'key'];
 const DATABASES = ['acme-participant', 'acme-mediator'];
 const clock = { now: () => new Date() };
@@ -63,7 +63,7 @@ async function deploy(site: Site, config: object, ...stacks: string[]) {
 }
 
 /**
- * The stories of `docs/region-lost.md` with a config file; `cdk-app.slow.test.ts` has that of a lost account.
+ * The stories of `docs/region-lost.md` with a config file; `cdk-app.long.test.ts` has that of a lost account.
  * They share the first deployment, and each has its own second vault. The emulator
  * can neither write across accounts nor copy or restore RDS snapshots. So the test calls the code of the copy workflow
  * itself, and a fake RDS has the copies and restores them.

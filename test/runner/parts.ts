@@ -5,7 +5,7 @@ import { globSync } from 'node:fs';
  * decides. A part should take at most about 15 minutes on two cores. CONTRIBUTING.md and the CI workflow name each one.
  */
 export const PARTS: Readonly<Record<string, readonly string[]>> = {
-  backups: ['test/acceptance/', 'test/cli/', 'test/features/', 'test/io/'],
+  backups: ['test/acceptance/', 'test/cli/', 'test/core/', 'test/features/', 'test/io/'],
   recovery: ['test/cli/commands/restore/', 'test/features/restore/'],
   disasters: [
     'test/acceptance/archived-logs',
@@ -75,6 +75,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   'aws-deployment': ['test/cli/commands/doctor-before-deploy', 'test/emulators/'],
   'aws-recovery': [
     'test/emulators/archive',
+    'test/emulators/cdk-app',
     'test/emulators/moto-rds',
     'test/emulators/rds',
     'test/emulators/recovery',
