@@ -77,7 +77,7 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd:
     }
     const script = `
       import { run } from './lambdas/prune-copies/run.ts';
-      import { createFolderVault } from './src/local/folder/folder-vault.ts';
+      import { createFolderVault } from './src/local/folder-vault.ts';
       await run({}, {
         network: 'toy-net',
         vault: createFolderVault(${JSON.stringify(folder)}),
