@@ -138,7 +138,7 @@ export function checkRestoredPositions(
     return { ...captured, reading: now };
   });
   if (mismatches.length > 0) return { outcome: 'failed', text: mismatches.join('; ') };
-  const verdict = evaluateInvariants({ laws, sameIdentity, readings, allowsUnrelated: true });
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings, allowsUnrelated: true, allowsLead: true });
   if (verdict.status === 'violated') return { outcome: 'failed', text: verdict.violations.join('; ') };
   if (verdict.status === 'unknown') return { outcome: 'unknown', text: verdict.reasons.join('; ') };
   return {

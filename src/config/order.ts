@@ -2,10 +2,12 @@ import { LedgerholdError } from '../core/errors.ts';
 import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
 import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
+import { delaySharedOrderers } from '../protocols/canton/orderer/layout.ts';
 import type { Protocol } from '../protocols/protocol.ts';
 import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
 import { listChainCompanionNodes } from './chain/payloads.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
+import { getLayout } from './sections/layout.ts';
 import {
   type ConfiguredComponent,
   findQuiescedDatabasesWithoutPositions,
@@ -15,10 +17,11 @@ import {
 import type { Path, PathProblem } from './yaml/source-map.ts';
 
 /** Converts a configured component to the form used in a run's input. */
-export const toRunComponent = ({ component, role, reads }: ConfiguredComponent): Run['components'][number] => ({
+export const toRunComponent = ({ component, role, reads, after }: ConfiguredComponent): Run['components'][number] => ({
   component: ComponentName.parse(component),
   role,
   ...(reads !== undefined && { reads: ComponentName.parse(reads) }),
+  ...(after !== undefined && { after: after.map((name) => ComponentName.parse(name)) }),
 });
 
 /** Lists a node's components. The optional callback returns the database that a component's address leads to. */
@@ -27,10 +30,15 @@ export function getComponents(
   nodeConfigPath: Path,
   resolveDatabaseIdentity?: (component: string) => SourceIdentity | undefined,
 ): ConfiguredComponent[] {
+  // With `quiesce`, all databases are captured at one moment.
+  const isOrdered = getQuiesceStatus(node) !== 'yes';
+  const delays = isOrdered ? delaySharedOrderers(getLayout(node), getProtocol(node.protocol)) : undefined;
+
   const databases = Object.entries(node.components).map(([component, { role = component, reads, ...source }]) => ({
     component,
     role,
     ...(reads !== undefined && { reads }),
+    ...(delays?.has(component) === true && { after: delays.get(component) }),
     path: [...nodeConfigPath, 'components', component],
     source:
       source.postgres === undefined

@@ -77,7 +77,7 @@ const listSeconds = (spans: readonly TimeRange[]): { first: number; last: number
     .filter(({ first, last }) => first <= last)
     .toSorted((a, b) => a.first - b.first);
 
-function findLastSecond(spans: readonly TimeRange[], limit: number): number | undefined {
+export function findLastSecond(spans: readonly TimeRange[], limit: number): number | undefined {
   const ends = listSeconds(spans).flatMap(({ first, last }) => (first <= limit ? last : []));
   return ends.length === 0 ? undefined : Math.min(Math.max(...ends), floorToSecond(limit));
 }

@@ -100,7 +100,12 @@ export const buildReaderSourceLinks = (parts: readonly Part[], invariants: reado
       uppers.flatMap((upper) => {
         if (!isPairCoveredByInvariant(invariant, lower.part, upper.part)) return [];
         const others = uppers.filter((each) => each !== upper);
-        const conflict = createConflictFinder(lower, upper, { others, lineage: invariant.lineage });
+        const conflict = createConflictFinder(
+          lower,
+          upper,
+          { others, lineage: invariant.lineage },
+          invariant.runningLead,
+        );
         return conflict === undefined ? [] : [{ lower: lower.index, upper: upper.index, findConflict: conflict }];
       }),
     );
@@ -138,6 +143,7 @@ function createConflictFinder(
   readerSide: Side,
   sourceSide: Side,
   upgrades: Upgrades,
+  runningLead: number | undefined,
 ): ReaderLink['findConflict'] | undefined {
   const lower = readerSide.part;
   const upper = sourceSide.part;
@@ -157,6 +163,7 @@ function createConflictFinder(
     if (readsAnotherSource(readerState.reading, sourceState.reading))
       return findForeignSourceConflict(lower, readerState, upgrades.others);
     if (readerState.isBehindPoints === true && sourceState.choice.kind === 'time') return undefined;
+    if (runningLead !== undefined && isHarmlessLead(runningLead, readerState, sourceState, scopes)) return undefined;
     // The set's receipts prove the order, also where one backup of a server has both.
     if (isOrderOnly(readerState.reading) && areFromOneSet(readerState, sourceState)) return undefined;
     if (!areRead && !(hasKnownReading(readerState) && hasKnownReading(sourceState))) {
@@ -185,6 +192,19 @@ function createConflictFinder(
     }
     return undefined;
   };
+}
+
+/**
+ * Whether a reader that may lead its source does so by little: two points in time, which are chosen together, or two
+ * databases as they are now.
+ */
+function isHarmlessLead(lead: number, reader: State, source: State, scopes: readonly ScopePositions[]): boolean {
+  if (reader.choice.kind !== source.choice.kind || reader.choice.kind === 'set') return false;
+  if (reader.choice.kind === 'time') return reader.at > source.at;
+
+  return scopes.some(({ lower: [value], upper: [limit] }) => {
+    return value !== undefined && limit !== undefined && value > limit && value - limit <= BigInt(lead);
+  });
 }
 
 /** A participant keeps its last position in an ended generation, of which the successor knows nothing. */

@@ -26,10 +26,15 @@ export const manifestFields = {
   sealedAt: Instant,
 };
 
+/** The feature of a manifest whose components have `after`. A reader without it would find a wrong order. */
+export const DELAYED_ORDER = 'delayed-order';
+
 /** Commits a set. Canonical JSON (RFC 8785); the signature of these bytes is a separate file. */
 export const Manifest = z.strictObject({
   format: z.literal('ledgerhold/manifest/1'),
   ...manifestFields,
+  /** The features that a reader must know. */
+  requires: z.array(z.literal(DELAYED_ORDER)).min(1).optional(),
   /** Seconds between the start of the first capture and the start of the last, by the capturing machine's clock. */
   spreadSeconds: z.int().min(0),
   /** Waves in the order of the captures. */
@@ -43,6 +48,8 @@ export const Manifest = z.strictObject({
         role: z.string(),
         /** This component's only source. Default: every component that its role reads from. */
         reads: ComponentName.optional(),
+        /** Further components that it follows, besides those of the protocol's order. */
+        after: z.array(ComponentName).min(1).optional(),
         start: z.strictObject({ key: z.string(), sha256: Sha256 }),
         end: z.strictObject({ key: z.string(), sha256: Sha256 }),
         artifacts: z.array(Artifact.pick({ key: true, size: true, sha256: true })).min(1),

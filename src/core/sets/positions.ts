@@ -141,6 +141,11 @@ export interface Invariant {
   readonly needsPosition?: true;
   /** A restored source fetches its later events from its peers, so other operators' readers need not go back. */
   readonly catchesUpFromPeers?: true;
+  /**
+   * How far `lower` is ahead in a running node, and so in one snapshot of both, without harm. A backup's verdict
+   * allows no lead.
+   */
+  readonly runningLead?: number;
   /** Maps a scope to an id that stays the same across upgrades. Default: scopes are never upgraded. */
   readonly lineage?: (scope: string) => string;
   /** The pairs of components to compare. Default: all pairs with the two roles. */
@@ -225,6 +230,8 @@ export interface InvariantInput {
    * without a comparison, so the restored databases must pass without one too.
    */
   readonly allowsUnrelated?: boolean;
+  /** The readings are of running or restored databases, so each invariant's `runningLead` is allowed. */
+  readonly allowsLead?: boolean;
 }
 
 /**
@@ -243,11 +250,12 @@ export function evaluateInvariants(fullEvidence: InvariantInput): Verdict {
   const comparisons = invariants.flatMap((invariant) =>
     listComparedPairs(invariant, readings).flatMap(createCounterComparator(invariant)),
   );
-  const forks = invariants.flatMap((invariant) =>
-    comparisons
-      .filter(({ law: id, difference }) => id === invariant.id && BigInt(difference) > 0n)
-      .map(createForkMessageFormatter(invariant)),
-  );
+  const forks = invariants.flatMap((invariant) => {
+    const allowed = BigInt(fullEvidence.allowsLead === true ? (invariant.runningLead ?? 0) : 0);
+    return comparisons
+      .filter(({ law: id, difference }) => id === invariant.id && BigInt(difference) > allowed)
+      .map(createForkMessageFormatter(invariant));
+  });
   const violations = [
     ...forks,
     ...describeIdentityMismatches(evidence),

@@ -16,6 +16,8 @@ export const Components = z
       role: z.string(),
       /** This component's only source. Default: every component that its role reads from. */
       reads: ComponentName.optional(),
+      /** Further components that it follows, because it shares a later component's snapshot. */
+      after: z.array(ComponentName).min(1).optional(),
     }),
   )
   .min(1)

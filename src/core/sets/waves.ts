@@ -14,6 +14,8 @@ export interface CaptureComponent<Name extends string = string> {
   readonly component: Name;
   readonly role: string;
   readonly source?: SourceIdentity;
+  /** Further components that it follows, besides those of the protocol's order. */
+  readonly after?: readonly string[] | undefined;
 }
 
 /** Whether writers are stopped, so that all captures show one moment. `possible`: `quiesce` could be configured. */
@@ -48,11 +50,11 @@ export function sortIntoWaves<Name extends string>(
 ): WavePlan<Name> {
   assertKnownRoles(components, protocol);
   const earlierRoles = computeRolePredecessors(protocol);
-  const filterByRoles = (roles: ReadonlySet<string> = new Set()) =>
-    components.filter(({ role }) => roles.has(role)).map(({ component }) => component);
-  const predecessors = new Map(
-    components.map(({ component, role }) => [component, filterByRoles(earlierRoles.get(role))]),
-  );
+  const listPredecessors = ({ role, after = [] }: CaptureComponent): Name[] =>
+    components
+      .filter((other) => earlierRoles.get(role)?.has(other.role) === true || after.includes(other.component))
+      .map(({ component }) => component);
+  const predecessors = new Map(components.map((each) => [each.component, listPredecessors(each)]));
   assertSourcesUsable(components);
   const plan = {
     waves: sortTopologicallyIntoLayers(predecessors),
@@ -100,6 +102,8 @@ function sortTopologicallyIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[
   for (let waiting = [...predecessors.keys()]; waiting.length > 0; ) {
     const still = new Set(waiting);
     const ready = waiting.filter((each) => !predecessors.get(each)?.some((earlier) => still.has(earlier)));
+    // Only a wrong `after` can cause this.
+    if (ready.length === 0) throw new CyclicOrder([...waiting, ...waiting.slice(0, 1)].map(String));
     done.push(ready);
     waiting = waiting.filter((each) => !ready.includes(each));
   }

@@ -29,11 +29,13 @@ import { readReusableChunks, storeChunks } from './capture/chunks.ts';
 import { type CapturePorts, captureDatabase, storeCaptureArtifact } from './capture/database-capture.ts';
 import { readPreviousSize, withExpectedSize } from './capture/expected-size.ts';
 import { withServiceStopped } from './capture/halts.ts';
+import { createPairedDumps, type PairedDumps } from './capture/paired-dumps.ts';
 import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
 import { finishVolumeCapture } from './capture/volumes.ts';
 import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
 import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
 import { listSnapshotSources } from './snapshot-sources.ts';
+import { NOT_STOPPED_NOTE } from './unstoppable.ts';
 import { createRunningVolumeCapture } from './volumes/running.ts';
 import { assertVolumeCanBeSnapshotted, checkDatabaseVolume, takeVolumeSnapshot } from './volumes/snapshots.ts';
 
@@ -58,13 +60,21 @@ export function createComponentCaptureFactory(
     quiesce === undefined && ports.dumper === undefined
       ? createRunningVolumeCapture(prepared, { ...ports, env, onBegun })
       : undefined;
+  const pairs = createPairedDumps(prepared);
+
+  const createCaptureOfDatabase = (component: string, database: PostgresSource): LocalCapture => {
+    const ofRepository = physical?.get(component);
+    if (ofRepository !== undefined) return withNotedState(ofRepository, pairs);
+
+    const capture = createDatabaseCapture(component, database, prepared, { ...ports, env }, { quiesce, pairs });
+    const isOnRunningVolume = takeVolume !== undefined && getDatabaseVolumes(node).has(component);
+    return isOnRunningVolume ? withNotedState({ ...capture, take: takeVolume }, pairs) : capture;
+  };
+
   return (component) => {
     const database = databases.get(component);
     if (database !== undefined) {
-      const capture = physical?.get(component) ?? {
-        ...createDatabaseCapture(component, database, prepared, { ...ports, env }, quiesce),
-        ...(takeVolume && getDatabaseVolumes(node).has(component) && { take: takeVolume }),
-      };
+      const capture = createCaptureOfDatabase(component, database);
       if (node.chain !== undefined) return withChainHeadNote(node.chain.name, ports.vault, capture);
       const reader = createDirectReader(database, prepared.protocol, env);
       return ports.dumper === undefined ? withCommitmentsNote(capture, reader, ports) : capture;
@@ -83,10 +93,10 @@ function createDatabaseCapture(
   source: PostgresSource,
   { node, protocol }: PreparedNode,
   ports: CapturePorts,
-  quiesce: Quiesce | undefined,
+  { quiesce, pairs }: { readonly quiesce: Quiesce | undefined; readonly pairs: PairedDumps },
 ): LocalCapture {
   const registered = getSetLedger(node.protocol).getIdentity?.(node);
-  const database = { source, protocol, registered, bytesPerSecond: node.rateLimit };
+  const database = { source, protocol, registered, bytesPerSecond: node.rateLimit, pairs };
   const options = { environment: ports.env };
   const volume = ports.dumper === undefined ? getDatabaseVolumes(node).get(component) : undefined;
   const checkDumpToolOrVolume = async (signal: AbortSignal): Promise<void> => {
@@ -100,16 +110,32 @@ function createDatabaseCapture(
     },
     ...(ports.dumper === undefined && { check: checkDumpToolOrVolume }),
     take: async (order, control) => {
+      const progress = withExpectedSize(control.progress, () => readPreviousSize(ports.vault, order));
       const quiet = await quiesce?.(order, control);
+      if (quiet !== undefined && 'unstoppable' in quiet) {
+        const captured = await captureDatabase(database, order, ports, { ...control, progress });
+        return { ...captured, notes: { ...captured.notes, [NOT_STOPPED_NOTE]: quiet.unstoppable } };
+      }
+
       const begun = quiet?.servers.volumes.get(component);
       const read = quiet?.read.get(component);
       if (begun !== undefined && read !== undefined) return finishVolumeCapture(begun, read, order, ports, control);
       const opened = quiet?.opened.get(component);
-      const progress = withExpectedSize(control.progress, () => readPreviousSize(ports.vault, order));
       return captureDatabase({ ...database, ...(opened && { opened }) }, order, ports, { ...control, progress });
     },
   };
 }
+
+/** The state of a physical backup is fixed only when it has ended. */
+const withNotedState = (capture: LocalCapture, pairs: PairedDumps): LocalCapture => ({
+  ...capture,
+  take: async (order, control) => {
+    const captured = await capture.take(order, control);
+    const { reading, physical } = captured;
+    pairs.noteState({ component: order.component, role: order.role, reading, physical });
+    return captured;
+  },
+});
 
 /** Creates the capture of a component that the ledger's own code fetches, such as identities or a state folder. */
 function createFetchedCapture(

@@ -18,6 +18,7 @@ import { withServiceStopped } from './capture/halts.ts';
 import { type QuietDatabase, type QuietMoment, snapshotWhileWritersStopped } from './capture/quiesce.ts';
 import { createHaltPorts, WRITERS } from './halted-nodes.ts';
 import { listSnapshotSources, type SnapshotSource } from './snapshot-sources.ts';
+import { CannotStop, findUnstoppableSequencer } from './unstoppable.ts';
 import { snapshotVolumes } from './volumes/snapshots.ts';
 
 /** Snapshots by component: of RDS servers, and of the volumes that the config names. */
@@ -26,8 +27,16 @@ interface ServerSnapshots {
   readonly volumes: ReadonlyMap<string, PendingSnapshot>;
 }
 
-/** Stops the node's writers, and resolves to the state of all its databases at that moment. */
-export type Quiesce = (order: CaptureOrder, control: CaptureControl) => Promise<QuietMoment<ServerSnapshots>>;
+/** The node was not stopped, because this sequencer might not start again. All of its databases are dumped. */
+interface NotStopped {
+  readonly unstoppable: string;
+}
+
+/** Stops the node's writers, and resolves to the state of all its databases at that moment. Rejects with `CannotStop`. */
+export type Quiesce = (
+  order: CaptureOrder,
+  control: CaptureControl,
+) => Promise<QuietMoment<ServerSnapshots> | NotStopped>;
 
 /** The pause between polls of RDS. Each poll costs a call for each instance and some queries to each database. */
 const POLL_MS = 5_000;
@@ -72,6 +81,14 @@ export function createOneTimeQuiesceIfConfigured(
   let quiet: ReturnType<Quiesce> | undefined;
   const snapshotWhileStopped = async (order: CaptureOrder, control: CaptureControl) => {
     const databases = await resolveDatabasesInCaptureOrder(ctx, prepared);
+
+    const unstoppable = await findUnstoppableSequencer({ ...ctx, childEnv: env }, prepared);
+    if (unstoppable !== undefined) {
+      // Only dumps keep their order without the stop.
+      if (databases.some(({ withServer }) => withServer)) throw new CannotStop(unstoppable);
+      return { unstoppable };
+    }
+
     await ports.beforeStop?.(WRITERS);
     const target = { node: order.node, component: WRITERS };
     const snapshotContext = { attempt: order, environment: env, signal: control.signal, onBegun };
@@ -163,7 +180,10 @@ export function createRdsSnapshotCapture(
       await (await openSession(parseConnection(source), { environment: env })).close();
     },
     take: async (order, control) => {
-      const { read, servers } = await quiesce(order, control);
+      const quiet = await quiesce(order, control);
+      if ('unstoppable' in quiet) throw new CannotStop(quiet.unstoppable);
+
+      const { read, servers } = quiet;
       const position = read.get(component);
       const server = servers.rds.get(component);
       if (position === undefined || server === undefined)

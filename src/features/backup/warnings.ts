@@ -1,13 +1,16 @@
 import { statfs } from 'node:fs/promises';
-import { writesUnencrypted } from '../../config/from-aws.ts';
+import { runsOnAws, writesUnencrypted } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { Config, VaultLocation } from '../../config/schema.ts';
-import { getTopologyWarnings } from '../../config/sections/topology.ts';
+import { getLayout } from '../../config/sections/layout.ts';
+import { getQuiesceStatus, getTopologyWarnings } from '../../config/sections/topology.ts';
 import { listTimeZoneWarnings } from '../../core/time/zone-abbreviations.ts';
 import type { Vault } from '../../core/vault.ts';
 import { parseConnection } from '../../io/postgres/connection.ts';
 import { isThisMachine } from '../../io/system/local-host.ts';
+import { listLayoutWarnings } from '../../protocols/canton/orderer/layout.ts';
+import { hasPeersByDefault } from '../../protocols/canton/orderer/outlook.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/schema/volumes.ts';
 import { getBucketSettings } from '../../stores/kinds.ts';
@@ -47,9 +50,17 @@ export async function listNodeConfigRisks(
   return [
     ...(getSetLedger(node.protocol).warnings?.(node) ?? []),
     ...getTopologyWarnings(prepared.components, prepared.protocol),
+    ...listOrdererWarnings(ctx.config, prepared),
     ...(sharesHost ? [sameHost] : []),
     ...(volumes.length === 0 ? [] : [describeSnapshotOnlyRisk(volumes), ...listSharedVolumeWarnings(ctx.config, node)]),
   ];
+}
+
+/** A super validator is expected to have peers. `status` warns if its backups show that it has none. */
+function listOrdererWarnings(config: Config, { node, protocol }: PreparedNode): string[] {
+  const isAtOneMoment = getQuiesceStatus(node) === 'yes';
+  if (isAtOneMoment || hasPeersByDefault(protocol) || node.archiveOf !== undefined) return [];
+  return listLayoutWarnings(getLayout(node), !runsOnAws(config, node));
 }
 
 const describeSnapshotOnlyRisk = (components: readonly string[]): string =>

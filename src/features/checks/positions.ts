@@ -75,7 +75,7 @@ export function checkPositionInvariants(
   { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
   readings: readonly ComponentReading[],
 ): CheckFinding[] {
-  const verdict = evaluateInvariants({ laws, sameIdentity, readings });
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings, allowsLead: true });
   // The next run fails for the same reason, so both raise one alarm.
   if (verdict.status === 'violated')
     return verdict.violations.map((text) => ({

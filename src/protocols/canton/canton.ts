@@ -79,6 +79,8 @@ export const canton: Protocol = {
       lower: { role: 'cantonbft', counter: 'block-number' },
       upper: { role: 'sequencer', counter: 'block-height' },
       withinNode: true,
+      // An orderer stores each block before its sequencer gets it, and replays such blocks when it starts.
+      runningLead: 200,
       broken: 'the orderer was backed up after its sequencer, but the operators’ manual demands the other order',
     },
   ],

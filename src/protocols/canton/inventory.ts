@@ -6,6 +6,7 @@ import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
 import { queryInstallationNotes } from './installation.ts';
 import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
+import { buildRestartNotes, queryRestartState } from './orderer/state.ts';
 import { NODE_TABLE, readNodeId } from './positions.ts';
 import { queryPruningNotes } from './pruning.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
@@ -61,6 +62,7 @@ export async function queryInventoryNotes(query: QueryFacts): Promise<Record<str
     ...buildSchemaNotes(readSchema(await query(SCHEMA_QUERIES))),
     ...(await queryPruningNotes(query)),
     ...(await queryInstallationNotes(query)),
+    ...buildRestartNotes(await queryRestartState(query)),
     ...buildSynchronizerNote(await querySynchronizers(query)),
   };
 }

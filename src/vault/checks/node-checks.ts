@@ -31,6 +31,7 @@ import type { CheckedNode, Rejection } from './ports.ts';
 import { probeFailureCheck } from './probe.ts';
 import { overdueReadsCheck } from './read-back.ts';
 import { findLastRecovery, isOpen } from './recoveries.ts';
+import { restartCheck } from './restart.ts';
 import { restoreNeedsCheck } from './restore-needs.ts';
 import { historyGapCheck, retentionWaitCheck } from './retention.ts';
 import type { CheckJob } from './run.ts';
@@ -355,6 +356,7 @@ export const VAULT_CHECKS: readonly VaultCheck[] = [
   standstillCheck,
   commitmentsCheck,
   schemaCheck,
+  restartCheck,
   rollbackCheck,
   lastRunCheck,
   scheduleCheck,

@@ -5,6 +5,7 @@ import type { Sha256 } from '../../core/names.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import { parseKnownFields } from '../../core/parsing/unknown-fields.ts';
 import type { Signer } from '../../core/ports.ts';
+import { DELAYED_ORDER } from '../../core/sets/manifest.ts';
 import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { getSignatureKey } from '../layout/layout.ts';
@@ -76,11 +77,10 @@ const isCited = (schema: z.ZodType): boolean => CITED_FORMAT.test(String(getShap
 export const parseCanonicalDocument = <S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S): z.infer<S> =>
   parseNewerDocument(key, bytes, schema, isSigned(schema) || isCited(schema));
 
-/** With `mayGrow`, unknown fields are left out, unless the document `requires` a feature. */
+/** With `mayGrow`, unknown fields are left out, unless the document `requires` an unknown feature. */
 function parseNewerDocument<S extends z.ZodType>(key: string, bytes: Uint8Array, schema: S, mayGrow: boolean) {
   const json = parseJson(key, bytes);
-  // This release knows no feature that a document can require.
-  const features = mayGrow ? listRequiredFeatures(json) : [];
+  const features = mayGrow ? listUnknownFeatures(json) : [];
   if (features.length > 0)
     throw new UnknownFormat(`${key} was written by a newer release, and requires ${features.join(', ')}`);
   const parsed = mayGrow ? parseKnownFields(schema, json) : schema.safeParse(json);
@@ -88,9 +88,10 @@ function parseNewerDocument<S extends z.ZodType>(key: string, bytes: Uint8Array,
   return requireValid(key, bytes, json, parsed);
 }
 
-export function listRequiredFeatures(json: unknown): string[] {
+export function listUnknownFeatures(json: unknown): string[] {
   const requires = typeof json === 'object' && json !== null && 'requires' in json ? json.requires : [];
-  return [requires].flat().map((feature) => JSON.stringify(feature));
+  const unknown = [requires].flat().filter((feature) => feature !== DELAYED_ORDER);
+  return unknown.map((feature) => JSON.stringify(feature));
 }
 
 function requireValid<T>(key: string, bytes: Uint8Array, json: unknown, parsed: z.ZodSafeParseResult<T>): T {

@@ -14,7 +14,7 @@ import {
   getTombstonesPrefix,
   parseKeyNumber,
 } from '../layout/layout.ts';
-import { type Document, listRequiredFeatures, NotADocument, readDocument, UnknownFormat } from './documents.ts';
+import { type Document, listUnknownFeatures, NotADocument, readDocument, UnknownFormat } from './documents.ts';
 import { findAcceptedGap, toAcceptedGapNote } from './gaps.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
@@ -167,7 +167,7 @@ export async function verifyManifestOrigin<M extends LinkedManifestFields>(
 async function verifyNewerManifest(context: VerifyContext, key: string): Promise<Finding[]> {
   const bytes = await context.vault.get(key);
   const json = bytes && tryParseJson(bytes);
-  if (bytes === undefined || listRequiredFeatures(json).length === 0) return [];
+  if (bytes === undefined || listUnknownFeatures(json).length === 0) return [];
   return verifyDocumentSignature(context, { key, bytes }, String((json as { signer?: unknown }).signer));
 }
 

@@ -3,7 +3,7 @@ import { type Fence, formatSetId, toInstant } from '../../core/names.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { EXTRA_FACT, IdentityUnread, isExtraBackup, NodeNotContinued } from '../../core/sets/extra-backup.ts';
 import { NOT_STARTED_FACT } from '../../core/sets/generations.ts';
-import { Manifest } from '../../core/sets/manifest.ts';
+import { DELAYED_ORDER, Manifest } from '../../core/sets/manifest.ts';
 import { MEMBERS_NOTE } from '../../core/sets/noted-members.ts';
 import {
   evaluateInvariants,
@@ -90,6 +90,7 @@ export async function sealManifest(
     fence,
     reason: run.reason,
     sealedAt: toInstant(ports.clock.now()),
+    ...(run.components.some(({ after }) => after !== undefined) && { requires: [DELAYED_ORDER] }),
     spreadSeconds,
     waves: planned.waves.map((wave) => [...wave]),
     order: planned.order.map(([before, after]) => [before, after]),

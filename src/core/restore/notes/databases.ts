@@ -91,6 +91,17 @@ export const COMPARED_IDENTITY = defineNoteFamily('identity ', TEXT);
 /** By database: how many counters it had at the comparison. */
 export const COMPARED_COUNTERS = defineNoteFamily('counters ', NUMBER);
 
+const RestoredBlocks = z.object({
+  sequencer: z.int(),
+  orderer: z.int(),
+  /** Whether the synchronizer has other sequencers. */
+  hasPeer: z.boolean(),
+});
+export type RestoredBlocks = z.infer<typeof RestoredBlocks>;
+
+/** By a sequencer's database: its newest block at the comparison, and that of its BFT orderer. */
+export const RESTORED_BLOCKS = defineNoteFamily('blocks ', jsonOf(RestoredBlocks));
+
 /** By node: when the run last saw that it had to be stopped or started again. */
 export const RESTARTED_AT = defineNoteFamily('restarted ', TIME);
 

@@ -5,10 +5,13 @@ import type { Vault } from '../../../core/vault.ts';
 import { formatSourceWithoutCredentials, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { CUSTOM_DUMP, type DumpOptions, dumpDatabase, type OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
 import { queryInventoryNotes } from '../../../protocols/canton/inventory.ts';
+import { SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
 import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
 import { type StoreOptions, storeArtifact } from '../../../vault/transfer/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
+import type { PairedDumps } from './paired-dumps.ts';
+import { openStartableSnapshot } from './startable-snapshot.ts';
 
 /** The ports that captures need. */
 export interface CapturePorts {
@@ -52,6 +55,8 @@ export interface CapturedDatabase {
   readonly bytesPerSecond: number | undefined;
   /** An already open transaction snapshot to dump from. Default: the dump opens its own. */
   readonly opened?: OpenedSnapshot;
+  /** The run's pairs of an orderer and its sequencer, if one process takes all of its dumps. */
+  readonly pairs?: PairedDumps | undefined;
 }
 
 /**
@@ -59,7 +64,7 @@ export interface CapturedDatabase {
  * backups and by the Fargate task.
  */
 export async function captureDatabase(
-  { source, protocol, registered, bytesPerSecond, opened }: CapturedDatabase,
+  { source, protocol, registered, bytesPerSecond, opened, pairs }: CapturedDatabase,
   order: StorageOrder,
   ports: CapturePorts,
   { signal, progress }: CaptureControl,
@@ -68,14 +73,23 @@ export async function captureDatabase(
   const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
   const readPositions = createValidatingPositionReader(protocol, order, registered);
   let inventory: Readonly<Record<string, string>> = {};
+  const chooseSnapshot = async (): Promise<OpenedSnapshot | undefined> => {
+    const snapshotPorts = { clock, env, signal, progress };
+    const paired = await pairs?.openSnapshot(order.component, snapshotPorts);
+    if (paired !== undefined || order.role !== SEQUENCER) return paired;
+    return openStartableSnapshot(source, snapshotPorts);
+  };
+
   const captured = await dumper.dump(order.component, source, {
     environment: env,
     clock,
     signal,
     onProgress: progress,
     ...(opened && { opened }),
+    chooseSnapshot,
     readPositions: async (query) => {
       const reading = await readPositions(query);
+      pairs?.noteState({ component: order.component, role: order.role, reading });
       inventory = await queryInventoryNotes(query);
       return reading;
     },

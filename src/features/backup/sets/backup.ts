@@ -2,10 +2,16 @@ import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { listNotStarted } from '../../../core/sets/generations.ts';
+import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { describeRollback } from '../../../core/sets/rollback.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { listUnreadDumps } from '../../../io/postgres/dumps/dump.ts';
+import { adviseNextBackup, describeRestartProblem } from '../../../protocols/canton/orderer/advice.ts';
+import { findRestartProblems, listBackedUpParts } from '../../../protocols/canton/orderer/outlook.ts';
+import { SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
 import type { Reduced } from '../../../protocols/contracts/ledger.ts';
-import { getSetLedger } from '../../../protocols/registry.ts';
+import { getProtocol, getSetLedger } from '../../../protocols/registry.ts';
+import { readIfCited } from '../../../vault/logs/documents.ts';
 import { readOpenRollbacks } from '../../../vault/sets/rollbacks.ts';
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
@@ -16,6 +22,7 @@ import type { Dumper } from '../capture/database-capture.ts';
 import { findErrorIfNodeHalted } from '../halted-nodes.ts';
 import { type BackupDeps, type BackupRequest, type BackupResult, runSetBackupLocally } from '../run-backup.ts';
 import { assertLocalCaptureSupported } from '../snapshot-sources.ts';
+import { listNotStoppedWarnings } from '../unstoppable.ts';
 import { createWarningReporter } from '../warn.ts';
 import { listBackupWarnings } from '../warnings.ts';
 import { runBackupOnAws } from './on-aws.ts';
@@ -68,7 +75,7 @@ export async function backUpSetNode(
   if (!runsOnAws(ctx.config, node)) return backUpSetNodeLocally(ctx, node, request, options);
   const result = await runBackupOnAws(ctx, node, request);
   const notStarted = describeNotStarted(node.name, listNotStarted(result.manifest.value));
-  const risks = [...notStarted, ...listSetRisks(node, result), ...(await listRollbackWarnings(result))];
+  const risks = [...notStarted, ...(await listRisks(node, result))];
   for (const risk of risks) ctx.report({ type: 'warning', message: risk });
   const warnings = [...listMissingFacts(node, result), ...risks];
   return { ...result, status: getSetBackupStatus(result, []), warnings, omitted: [] };
@@ -91,7 +98,7 @@ export async function backUpSetNodeLocally(
   const result = await runBackupWithCaptureObserver(ctx, prepared, request, options);
   const missingFacts = result.outcome === 'sealed' ? listMissingFacts(node, result) : [];
   for (const fact of missingFacts) warn(`the backup was stored without some facts of the network: ${fact}`);
-  const risks = [...listSetRisks(node, result), ...(await listRollbackWarnings(result))];
+  const risks = await listRisks(node, result);
   for (const risk of risks) warn(risk);
   const warnings = [...configWarnings, ...missingFacts, ...risks];
   return { ...result, status: getSetBackupStatus(result, omitted), warnings, omitted };
@@ -138,12 +145,32 @@ function getSetBackupStatus({ outcome, manifest }: BackupResult, omitted: readon
 const listMissingFacts = ({ protocol }: SetNode, { manifest }: BackupResult): readonly string[] =>
   getSetLedger(protocol).listMissingFacts?.(manifest.value.facts) ?? [];
 
+const listRisks = async (node: SetNode, result: BackupResult): Promise<string[]> => [
+  ...listSetRisks(node, result),
+  ...(await listRestartWarnings(node, result)),
+  ...(await listRollbackWarnings(result)),
+];
+
+/** What a restore of a new set would mean for its synchronizer. */
+async function listRestartWarnings(node: SetNode, { outcome, vault, manifest }: BackupResult): Promise<string[]> {
+  const { components } = manifest.value;
+  if (outcome !== 'sealed' || !components.some(({ role }) => role === SEQUENCER)) return [];
+
+  const ends = await mapConcurrent(components, ({ end }) => readIfCited(vault, end, EndReceipt));
+  const receipts = new Map(ends.flatMap((end) => (end === undefined ? [] : [[end.component, end] as const])));
+  const problems = findRestartProblems(listBackedUpParts(manifest.value, receipts, getProtocol(node.protocol)));
+  return problems
+    .filter(({ kind }) => kind !== 'unread')
+    .map((problem) => `${describeRestartProblem(problem)}. ${adviseNextBackup(problem, 'the backup again')}`);
+}
+
 /** Lists the risks of a new set. Empty if an earlier run sealed the set, because that run reported them. */
 const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): readonly string[] =>
   outcome === 'sealed'
     ? [
         ...(getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []),
         ...listUnreadDumps(manifest.value.facts),
+        ...listNotStoppedWarnings(manifest.value.facts),
       ]
     : [];
 

@@ -1,5 +1,5 @@
 import type { SetNode } from '../../../config/nodes.ts';
-import { getComponents } from '../../../config/order.ts';
+import { getComponents, toRunComponent } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { ComponentName } from '../../../core/names.ts';
 import { assertBackupAllowed } from '../../../core/restore/backup-guard.ts';
@@ -52,10 +52,7 @@ export async function runBackupOnAws(
 }
 
 function buildAwsWorkflowRunInput({ network }: Config, node: SetNode, { slot, reason }: BackupRequest): Run {
-  const components = getComponents(node, []).map(({ component, role }) => ({
-    component: ComponentName.parse(component),
-    role,
-  }));
+  const components = getComponents(node, []).map(toRunComponent);
   return {
     network,
     node: node.name,

@@ -8,6 +8,7 @@ import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities
 import { buildDrillRecord } from '../../../core/sets/drill.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
+import { listBackedUpParts } from '../../../protocols/canton/orderer/outlook.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { NO_HISTORY } from '../../../vault/sets/catalogue.ts';
 import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
@@ -25,6 +26,7 @@ import { assertRestoredPositions, getAttestedPositions, type RestoredReading } f
 import { getDataStepId } from '../shared/step-ids.ts';
 import { openCandidates } from '../survey/candidates.ts';
 import { readMembersOutsidePlan } from '../survey/members.ts';
+import { readTestedSequencers } from './ordering-test.ts';
 import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 
 /**
@@ -163,7 +165,14 @@ function openTemporaryServers(
   };
   const findHealthProblem = (body: string, url: string): string | undefined =>
     set.proof.protocol?.restore.findHealthProblem?.(body, { url, backup: set.manifest.value });
-  const start = options.start && { ...options.start, findHealthProblem };
+  const readSequencers = () => {
+    const ends = [...set.proof.receipts].flatMap(([component, { end }]) =>
+      end ? [[component, end.value] as const] : [],
+    );
+    const backedUp = listBackedUpParts(set.manifest.value, new Map(ends), set.protocol);
+    return readTestedSequencers(backedUp, logins, options.environment);
+  };
+  const start = options.start && { ...options.start, findHealthProblem, readSequencers };
   const runStartStep: RunStep = (name, work) => runStep(name, work, { kind: 'start' });
   return {
     verify: async () => {

@@ -7,6 +7,15 @@ import { type ProgramGroup, startProgramGroup } from '../../../io/process/progra
 import { splitShellWords } from '../../../io/process/shell-words.ts';
 import { pause } from '../../../local/timers.ts';
 import type { RunStep, StepOptions } from '../shared/drill-steps.ts';
+import {
+  assertNoHang,
+  BLOCK_WAIT_SECONDS,
+  createHangWatch,
+  describeExpectedSilence,
+  describeOrdering,
+  NoNewBlock,
+  type TestedSequencer,
+} from './ordering-test.ts';
 
 /** How a drill starts the node's software on the restored databases. */
 export interface StartOptions {
@@ -22,6 +31,8 @@ export interface StartOptions {
   readonly findHealthProblem?: (body: string, url: string) => string | undefined;
   /** Called when the reason changes why the node is not healthy yet. */
   readonly onWaiting?: (problem: string) => void;
+  /** Reads the restored sequencers that must deliver a block. Called before the node starts. */
+  readonly readSequencers?: () => Promise<readonly TestedSequencer[]>;
 }
 
 /** The software never became healthy, which can have many reasons. */
@@ -48,6 +59,8 @@ const formatLastLine = (output: string): string =>
 /** This step does not count toward the recovery time: the node already works. */
 export const STAY_HEALTHY_STEP = 'see it stay healthy';
 
+const ORDERING_STEP = 'see the sequencer deliver a block';
+
 const POLL_SECONDS = 1;
 const START_TIMEOUT_SECONDS = 1800;
 const RESPONSE_TIMEOUT_MS = 10_000;
@@ -63,16 +76,27 @@ export async function runNodeSteps(
   let group: ProgramGroup | undefined;
   const stopNodeProcessGroup = () => void group?.stop();
   signal.addEventListener('abort', stopNodeProcessGroup, { once: true });
+  let sequencers: readonly TestedSequencer[] = [];
   try {
     await runStep('start the node', async () => {
       if (options.healthy !== undefined && (await fetchHealthProblem(options, signal)) === undefined)
         throw new HealthAddressInUse(options.healthy);
+      sequencers = (await options.readSequencers?.()) ?? [];
+
       const began = elapsed();
       group = startProgramGroup(splitShellWords(options.command), options.cwd, environment);
-      await waitUntilHealthy(group, options, elapsed, signal);
+      await waitUntilHealthy(group, { ...options, sequencers }, elapsed, signal);
       return { value: undefined, text: `healthy after ${formatDuration(elapsed() - began)}` };
     });
     if (options.healthy === undefined) return;
+
+    if (sequencers.length > 0) {
+      await runStep(ORDERING_STEP, async () => {
+        const texts = group === undefined ? [] : await waitForBlocks(group, sequencers, elapsed, signal);
+        return { value: undefined, text: texts.join('; ') };
+      });
+    }
+
     await runStep(STAY_HEALTHY_STEP, async () => {
       if (group !== undefined) await assertStaysHealthy(group, options, elapsed, signal);
       return { value: undefined, text: `for ${options.staySeconds} s` };
@@ -95,16 +119,18 @@ function toLoginEnvironmentVariables(logins: ReadonlyMap<string, DatabaseLogin>)
 
 async function waitUntilHealthy(
   group: ProgramGroup,
-  options: StartOptions,
+  options: StartOptions & { readonly sequencers: readonly TestedSequencer[] },
   elapsed: StepOptions['elapsed'],
   signal: AbortSignal,
 ): Promise<void> {
   let problem: string | undefined;
   const giveUp = (why: string) =>
     new NodeNotStarted(problem === undefined ? why : `${why}, and ${problem}`, group.getOutputTail());
+  const findHang = createHangWatch(options.sequencers, elapsed);
   for (const deadline = elapsed() + START_TIMEOUT_SECONDS * 1000; elapsed() < deadline; ) {
     const ended = await waitOneIntervalForExit(group, signal);
     if (ended === 0 && options.healthy === undefined) return;
+    await findHang(ended !== undefined);
     if (ended !== undefined) throw giveUp(`the command ended with ${ended}`);
     if (options.healthy === undefined) continue;
     const found = await fetchHealthProblem(options, signal);
@@ -113,6 +139,37 @@ async function waitUntilHealthy(
     problem = found;
   }
   throw giveUp(`not within ${START_TIMEOUT_SECONDS / 60} minutes`);
+}
+
+/** Resolves to one sentence for each sequencer. Only an expected silence may last beyond the time limit. */
+async function waitForBlocks(
+  group: ProgramGroup,
+  sequencers: readonly TestedSequencer[],
+  elapsed: StepOptions['elapsed'],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const deadline = elapsed() + BLOCK_WAIT_SECONDS * 1000;
+  const texts: string[] = [];
+
+  for (const sequencer of sequencers) {
+    let text = await describeOrdering(sequencer);
+    while (text === undefined && elapsed() < deadline) {
+      const ended = await waitOneIntervalForExit(group, signal);
+      if (ended !== undefined) {
+        await assertNoHang(sequencers);
+        throw new NodeFellIll(`ended with ${ended}`, group.getOutputTail());
+      }
+      text = await describeOrdering(sequencer);
+    }
+
+    text ??= describeExpectedSilence(sequencer);
+    if (text === undefined) {
+      await assertNoHang(sequencers);
+      throw new NoNewBlock(sequencer);
+    }
+    texts.push(text);
+  }
+  return texts;
 }
 
 async function assertStaysHealthy(

@@ -2,7 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { SetNode } from '../../../config/nodes.ts';
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
-import { chooseRestorePoints, type RestorableLog } from '../../../core/restore/choose-points.ts';
+import type { RestorableLog } from '../../../core/restore/choose-points.ts';
+import { choosePointsWithLeaders } from '../../../core/restore/leading-points.ts';
 import { listReaderSourcePairs, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import {
   assertClockSkewWithinMargin,
@@ -17,6 +18,7 @@ import { readTimelines } from '../../../vault/sets/discarded.ts';
 import type { Context } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';
+import { listLoneOrderers } from '../survey/lone-orderers.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import { createSurvivorCheck, type PlannedLog } from '../survey/survivors.ts';
 import { findLog } from './kinds.ts';
@@ -50,11 +52,12 @@ export async function resolveRestorePoints(
   const read = memoize((part: ConfiguredPart) => readLog(ctx, part, time, timelines.get(getLogKey(part))));
   const mayStay = createSurvivorCheck(ctx, options, invariants);
   const pairs = listReaderSourcePairs(parts, invariants);
+  const lone = await listLoneOrderers(ctx, parts);
   // Each survivor that must go back is a source for others, so the points are chosen again with it.
   for (let ids = lost; ; ) {
     const moving = expandLostComponents(ids, servers, (same) => same);
     const { back = [], others = [] } = Object.groupBy(parts, ({ id }) => (moving.has(id) ? 'back' : 'others'));
-    const { planned, unlogged } = await planLogs(back, { read, pairs, time, apart });
+    const { planned, unlogged } = await planLogs(back, { read, pairs, time, apart, lone });
     const ahead = new Set<string>();
     for (const reader of others)
       for (const source of back.filter(({ id }) => pairs.some((pair) => pair[0] === reader.id && pair[1] === id))) {
@@ -80,9 +83,11 @@ interface LogPlanning {
   readonly pairs: ReturnType<typeof listReaderSourcePairs>;
   readonly time: number | 'latest';
   readonly apart: number | undefined;
+  /** By the id of an orderer that has no peer: the id of its sequencer. */
+  readonly lone: ReadonlyMap<string, string>;
 }
 
-async function planLogs(parts: readonly ConfiguredPart[], { read, pairs, time, apart }: LogPlanning) {
+async function planLogs(parts: readonly ConfiguredPart[], { read, pairs, time, apart, lone }: LogPlanning) {
   const groups = await Promise.all(
     [...Map.groupBy(parts, getLogKey).values()].map(async (same) => {
       const ids = same.map(({ id }) => id);
@@ -100,7 +105,11 @@ async function planLogs(parts: readonly ConfiguredPart[], { read, pairs, time, a
     linked.flatMap(({ id, sources }) => sources.map((source) => [id, source] as const)),
     apart ?? SOURCE_MARGIN_SECONDS,
   );
-  const chosen = chooseRestorePoints(time, linked, apart);
+  const leaders = linked.flatMap(({ id, ids: [orderer = '', another], sources }) => {
+    const sequencer = linked.find((each) => sources.includes(each.id) && each.ids.includes(lone.get(orderer) ?? ''));
+    return sequencer === undefined || another !== undefined ? [] : { id, sequencer: sequencer.id };
+  });
+  const chosen = choosePointsWithLeaders(time, linked, leaders, apart);
   const planned = new Map<string, PlannedLog>();
   const unlogged = new Map<string, string>();
   for (const { id, ids, log } of groups) {

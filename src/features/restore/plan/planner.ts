@@ -16,6 +16,7 @@ import { type AssessedPart, addCandidateStatesFromSets, type RecoverySurvey } fr
 import { PositionUnread } from '../survey/survey-parts.ts';
 import { findColdCandidate, warnOfColdBackups } from './cold-backups.ts';
 import { type ChosenSet, type PlanFormat, type PlannedSet, type PlanSurvey, planSet } from './set-plan.ts';
+import { listSynchronizerCautions, type SynchronizerCaution } from './synchronizers.ts';
 
 /** The state that each part goes back to. */
 export interface RecoveryChoice extends Decided {
@@ -28,6 +29,7 @@ export interface RecoveryChoice extends Decided {
 export interface PlannedRecovery extends RecoveryChoice {
   /** One for each of `sets`. */
   readonly plans: readonly PlannedSet[];
+  readonly cautions: readonly SynchronizerCaution[];
 }
 
 /** The one planner, for a node and for a network. Writes nothing. Rejects like `chooseRecovery`. */
@@ -40,9 +42,12 @@ export async function planRecovery(
   const choice = await chooseRecovery(survey);
   for (const chosen of choice.sets) await warnOfColdBackups(ctx, survey.options.vault, chosen);
 
+  const cautions = listSynchronizerCautions(choice, survey);
+  for (const { text } of cautions) ctx.report({ type: 'warning', message: text });
+
   // Plan concurrently, because the servers of each node may hang until the connection times out.
   const plans = await mapConcurrent(choice.sets, (chosen) => planSet(ctx, request, chosen, survey, format));
-  return { ...choice, plans };
+  return { ...choice, plans, cautions };
 }
 
 const INSPECT_CONCURRENCY = 4;

@@ -73,7 +73,13 @@ export function assertRestoredPositions(
     const mismatch = each.attested && describePositionMismatch(each.reading, each);
     if (mismatch !== undefined) throw new RestoredDiffers(each.component, mismatch);
   }
-  const verdict = evaluateInvariants({ laws, sameIdentity, readings: restored, allowsUnrelated: true });
+  const verdict = evaluateInvariants({
+    laws,
+    sameIdentity,
+    readings: restored,
+    allowsUnrelated: true,
+    allowsLead: true,
+  });
   if (verdict.status === 'violated') {
     const cause = new OrderViolated(verdict.violations.join('; '), 'Use another backup.');
     throw new RestoredDiffers(`backup ${set}`, cause.message, cause);

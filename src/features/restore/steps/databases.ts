@@ -28,7 +28,7 @@ import { buildNeighborGuards } from './neighbors.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
-import { buildStartupSteps } from './start.ts';
+import { buildStartupSteps, describeLostVetting } from './start.ts';
 import { describeEffort, summarizeRecovery } from './summary.ts';
 
 /** The recovery of a node with databases, or of several that must fit together. */
@@ -136,6 +136,7 @@ export async function buildDatabaseRecovery(
       ...after,
       ...kinds.flatMap((each) => each.after ?? []),
       ...describeUnseenMediators(nodes),
+      ...describeLostVetting(nodes),
     ],
     cleanUp,
     probedSets: nodes.flatMap((node) => (node.config?.probe === undefined ? [] : node.sets.map((set) => set.plan))),

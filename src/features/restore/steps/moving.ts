@@ -9,6 +9,7 @@ import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import { openRestoredDatabases } from '../deployment/node.ts';
+import { checkOrdering, withSequencers } from './ordering.ts';
 
 export const hasPositions = ({ protocol }: RecoveredNode): boolean => protocol.laws.length > 0;
 
@@ -28,7 +29,7 @@ export interface Position {
 export async function readPositions(ctx: Context, node: RecoveredNode): Promise<Position[]> {
   const { read, processed } = node.protocol.positions;
   const positions: Position[] = [];
-  const databases = openRestoredDatabases(ctx, node);
+  const databases = openRestoredDatabases(ctx, withSequencers(node));
   const own = databases.filter(isCantonNode);
   // An app also advances by reading what its participant had before the loss.
   for (const database of own.length > 0 ? own : databases) {
@@ -84,6 +85,10 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
   const { ctx, notes } = run;
   const deployed = await checkDeployed(run, node);
   if (deployed?.state === 'not-done') return deployed;
+
+  const ordering = await checkOrdering(run, node);
+  if (ordering.state !== 'done') return ordering;
+
   const positions = await readPositions(ctx, node);
   if (positions.length === 0) return cannotTell('its positions cannot be read');
   const since = getStartTime(run, node);

@@ -28,6 +28,7 @@ import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { checkRestoredNetwork, omitManualComponents } from './check-restore.ts';
 import { hasPositions, type Position, readPositions } from './moving.ts';
+import { listOrderingConditions, noteRestoredBlocks } from './ordering.ts';
 
 export const RecoveryWouldFork = defineError('RecoveryWouldFork', 'violation', (forks: readonly string[]) => [
   `the network would fork: ${forks.join('; ')}`,
@@ -67,6 +68,7 @@ export function buildCompareSteps(
           run.notes.set(COMPARED_IDENTITY, id, identity);
           run.notes.set(COMPARED_COUNTERS, id, counters);
         }
+        await noteRestoredBlocks(run, node);
       }
     },
     check: async ({ notes }) =>
@@ -135,7 +137,7 @@ export function listPositionConditions(plan: CheckablePlan, nodes: readonly Reco
     remedy: START_AGAIN,
     answeredBy: 'compare',
   };
-  return compared.length === 0 ? [] : [...own, fit];
+  return compared.length === 0 ? [] : [...own, fit, ...compared.flatMap(listOrderingConditions)];
 }
 
 async function checkOwnLedger({ ctx, notes }: RunState, node: RecoveredNode): Promise<StepCheck> {

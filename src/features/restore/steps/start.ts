@@ -8,13 +8,15 @@ import {
   getBackupInventory,
   isKnown,
 } from '../../../core/rotation/inventory.ts';
+import { SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
 import { isCanton37OrLater, SCHEMA_NOTE } from '../../../protocols/canton/schema.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';
-import type { RunState, Step } from '../contracts/recovery.ts';
+import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { findSetOf, listReadableParts, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { requireNoLeftover, requireNotBegun, requireStillDone } from '../shared/conditions.ts';
 import { buildMovingSteps, isCantonNode } from './moving.ts';
+import { listSilenceConditions } from './ordering.ts';
 import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
 
 const STAY_OFFLINE = byHand(
@@ -27,11 +29,27 @@ const CONNECT = byHand(
   'then turn connect-to-synchronizers-on-startup on again',
 );
 
-const VET_AGAIN = byHand(
-  'once it is connected, upload each of these DARs again with vetAllPackages = true',
-  'the sequencer went back too, and may have lost their approval, without which they cannot be used',
+const UPLOAD_UNVETTED = 'use dars.upload, and turn its vetting off. Vet them only after the recovery has ended';
+
+/** Vetting changes the topology, so it is left until the synchronizer works. */
+export const describeLostVetting = (nodes: readonly RecoveredNode[]): string[] =>
+  nodes
+    .filter((node) => mayLackDars(listAdditions(node)) && restoresSequencer(nodes))
+    .map(
+      ({ name }) =>
+        `Once a ping succeeds, upload each DAR that ${name} has got since the backup again, with vetAllPackages = true: the sequencer went back too, and may have lost their approval.`,
+    );
+
+const restoresSequencer = (nodes: readonly RecoveredNode[]): boolean =>
+  nodes.some(({ parts }) => parts.some(({ role }) => role === SEQUENCER));
+
+const mayLackDars = (additions: ReturnType<typeof listAdditions>): boolean =>
+  additions.some((part) => part.role === 'participant' && (!part.isComplete || part.packages.length > 0));
+
+const AWAIT_BLOCKS = byHand(
+  'before a key change reaches the synchronizer, wait until max(height) grows in its sequencer’s table seq_block_height',
+  'a topology change before the first new block can stop the synchronizer permanently',
 );
-const UPLOAD_UNVETTED = 'use dars.upload, and turn its vetting off, which needs a connection';
 
 /** What a synchronizer cannot give back to a restored node. */
 const ADDITIONS = [
@@ -77,23 +95,23 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
   const { steps: usual } = start;
 
   const additions = listAdditions(node);
-  const mayLackDars = additions.some(
-    (part) => part.role === 'participant' && (!part.isComplete || part.packages.length > 0),
-  );
-  const losesVetting = mayLackDars && all.some(({ parts }) => parts.some(({ role }) => role === 'sequencer'));
-  const added = buildAdditionsStep(node, additions, mayLackDars, losesVetting);
+  const lacksDars = mayLackDars(additions);
+  const added = buildAdditionsStep(node, additions, lacksDars, lacksDars && restoresSequencer(all));
   if (added === undefined) return usual;
 
-  const hasParticipant = node.parts.some(({ role }) => role === 'participant');
-  if (!hasParticipant) return [...usual, { ...added, requires: [requireRunning(node)] }];
+  // A repeated key change is a topology change. Sequencers start before their members.
+  const running = all.slice(0, all.indexOf(node) + 1);
+  const silence = listSilenceConditions(running);
 
-  const connect = losesVetting ? [CONNECT, VET_AGAIN] : [CONNECT];
-  if (added.check !== undefined) return buildOfflineStart(node, start, { ...added, check: added.check }, connect);
+  const hasParticipant = node.parts.some(({ role }) => role === 'participant');
+  if (!hasParticipant) return [...usual, { ...added, requires: [requireRunning(node), ...silence] }];
+  if (added.check !== undefined) return buildOfflineStart(node, start, { ...added, check: added.check }, silence);
 
   // Nothing is known to be missing, so one question covers the whole detour.
   const alone = node.control?.split?.nodes ?? [START_ALONE];
   const { directions = [] } = added;
-  return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...directions, ...connect] }, ...usual];
+  const wait = silence.length > 0 ? [AWAIT_BLOCKS] : [];
+  return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...wait, ...directions, CONNECT] }, ...usual];
 }
 
 /** How a node starts if it lacks nothing. */
@@ -156,7 +174,7 @@ function buildOfflineStart(
   node: RecoveredNode,
   { first, rest }: UsualStart,
   added: Step & { readonly check: NonNullable<Step['check']> },
-  connect: readonly Command[],
+  silence: readonly RunCondition[],
 ): Step[] {
   const { name, control } = node;
   const person = { action: 'person', phase: 'start' } as const;
@@ -172,12 +190,12 @@ function buildOfflineStart(
       requires: [requireDown(node)],
     },
     control === undefined ? first : insistOnOwnStart(first, node, added.check),
-    { ...added, requires: [running] },
+    { ...added, requires: [running, ...silence] },
     {
       ...person,
       id: `connect-${name}`,
       title: `Connect ${name}`,
-      directions: connect,
+      directions: [CONNECT],
       requires: [running, stillAdded],
     },
     ...rest,
@@ -208,7 +226,7 @@ const listAdditions = (node: RecoveredNode) =>
 function buildAdditionsStep(
   node: RecoveredNode,
   parts: ReturnType<typeof listAdditions>,
-  mayLackDars: boolean,
+  lacksDars: boolean,
   losesVetting: boolean,
 ): Step | undefined {
   const isComplete = parts.every((part) => part.isComplete);
@@ -235,7 +253,7 @@ function buildAdditionsStep(
   if (changed.length === 0)
     return {
       ...step,
-      title: `Upload any ${mayLackDars ? 'DARs or ' : ''}keys that were added to ${node.name} after the backup`,
+      title: `Upload any ${lacksDars ? 'DARs or ' : ''}keys that were added to ${node.name} after the backup`,
       isConditional: true,
     };
   const check = async ({ ctx }: RunState) => {

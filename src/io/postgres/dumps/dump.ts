@@ -50,6 +50,8 @@ export interface OpenedSnapshot {
 export interface DumpOptions extends ToolOptions {
   /** An already open database snapshot to dump. Default: a new one. Either is closed when the dump ends. */
   readonly opened?: OpenedSnapshot;
+  /** Chooses the snapshot for each attempt. If it resolves to undefined, the attempt opens a new one. */
+  readonly chooseSnapshot?: () => Promise<OpenedSnapshot | undefined>;
   /** Reads the positions in the same snapshot, before the dump begins. */
   readonly readPositions: ReadPositions;
   /** Stores the dump. If the stream fails, store nothing. A chunk is valid until the next one is requested. */
@@ -89,13 +91,14 @@ export async function dumpDatabase(source: PostgresSource, options: DumpOptions)
 
 async function attemptDump(source: PostgresSource, options: DumpOptions): Promise<Captured> {
   options.signal?.throwIfAborted();
-  const startedAt = options.opened?.at ?? toInstant(options.clock.now());
-  const snapshot = options.opened?.snapshot ?? (await openSnapshot(parseConnection(source), options));
+  const opened = options.opened ?? (await options.chooseSnapshot?.());
+  const startedAt = opened?.at ?? toInstant(options.clock.now());
+  const snapshot = opened?.snapshot ?? (await openSnapshot(parseConnection(source), options));
 
   const captured = await withCloseOnAbortOrFinish(snapshot, options.signal, async () => {
     const tool = await requireCompatiblePgDump(snapshot.connection, snapshot.serverVersion, options);
     const versions = { server: extractVersion(snapshot.serverVersion), pg_dump: tool.version };
-    const notes: Record<string, string> = { ...snapshot.notes, ...options.opened?.notes };
+    const notes: Record<string, string> = { ...snapshot.notes, ...opened?.notes };
 
     try {
       const reading = await options.readPositions(snapshot.queryFacts);

@@ -32,37 +32,77 @@ export interface Snapshot extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Rejects with a subclass of `CaptureFailed`, or with `ReplicaSource`, because a replica may be behind. */
-export async function openSnapshot(connection: Connection, options: ToolOptions): Promise<Snapshot> {
-  const { notes, primary } = await queryDatabaseNotesOrEmpty(connection, options);
-  return { ...(await openSnapshotWithoutNotes(primary, options)), notes };
+/** A connection that can take one snapshot after another, until one is good enough to be exported. */
+export interface SnapshotSession extends Pick<Snapshot, 'queryFacts' | 'close'> {
+  /** Takes a new snapshot, and gives up the previous one. It needs only a few round trips. */
+  begin(): Promise<void>;
+  /** The result owns the connection from then on. */
+  exportSnapshot(): Promise<Snapshot>;
 }
 
+/** Rejects with a subclass of `CaptureFailed`, or with `ReplicaSource`, because a replica may be behind. */
+export const openSnapshot = async (connection: Connection, options: ToolOptions): Promise<Snapshot> =>
+  takeOneSnapshot(await openSnapshotSession(connection, options));
+
 /** Like `openSnapshot`, with one session less. */
-export async function openSnapshotWithoutNotes(
-  given: Connection,
+export const openSnapshotWithoutNotes = async (
+  connection: Connection,
   options: ToolOptions,
-): Promise<Omit<Snapshot, 'notes'>> {
-  const session = await openSession(given, options);
-  const { connection } = session;
+): Promise<Omit<Snapshot, 'notes'>> => takeOneSnapshot(await connectForSnapshots(connection, options, {}));
+
+/** Rejects like `openSnapshot`. */
+export async function openSnapshotSession(connection: Connection, options: ToolOptions): Promise<SnapshotSession> {
+  const { notes, primary } = await queryDatabaseNotesOrEmpty(connection, options);
+  return connectForSnapshots(primary, options, notes);
+}
+
+async function takeOneSnapshot(session: SnapshotSession): Promise<Snapshot> {
   try {
-    await assertNotReplica(session, connection);
-    await beginReadOnlySnapshotTransaction(session);
-    return {
-      connection,
-      id: await queryRequiredValue(session, 'SELECT pg_export_snapshot()'),
-      serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
-      bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
-      queryFacts: createLiveFactsQuerier(session),
-      findChange: (scope) => findChangeSinceSnapshot(session, scope),
-      watchForWaiter: (signal) => watchForWaiter(session, connection, signal),
-      close: session.close,
-      [Symbol.asyncDispose]: session.close,
-    };
+    await session.begin();
+    return await session.exportSnapshot();
   } catch (error) {
     await session.close();
     throw error;
   }
+}
+
+async function connectForSnapshots(
+  given: Connection,
+  options: ToolOptions,
+  notes: Snapshot['notes'],
+): Promise<SnapshotSession> {
+  const session = await openSession(given, options);
+  const { connection, close } = session;
+  try {
+    await assertNotReplica(session, connection);
+  } catch (error) {
+    await close();
+    throw error;
+  }
+
+  const queryFacts = createLiveFactsQuerier(session);
+  let hasSnapshot = false;
+  return {
+    queryFacts,
+    close,
+    async begin() {
+      if (hasSnapshot) await session.run('ROLLBACK');
+      hasSnapshot = true;
+      await beginReadOnlySnapshotTransaction(session);
+    },
+    exportSnapshot: async () => ({
+      connection,
+      id: await queryRequiredValue(session, 'SELECT pg_export_snapshot()'),
+      serverVersion: await queryRequiredValue(session, "SELECT current_setting('server_version')"),
+      bytes: Number(await queryRequiredValue(session, 'SELECT pg_database_size(current_database())')),
+      notes,
+      queryFacts,
+      findChange: (scope) => findChangeSinceSnapshot(session, scope),
+      watchForWaiter: (signal) => watchForWaiter(session, connection, signal),
+      close,
+      [Symbol.asyncDispose]: close,
+    }),
+  };
 }
 
 /** Rejects with `ReplicaSource`. */

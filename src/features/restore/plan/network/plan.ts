@@ -50,6 +50,7 @@ export async function planNetworkRestore(ctx: Context, request: RestorePlanReque
     outside: await readOutsideMembers(vault, decisions.map(toPartWithRollbackState), survey.laws),
     cautions: [
       ...listCautions(survey, decisions),
+      ...recovery.cautions.map((caution) => ({ kind: 'set' as const, ...caution })),
       ...plans.flatMap(({ chosen, warnings }) =>
         warnings.map((text) => ({ kind: 'set' as const, about: chosen.backup.id, text })),
       ),

@@ -16,6 +16,7 @@ import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.t
 import { adviseOtherNodes } from '../network/vault-nodes.ts';
 import { planRecovery } from '../planner.ts';
 import { writeNodeRunbook } from '../runbooks/node.ts';
+import type { SynchronizerCaution } from '../synchronizers.ts';
 import type { PlannedNode } from './planned.ts';
 import { type NodeSurvey, surveyNode } from './survey.ts';
 
@@ -53,7 +54,7 @@ async function createNodePlan(
   const { configured, network, verify } = survey;
   const { vault, now, accept, publicKeys } = verify;
   const findConfigOf = (plan: RestorePlan) => (configured?.config.network === plan.network ? configured : undefined);
-  const { plans } = await planRecovery(ctx, request, survey, {
+  const { plans, cautions } = await planRecovery(ctx, request, survey, {
     getFile: ({ backup }) =>
       request.out ?? `restore-${backup.id.split('/')[0]}-${request.at === undefined ? backup.seq : 'log'}.json`,
     async complete(plan, { set, file, warnings }) {
@@ -63,7 +64,8 @@ async function createNodePlan(
     },
   });
   if (plans[0] === undefined) throw new TypeError('a whole node has no plan');
-  const { chosen, planned } = plans[0];
+  const { chosen } = plans[0];
+  const planned = { ...plans[0].planned, plan: addCautions(plans[0].planned.plan, cautions) };
   const choices = listPlannedChoices(planned.plan);
   const sameNetwork = findConfigOf(planned.plan);
   const conflicts = sameNetwork ? await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify) : [];
@@ -79,4 +81,13 @@ async function createNodePlan(
     full: request.full === true && chosen.backup.status.archived.length === 0,
     now,
   };
+}
+
+/** Puts each caution into the notes of its sequencer. */
+function addCautions(plan: RestorePlan, cautions: readonly SynchronizerCaution[]): RestorePlan {
+  const components = plan.components.map((part) => {
+    const own = cautions.filter(({ about }) => about === `${plan.node}/${part.component}`);
+    return own.length === 0 ? part : { ...part, notes: [...(part.notes ?? []), ...own.map(({ text }) => text)] };
+  });
+  return { ...plan, components };
 }

@@ -1,0 +1,123 @@
+import { defineError } from '../../../core/errors.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
+import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
+import type { DatabaseLogin } from '../../../io/postgres/servers/isolated.ts';
+import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
+import {
+  describeHang,
+  describeMissingBlocks,
+  describeSilence,
+  ORDERER_GUIDE,
+} from '../../../protocols/canton/orderer/messages.ts';
+import { listQuorumPairs, type SynchronizerPart } from '../../../protocols/canton/orderer/outlook.ts';
+import { getSilenceSeconds, predictRestart, type Restart } from '../../../protocols/canton/orderer/restart.ts';
+import { queryRestartState } from '../../../protocols/canton/orderer/state.ts';
+
+export const SequencerHangs = defineError('SequencerHangs', 'violation', (hang: string) => [
+  hang,
+  `Take a new backup, and test that. To restore this one, see ${ORDERER_GUIDE}#if-a-sequencer-cannot-start.`,
+]);
+
+/** Nothing in the restored rows explains it, so the backup may be good. */
+export const NoNewBlock = defineError('NoNewBlock', 'unknown', ({ component, restoredHeight }: TestedSequencer) => [
+  `the node is healthy, but ${component} has delivered no block after the restored ${restoredHeight} within ${BLOCK_WAIT_SECONDS} s`,
+  'Check that the command starts the orderer on its restored database, with all of its peers, and read its log.',
+]);
+
+/** A sequencer of a restore test, with what its restored rows predict. */
+export interface TestedSequencer {
+  readonly component: string;
+  readonly restoredHeight: number;
+  readonly restart: Restart;
+  readHeight(): Promise<number>;
+  /** Whether the test's command has started it. */
+  isStarted(): Promise<boolean>;
+}
+
+type Environment = NodeJS.ProcessEnv;
+
+async function readState({ url }: DatabaseLogin, environment: Environment) {
+  await using snapshot = await openSnapshotWithoutNotes(parseConnection({ url }), { environment });
+  return await queryRestartState(snapshot.queryFacts);
+}
+
+async function hasClients({ url, database }: DatabaseLogin, environment: Environment): Promise<boolean> {
+  const clients = await withDatabaseServer({ url }, { environment }, (server) => server.listClients(database));
+  return clients.some(({ ours }) => !ours);
+}
+
+/** Reads the restored BFT sequencers that are a quorum of their synchronizer. Call it before the node starts. */
+export async function readTestedSequencers(
+  parts: readonly SynchronizerPart[],
+  logins: ReadonlyMap<string, DatabaseLogin>,
+  environment: Environment,
+): Promise<TestedSequencer[]> {
+  const tested: TestedSequencer[] = [];
+  for (const { sequencer: part, orderer: ordererPart = part } of listQuorumPairs(parts)) {
+    const login = logins.get(part.component);
+    const ordererLogin = logins.get(ordererPart.component);
+    if (login === undefined || ordererLogin === undefined) continue;
+
+    const { orderer } = await readState(ordererLogin, environment);
+    const { sequencer } = await readState(login, environment);
+    if (orderer === undefined || sequencer === undefined) continue;
+
+    tested.push({
+      component: part.component,
+      restoredHeight: sequencer.height,
+      restart: predictRestart({ orderer, sequencer, hasPeer: (part.reading?.peers ?? []).length > 0 }),
+      readHeight: async () => (await readState(login, environment)).sequencer?.height ?? sequencer.height,
+      isStarted: () => hasClients(login, environment),
+    });
+  }
+  return tested;
+}
+
+/** Throws `SequencerHangs` if a sequencer's rows predict a hang, and it has indeed delivered no block. */
+export async function assertNoHang(sequencers: readonly TestedSequencer[]): Promise<void> {
+  for (const { component, restart, restoredHeight, readHeight } of sequencers) {
+    if (restart.kind === 'hangs' && (await readHeight()) <= restoredHeight)
+      throw new SequencerHangs(describeHang(component, restart.cause));
+  }
+}
+
+/** An orderer that works makes a block every 5 seconds, and one that cannot start gives up after a minute. */
+export const BLOCK_WAIT_SECONDS = 120;
+
+/**
+ * For a node that is not healthy yet. The result throws `SequencerHangs` once a sequencer that is predicted to hang has
+ * run for `BLOCK_WAIT_SECONDS`, or has run and ended.
+ */
+export function createHangWatch(sequencers: readonly TestedSequencer[], elapsed: () => number) {
+  const suspects = sequencers.filter(({ restart }) => restart.kind === 'hangs');
+  const startedAt = new Map<TestedSequencer, number>();
+
+  return async (hasEnded: boolean): Promise<void> => {
+    for (const suspect of suspects) {
+      if (!startedAt.has(suspect) && (await suspect.isStarted())) startedAt.set(suspect, elapsed());
+      const since = startedAt.get(suspect);
+      if (since !== undefined && (hasEnded || elapsed() - since >= BLOCK_WAIT_SECONDS * 1000))
+        await assertNoHang([suspect]);
+    }
+  };
+}
+
+/** What is known of one sequencer after the node has become healthy. Undefined if the test must wait for its next block. */
+export async function describeOrdering(tested: TestedSequencer): Promise<string | undefined> {
+  const { component, restoredHeight, restart } = tested;
+  const height = await tested.readHeight();
+  const silence = describeExpectedSilence(tested);
+  if (height > restoredHeight)
+    return [`${component} has advanced from block ${restoredHeight} to ${height}`, ...(silence ? [silence] : [])].join(
+      ': ',
+    );
+
+  if (!(await tested.isStarted())) return `not checked: the command has not started ${component}`;
+  const isTooLong = restart.kind === 'silent' && getSilenceSeconds(restart.missingBlocks) > BLOCK_WAIT_SECONDS;
+  return isTooLong ? `not awaited: ${silence}` : undefined;
+}
+
+export function describeExpectedSilence({ component, restart }: TestedSequencer): string | undefined {
+  if (restart.kind !== 'silent') return undefined;
+  return `${describeMissingBlocks(component, restart.missingBlocks)}, so after a restore the synchronizer ${describeSilence(restart.missingBlocks)}`;
+}

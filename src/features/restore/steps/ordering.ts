@@ -1,0 +1,160 @@
+import { queryWithFallback } from '../../../core/errors.ts';
+import { RESTORED_BLOCKS, type RestoredBlocks } from '../../../core/restore/notes/databases.ts';
+import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
+import { isOutOfService } from '../../../core/sets/generations.ts';
+import { getReadingIfKnown } from '../../../core/sets/positions.ts';
+import {
+  describeHang,
+  describeMissingBlocks,
+  describeSilence,
+  NO_TOPOLOGY_CHANGE,
+  ORDERER_GUIDE,
+} from '../../../protocols/canton/orderer/messages.ts';
+import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
+import { predictRestart } from '../../../protocols/canton/orderer/restart.ts';
+import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
+import type { Context } from '../../shared/context.ts';
+import type { RunCondition, RunState } from '../contracts/recovery.ts';
+import { openRestoredDatabases, type RecoveredNode, type RestoredDatabaseReader } from '../deployment/node.ts';
+
+// Whether the restored sequencers deliver blocks again. Their health, and their orderers' blocks, do not show that.
+
+interface OpenedPair {
+  readonly id: string;
+  readonly sequencer: RestoredDatabaseReader;
+  /** The sequencer's database again, if the orderer is in it. */
+  readonly orderer: RestoredDatabaseReader;
+}
+
+/** The node's pairs of which at least one database goes back. */
+const listRestoredPairs = ({ prepared, parts }: RecoveredNode) =>
+  listOrdererPairs(prepared?.components ?? []).filter(({ sequencer, orderer }) =>
+    parts.some(({ component }) => component === sequencer.component || component === orderer?.component),
+  );
+
+/** Adds the surviving sequencer of each restored orderer, because only that shows whether the orderer works. */
+export function withSequencers(node: RecoveredNode): RecoveredNode {
+  const survivors = listRestoredPairs(node)
+    .map(({ sequencer }) => sequencer)
+    .filter(({ component }) => !node.parts.some((part) => part.component === component));
+  return { ...node, parts: [...node.parts, ...survivors] };
+}
+
+/** Leaves out a pair without logins. */
+function openPairs(ctx: Context, node: RecoveredNode): OpenedPair[] {
+  return listRestoredPairs(node).flatMap(({ sequencer, orderer = sequencer }) => {
+    const [ofSequencer, ofOrderer] = openRestoredDatabases(ctx, { ...node, parts: [sequencer, orderer] });
+    if (ofSequencer === undefined || ofOrderer === undefined) return [];
+    return { id: `${node.name}/${sequencer.component}`, sequencer: ofSequencer, orderer: ofOrderer };
+  });
+}
+
+/** Undefined without a BFT orderer's tables. The orderer is read first, so that it never seems to be ahead. */
+async function readRows(pair: OpenedPair) {
+  const ofOrderer = parseRestartNotes(await pair.orderer.readNotes());
+  if (ofOrderer.orderer === undefined) return undefined;
+
+  const isOneDatabase = pair.orderer.component === pair.sequencer.component;
+  const { sequencer } = isOneDatabase ? ofOrderer : parseRestartNotes(await pair.sequencer.readNotes());
+  return sequencer && { orderer: ofOrderer.orderer, sequencer };
+}
+
+/** Notes the blocks from which the node's sequencers will start. Call it while the node is down. */
+export async function noteRestoredBlocks({ ctx, notes }: RunState, node: RecoveredNode): Promise<void> {
+  const pairs = openPairs(ctx, node);
+  if (pairs.length === 0) return;
+
+  const readings = new Map<string, ReturnType<typeof getReadingIfKnown>>();
+  const readAll = async () => {
+    for (const { component, role, readPositions } of openRestoredDatabases(ctx, withSequencers(node))) {
+      const reading = node.protocol.positions.read(role, await readPositions());
+      readings.set(component, reading.status === 'known' ? reading : undefined);
+    }
+  };
+
+  for (const pair of pairs) {
+    // The comparison has reported a database that cannot be read.
+    const { answer: rows } = await queryWithFallback(() => readRows(pair), undefined);
+    if (rows === undefined) continue;
+    if (readings.size === 0) await queryWithFallback(readAll, undefined);
+
+    const reading = readings.get(pair.sequencer.component);
+    if (isOutOfService(reading, [...readings.values()])) continue;
+    notes.set(RESTORED_BLOCKS, pair.id, {
+      sequencer: rows.sequencer.height,
+      orderer: rows.orderer.completedBlock,
+      hasPeer: (reading?.peers ?? []).length > 0,
+    });
+  }
+}
+
+interface Waiting {
+  readonly id: string;
+  readonly restored: RestoredBlocks;
+  readonly restart: ReturnType<typeof predictRestart>;
+}
+
+/** The node's sequencers whose height has not passed the restored one, with what their rows predict now. */
+async function listWaiting({ ctx, notes }: RunState, node: RecoveredNode): Promise<Waiting[]> {
+  const waiting: Waiting[] = [];
+  for (const pair of openPairs(ctx, node)) {
+    const restored = notes.get(RESTORED_BLOCKS, pair.id);
+    const rows = restored && (await readRows(pair));
+    if (restored === undefined || rows === undefined || rows.sequencer.height > restored.sequencer) continue;
+
+    const restart = predictRestart({ ...rows, hasPeer: restored.hasPeer, restoredBlock: restored.orderer });
+    waiting.push({ id: pair.id, restored, restart });
+  }
+  return waiting;
+}
+
+/** Refuses to start, or to wait for, a sequencer whose rows show that it never delivers another block. */
+export function listOrderingConditions(node: RecoveredNode): RunCondition[] {
+  if (node.prepared === undefined || listRestoredPairs(node).length === 0) return [];
+
+  const id = `orders-${node.name}`;
+  const read = async (run: RunState): Promise<StepCheck> => {
+    if (run.done?.includes(id) === true) return DONE;
+    const hangs = (await listWaiting(run, node)).flatMap((each) =>
+      each.restart.kind === 'hangs' ? describeHang(each.id, each.restart.cause) : [],
+    );
+    return hangs.length === 0 ? DONE : notDone(hangs.join('; '));
+  };
+  const remedy = `Follow ${ORDERER_GUIDE}#if-a-sequencer-cannot-start, or run \`ledgerhold restore run --abandon\` and recover from another backup. To start it anyway, add --done ${id}.`;
+  return [{ id, title: `the sequencer of ${node.name} can deliver blocks`, read, remedy, answeredBy: 'compare' }];
+}
+
+/** Blocks are counted in steps of a minute's worth, so that the run does not print a line for each. */
+const BLOCKS_IN_A_MINUTE = 12;
+
+/** Only an orderer that still repeats missing blocks counts as progress. */
+function toSilenceCheck({ id, restored, restart }: Waiting): StepCheck | undefined {
+  if (restart.kind !== 'silent') return undefined;
+
+  const gap = restored.sequencer - restored.orderer;
+  const left = Math.min(gap, Math.ceil(restart.missingBlocks / BLOCKS_IN_A_MINUTE) * BLOCKS_IN_A_MINUTE);
+  const text = `${describeMissingBlocks(id, gap)}, so the synchronizer ${describeSilence(left)} more. ${NO_TOPOLOGY_CHANGE}`;
+  return { ...notDone(text), progress: `${id} ${restart.missingBlocks}` };
+}
+
+/** Done when each sequencer's height has passed the restored one. */
+export async function checkOrdering(run: RunState, node: RecoveredNode): Promise<StepCheck> {
+  const [first] = await listWaiting(run, node);
+  if (first === undefined) return DONE;
+  return toSilenceCheck(first) ?? notDone(`${first.id} has no block after the restored ${first.restored.sequencer}`);
+}
+
+/** Keeps a step that changes the topology from beginning while a restored synchronizer drops requests. */
+export function listSilenceConditions(nodes: readonly RecoveredNode[]): RunCondition[] {
+  const read = async (run: RunState): Promise<StepCheck> => {
+    for (const node of nodes) {
+      const [silence] = (await listWaiting(run, node)).flatMap((each) => toSilenceCheck(each) ?? []);
+      if (silence !== undefined) return { ...silence, isPassing: true };
+    }
+    return DONE;
+  };
+
+  const remedy = 'Let the sequencer run, and run this again after that time.';
+  const hasOwnOrderer = nodes.flatMap(listRestoredPairs).some(({ orderer }) => orderer !== undefined);
+  return hasOwnOrderer ? [{ id: 'silence', title: 'the synchronizer accepts requests', read, remedy }] : [];
+}

@@ -1,0 +1,31 @@
+import { queryWithFallback } from '../../../core/errors.ts';
+import { hasPeersByDefault, toBackedUpPart } from '../../../protocols/canton/orderer/outlook.ts';
+import { listSplitPairs } from '../../../protocols/canton/orderer/pairs.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
+import type { Context } from '../../shared/context.ts';
+import { tryReadNewestEndReceipt } from './members.ts';
+import type { ConfiguredPart } from './parts.ts';
+
+/** By the id of each orderer that could fetch no block from a peer: the id of its sequencer. */
+export async function listLoneOrderers(ctx: Context, parts: readonly ConfiguredPart[]): Promise<Map<string, string>> {
+  const pairs = [...Map.groupBy(parts, ({ node }) => node).values()].flatMap((ofNode) =>
+    // `reads` is an id here.
+    listSplitPairs(ofNode.map((part) => ({ part, component: part.id, role: part.role, reads: part.reads }))),
+  );
+
+  const lone = new Map<string, string>();
+  for (const { orderer, sequencer } of pairs)
+    if (!(await hasPeers(ctx, sequencer.part))) lone.set(orderer.part.id, sequencer.part.id);
+  return lone;
+}
+
+/** Asks the newest backup. The log restores a server without the vault, which may have been lost with it. */
+async function hasPeers(ctx: Context, part: ConfiguredPart): Promise<boolean> {
+  const protocol = getProtocol(part.config.protocol);
+  const read = async () => tryReadNewestEndReceipt(await ctx.openVault(), part);
+  const { answer: end } = await queryWithFallback(read, undefined);
+
+  const reading = end && toBackedUpPart(part, end, protocol).reading;
+  if (reading?.peers !== undefined) return reading.peers.length > 0;
+  return reading?.members === undefined && hasPeersByDefault(protocol);
+}

@@ -1,0 +1,62 @@
+import type { Reader } from '../../../core/sets/positions.ts';
+import { findSharedSnapshot, type Ordering, sortIntoWaves } from '../../../core/sets/waves.ts';
+import { NO_TOPOLOGY_CHANGE, ORDERER_GUIDE, SAFE_LAYOUTS } from './messages.ts';
+import { listSplitPairs } from './pairs.ts';
+
+/** How the databases of a node are captured. */
+export interface Layout {
+  readonly components: readonly Reader[];
+  /** By component: the RDS instance, volume or pgBackRest stanza whose one backup has it. Dumps have none. */
+  readonly servers: ReadonlyMap<string, string>;
+}
+
+/**
+ * One backup of a server has an orderer and its sequencer at one moment, so it must wait for the sequencer's members.
+ * Returns, for the components that come too early on such a server, the others that they must follow.
+ */
+export function delaySharedOrderers({ components, servers }: Layout, ordering: Ordering): Map<string, string[]> {
+  const shared = listSplitPairs(components).filter(({ sequencer, orderer }) =>
+    isOnOneServer(servers, sequencer.component, orderer.component),
+  );
+
+  // Each sequencer follows every orderer, so two such servers would have to follow each other.
+  const sequencer = shared.length === 1 ? shared[0]?.sequencer : undefined;
+  if (sequencer === undefined) return new Map();
+  if (components.some(({ role }) => !(role in ordering.roles))) return new Map();
+
+  const plan = sortIntoWaves(
+    components.map(({ component, role }) => ({ component, role })),
+    ordering,
+  );
+  const { missed } = findSharedSnapshot(sequencer.component, plan, servers);
+  const earlier = plan.predecessors[sequencer.component] ?? [];
+  const neighbors = earlier.filter((each) => isOnOneServer(servers, sequencer.component, each));
+
+  // A neighbor that must precede a database elsewhere cannot be delayed. `sortIntoWaves` refuses that layout.
+  const isImpossible = missed.some((each) => plan.predecessors[each]?.some((other) => neighbors.includes(other)));
+  if (missed.length === 0 || isImpossible) return new Map();
+  return new Map(neighbors.map((neighbor) => [neighbor, [...missed]]));
+}
+
+const isOnOneServer = (servers: Layout['servers'], one: string, other: string): boolean =>
+  servers.has(one) && servers.get(one) === servers.get(other);
+
+/** More waiting orderers would take every place of a wave, so that no member's capture could start. */
+const MAX_PAIRED_DUMPS = 7;
+
+/** The pairs whose dumps one process can take from matching snapshots. */
+export const listPairedDumps = ({ components, servers }: Layout) =>
+  listSplitPairs(components)
+    .filter(({ sequencer, orderer }) => !servers.has(sequencer.component) && !servers.has(orderer.component))
+    .slice(0, MAX_PAIRED_DUMPS);
+
+/** Warns of each orderer that is captured apart from its sequencer. `areDumpsLocal`: one process takes all dumps. */
+export function listLayoutWarnings(layout: Layout, areDumpsLocal: boolean): string[] {
+  const paired = areDumpsLocal ? listPairedDumps(layout).map(({ orderer }) => orderer.component) : [];
+
+  return listSplitPairs(layout.components).flatMap(({ sequencer, orderer }) => {
+    if (paired.includes(orderer.component) || isOnOneServer(layout.servers, sequencer.component, orderer.component))
+      return [];
+    return `${orderer.component} is captured before ${sequencer.component}, so each backup lacks the orderer’s last blocks. Unless another sequencer survives, a restored synchronizer drops every request for a while. ${NO_TOPOLOGY_CHANGE}. ${SAFE_LAYOUTS}. See ${ORDERER_GUIDE}.`;
+  });
+}

@@ -1,0 +1,79 @@
+import type { OrdererState, SequencerState } from './state.ts';
+
+/** Why a sequencer never delivers another block. The numbers are those of the rules in spec/ledgers/orderer.md. */
+export type HangCause =
+  /** Rule 1: the orderer needs a topology that its sequencer has not seen. */
+  | 'unknown-topology'
+  /** Rule 2: a successor without an event of its own was stopped at the last block of an epoch. */
+  | 'successor-at-epoch-end'
+  /** Rule 3: an epoch with a topology change ends among the blocks that the orderer lacks. */
+  | 'topology-change-in-gap';
+
+export type Restart =
+  | { readonly kind: 'starts' }
+  /** The orderer makes these blocks again, and its sequencer ignores them with every request in them. */
+  | { readonly kind: 'silent'; readonly missingBlocks: number }
+  | { readonly kind: 'hangs'; readonly cause: HangCause };
+
+export interface RestartInput {
+  readonly orderer: OrdererState;
+  readonly sequencer: SequencerState;
+  /** Whether the orderer can fetch the blocks that it lacks from another one. */
+  readonly hasPeer: boolean;
+  /** For an orderer that runs again: its `completedBlock` when it was restored. */
+  readonly restoredBlock?: number | undefined;
+}
+
+/** Predicts what happens when Canton starts from these rows. */
+export function predictRestart({ orderer, sequencer, hasPeer, restoredBlock }: RestartInput): Restart {
+  if (needsUnknownTopology(orderer, sequencer)) return { kind: 'hangs', cause: 'unknown-topology' };
+  if (isNewSuccessor(sequencer) && resumesInEarlierEpoch(orderer, sequencer))
+    return { kind: 'hangs', cause: 'successor-at-epoch-end' };
+  if (hasPeer) return { kind: 'starts' };
+
+  if (losesTopologyTick(orderer, sequencer, restoredBlock ?? orderer.completedBlock))
+    return { kind: 'hangs', cause: 'topology-change-in-gap' };
+
+  const missingBlocks = sequencer.height - orderer.completedBlock;
+  return missingBlocks > 0 ? { kind: 'silent', missingBlocks } : { kind: 'starts' };
+}
+
+/** Such a sequencer cannot start from the last block of an epoch. Its first topology change ends this state. */
+export const isNewSuccessor = ({ isSuccessor, ownEventTime }: SequencerState): boolean =>
+  isSuccessor && ownEventTime === undefined;
+
+/** Canton's default `topologyChangeDelay`, by which a successor's first epochs are ahead of its sequencer. */
+const TOPOLOGY_DELAY_MICROS = 250_000n;
+
+function needsUnknownTopology({ epoch }: OrdererState, { ownEventTime }: SequencerState): boolean {
+  // Without an event, the sequencer knows the times of its topology store, which are not read.
+  if (ownEventTime === undefined) return false;
+
+  const neededTime = BigInt(epoch.topologyTime) - 1n;
+  return neededTime > BigInt(ownEventTime) + TOPOLOGY_DELAY_MICROS;
+}
+
+/** The orderer resumes with the epoch of the last block that both have. Only the first epoch needs no topology. */
+function resumesInEarlierEpoch({ outputBlock, epoch }: OrdererState, { height }: SequencerState): boolean {
+  const blocksBeforeEpoch = epoch.firstBlock - Math.min(outputBlock, height);
+  const resumedEpoch = epoch.number - Math.ceil(blocksBeforeEpoch / epoch.length);
+  return blocksBeforeEpoch > 0 && resumedEpoch > 0;
+}
+
+/** The first block that is made again gets the time that it had, so the sequencer has already seen its tick. */
+function losesTopologyTick({ epoch, topologyEpoch }: OrdererState, { height }: SequencerState, restored: number) {
+  if (topologyEpoch === undefined || topologyEpoch < epoch.number) return false;
+
+  const lastBlockOfEpoch = epoch.firstBlock + (topologyEpoch - epoch.number + 1) * epoch.length - 1;
+  return lastBlockOfEpoch >= restored + 2 && lastBlockOfEpoch <= height;
+}
+
+/** An idle orderer makes an empty block at this interval. Requests make blocks sooner. */
+const IDLE_BLOCK_SECONDS = 5;
+
+/** How long an idle network takes to make the missing blocks again. */
+export const getSilenceSeconds = (missingBlocks: number): number => missingBlocks * IDLE_BLOCK_SECONDS;
+
+/** How many of a synchronizer's sequencers must run to order a block (`OrderingTopology.strongQuorumSize`). */
+export const getQuorumSize = (sequencers: number): number =>
+  sequencers <= 3 ? sequencers : Math.ceil((2 * sequencers) / 3);

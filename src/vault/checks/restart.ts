@@ -1,0 +1,42 @@
+import { type CheckFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { findArchivedNode } from '../../core/sets/archive.ts';
+import { adviseNextBackup, describeRestartProblem } from '../../protocols/canton/orderer/advice.ts';
+import {
+  findRestartProblems,
+  listBackedUpParts,
+  type RestartProblem,
+  type SynchronizerPart,
+} from '../../protocols/canton/orderer/outlook.ts';
+import type { SetStatus } from '../sets/status.ts';
+import type { VaultCheck } from './inspect.ts';
+
+/** Empty for a backup whose documents cannot be read. */
+export function listStoredParts({ manifest, receipts, documents }: SetStatus): SynchronizerPart[] {
+  const protocol = documents?.proof.protocol;
+  return manifest === undefined || protocol === undefined ? [] : listBackedUpParts(manifest, receipts, protocol);
+}
+
+/** What to expect when the sequencers of a backup start after all of its databases were lost. */
+export const listRestartProblems = (set: SetStatus): RestartProblem[] => findRestartProblems(listStoredParts(set));
+
+/** Judges the backup that a restore would take. It raises no alarm, because that backup stays whole and restorable. */
+export const restartCheck: VaultCheck = {
+  id: 'restart',
+  title: 'the synchronizer’s restart',
+  needs: 'vault',
+  appliesTo: ({ kind }) => kind === 'sets',
+  run: async (node, inspector) => {
+    const { id, set } = (await inspector.readBackups(node)).usable ?? {};
+    if (set?.manifest === undefined) return [];
+
+    // An archive's dumps are of the snapshots of the node in RDS, which reports for both.
+    if (findArchivedNode(set.manifest) !== undefined) return [];
+
+    return listRestartProblems(set).map((problem): CheckFinding => {
+      const text = `${id}: ${describeRestartProblem(problem)}`;
+      const remedy = adviseNextBackup(problem, `\`ledgerhold backup --node ${node.name}\``);
+      if (problem.kind === 'unread') return toSkippedFinding(text, remedy);
+      return node.isRetired === true ? { level: 'warn', text } : toWarnFinding(text, remedy);
+    });
+  },
+};
