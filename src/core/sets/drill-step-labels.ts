@@ -9,3 +9,6 @@ const LABELS: ReadonlyMap<string, string> = new Map([
 
 /** What people read for a step of a restore test. Records and JSON have its name, which programs rely on. */
 export const getStepLabel = (name: string): string => LABELS.get(name) ?? name;
+
+/** Its text says how long a restored synchronizer would be silent, so a report always shows it. */
+export const ORDERING_STEP = 'wait for a new block';

@@ -18,7 +18,7 @@ import { withServiceStopped } from './capture/halts.ts';
 import { type QuietDatabase, type QuietMoment, snapshotWhileWritersStopped } from './capture/quiesce.ts';
 import { createHaltPorts, WRITERS } from './halted-nodes.ts';
 import { listSnapshotSources, type SnapshotSource } from './snapshot-sources.ts';
-import { CannotStop, findUnstoppableSequencer } from './unstoppable.ts';
+import { CannotStop, findUnstoppableComponent } from './unstoppable.ts';
 import { snapshotVolumes } from './volumes/snapshots.ts';
 
 /** Snapshots by component: of RDS servers, and of the volumes that the config names. */
@@ -27,7 +27,7 @@ interface ServerSnapshots {
   readonly volumes: ReadonlyMap<string, PendingSnapshot>;
 }
 
-/** The node was not stopped, because this sequencer might not start again. All of its databases are dumped. */
+/** The node was not stopped, because this component might not start again. All of its databases are dumped. */
 interface NotStopped {
   readonly unstoppable: string;
 }
@@ -82,7 +82,7 @@ export function createOneTimeQuiesceIfConfigured(
   const snapshotWhileStopped = async (order: CaptureOrder, control: CaptureControl) => {
     const databases = await resolveDatabasesInCaptureOrder(ctx, prepared);
 
-    const unstoppable = await findUnstoppableSequencer({ ...ctx, childEnv: env }, prepared);
+    const unstoppable = await findUnstoppableComponent({ ...ctx, childEnv: env }, prepared);
     if (unstoppable !== undefined) {
       // Only dumps keep their order without the stop.
       if (databases.some(({ withServer }) => withServer)) throw new CannotStop(unstoppable);

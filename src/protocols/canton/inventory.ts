@@ -19,6 +19,7 @@ import {
   VERSION_QUERIES,
 } from './schema.ts';
 import { buildSynchronizerNote, querySynchronizers } from './synchronizers.ts';
+import { queryUpgradeWindowNote } from './upgrade-window.ts';
 
 const PACKAGES = 'par_daml_packages';
 const PACKAGE_NAMES = 'par_daml_packages_names';
@@ -63,6 +64,7 @@ export async function queryInventoryNotes(query: QueryFacts): Promise<Record<str
     ...(await queryPruningNotes(query)),
     ...(await queryInstallationNotes(query)),
     ...buildRestartNotes(await queryRestartState(query)),
+    ...(await queryUpgradeWindowNote(query)),
     ...buildSynchronizerNote(await querySynchronizers(query)),
   };
 }

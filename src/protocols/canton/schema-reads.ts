@@ -34,6 +34,11 @@ const ROWS: [check: string, roles: string[], table: string, columns: string, ver
   ['forks', SEQUENCER, 'sequencer_watermarks', 'watermark_ts sequencer_online'],
   ['forks', SEQUENCER, 'sequencer_synchronizer_configuration', 'physical_synchronizer_id'],
   ['forks', ['cantonbft'], 'ord_metadata_output_blocks', 'block_number'],
+  // A backup's own notes say if these could not be read, so no role needs them.
+  ['restart', [], 'ord_epochs', 'epoch_number start_block_number epoch_length topology_ts'],
+  ['restart', [], 'ord_metadata_output_epochs', 'epoch_number'],
+  ['restart', [], 'ord_pbft_messages_completed', 'epoch_number block_number'],
+  ['restart', [], 'lapi_ledger_end_synchronizer_index', 'sequencer_timestamp'],
   ['progress', PARTICIPANT, 'lapi_ledger_end_synchronizer_index', 'synchronizer_id record_time'],
   ['pruning', PARTICIPANT, 'lapi_parameters', 'participant_pruned_up_to_inclusive'],
   ['pruning', PARTICIPANT, 'par_pruning_schedules', 'retention prune_internally_only'],

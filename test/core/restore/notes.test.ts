@@ -37,7 +37,7 @@ const pin = <Value, Subject extends readonly string[]>(
 const AT = '2026-12-30T12:00:00.000Z';
 const at = new Date(AT);
 
-/** As 0.9.0 stores them. Runs in flight depend on these keys and texts, so never change a row. */
+/** As they are stored. Runs in flight depend on these keys and texts, so never change a row. */
 const RELEASED: readonly Row[] = [
   pin('choice', '{"use":[]}', run.REQUESTED_CHOICE, '{"use":[]}'),
   pin('undoes', 'ab12', run.UNDONE_PLAN, 'ab12'),
@@ -120,6 +120,13 @@ const RELEASED: readonly Row[] = [
   pin('position bank/app', '9007199254740993', databases.COMPARED_POSITION, 9_007_199_254_740_993n, 'bank/app'),
   pin('identity bank/app', 'PAR::bank', databases.COMPARED_IDENTITY, 'PAR::bank', 'bank/app'),
   pin('counters bank/app', '2', databases.COMPARED_COUNTERS, 2, 'bank/app'),
+  pin(
+    'blocks net/sequencer',
+    '{"sequencer":24,"orderer":11,"hasPeer":false}',
+    databases.RESTORED_BLOCKS,
+    { sequencer: 24, orderer: 11, hasPeer: false },
+    'net/sequencer',
+  ),
   pin('restarted bank', AT, databases.RESTARTED_AT, at, 'bank'),
   pin('gap bank', AT, databases.GAP_BEGAN_AT, at, 'bank'),
 
@@ -154,7 +161,7 @@ const RELEASED: readonly Row[] = [
 const open = (notes: Record<string, string>): RunNotes => openNotes({ notes });
 
 describe('the notes of a recovery', () => {
-  test.each(RELEASED)('$key is read and written as 0.9.0 stores it', ({ key, text, value, read, write }) => {
+  test.each(RELEASED)('$key is read and written as it is stored', ({ key, text, value, read, write }) => {
     expect(read(open({ [key]: text }))).toEqual(value);
 
     const stored = {};

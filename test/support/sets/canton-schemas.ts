@@ -14,7 +14,7 @@ const CANTON_3_5 = `
   CREATE TABLE common_topology_transactions (store_id int, transaction_type int, namespace varchar, identifier varchar,
     serial_counter int, is_proposal bool, rejection_reason varchar, valid_from bigint);
   CREATE TABLE lapi_parameters (ledger_end bigint, participant_id varchar, participant_pruned_up_to_inclusive bigint);
-  CREATE TABLE lapi_ledger_end_synchronizer_index (synchronizer_id int, record_time bigint);
+  CREATE TABLE lapi_ledger_end_synchronizer_index (synchronizer_id int, record_time bigint, sequencer_timestamp bigint);
   CREATE TABLE lapi_string_interning (internal_id int, external_string varchar COLLATE "C");
   CREATE TABLE lapi_events_deactivate_contract (internal_contract_id bigint);
   CREATE TABLE lapi_pruning_contract_candidate (internal_contract_id bigint);
@@ -35,6 +35,9 @@ const CANTON_3_5 = `
   CREATE TABLE sequencer_watermarks (node_index int, watermark_ts bigint, sequencer_online bool);
   CREATE TABLE sequencer_lower_bound (ts bigint);
   CREATE TABLE sequencer_members (member varchar, registered_ts bigint NOT NULL, enabled bool DEFAULT true);
+  CREATE TABLE ord_epochs (epoch_number bigint, start_block_number bigint, epoch_length bigint, topology_ts bigint);
+  CREATE TABLE ord_metadata_output_epochs (epoch_number bigint, could_alter_ordering_topology bool);
+  CREATE TABLE ord_pbft_messages_completed (block_number bigint, epoch_number bigint);
   CREATE TABLE ord_metadata_output_blocks (epoch_number bigint, block_number bigint);`;
 
 const PERIOD = 'synchronizer_idx int, participant_id int, from_exclusive bigint, to_inclusive bigint';

@@ -1,5 +1,5 @@
 import { describeCoverage, listUnopenedComponents, splitCoverage } from '../../../core/sets/drill.ts';
-import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
+import { getStepLabel, ORDERING_STEP } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
@@ -20,7 +20,7 @@ const OMISSIONS: Readonly<Record<string, string>> = {
   'stored-genesis': 'The genesis did not come from the vault.',
 };
 
-/** Unless `isVerbose`, a test that passed shows only its last step, if that is not the routine check of positions. */
+/** Unless `isVerbose`, a test that passed shows only the wait for a block, and its last step if that is not the routine check of positions. */
 export function formatDrillReport(
   { result, record, unrecorded, execution }: DrillReport,
   isVerbose: boolean,
@@ -32,7 +32,8 @@ export function formatDrillReport(
   const omitted = coverage && outcome === 'passed' ? [...coverage.leftOut, ...(coverage.unchecked ?? [])] : [];
   const unopened = listUnopenedComponents(result);
   const isComplete = isVerbose || outcome !== 'passed';
-  const shown = isComplete ? steps : steps.slice(-1).filter(({ name }) => name !== 'check positions and identity');
+  const last = steps.slice(-1).filter(({ name }) => name !== 'check positions and identity');
+  const shown = isComplete ? steps : steps.filter((step) => step.name === ORDERING_STEP || last.includes(step));
   const saved =
     unrecorded === undefined
       ? `The result is saved in the vault${isComplete ? `: ${record}` : '.'}`

@@ -30,7 +30,7 @@ export interface TestedSequencer {
   readonly restoredHeight: number;
   readonly restart: Restart;
   readHeight(): Promise<number>;
-  /** Whether the test's command has started it. */
+  /** Whether the test's command was seen to have started it. */
   isStarted(): Promise<boolean>;
 }
 
@@ -62,21 +62,25 @@ export async function readTestedSequencers(
     const { sequencer } = await readState(login, environment);
     if (orderer === undefined || sequencer === undefined) continue;
 
+    let wasStarted = false;
     tested.push({
       component: part.component,
       restoredHeight: sequencer.height,
       restart: predictRestart({ orderer, sequencer, hasPeer: (part.reading?.peers ?? []).length > 0 }),
       readHeight: async () => (await readState(login, environment)).sequencer?.height ?? sequencer.height,
-      isStarted: () => hasClients(login, environment),
+      isStarted: async () => {
+        wasStarted ||= await hasClients(login, environment);
+        return wasStarted;
+      },
     });
   }
   return tested;
 }
 
-/** Throws `SequencerHangs` if a sequencer's rows predict a hang, and it has indeed delivered no block. */
+/** Throws `SequencerHangs` if a started sequencer's rows predict a hang, and it has indeed delivered no block. */
 export async function assertNoHang(sequencers: readonly TestedSequencer[]): Promise<void> {
-  for (const { component, restart, restoredHeight, readHeight } of sequencers) {
-    if (restart.kind === 'hangs' && (await readHeight()) <= restoredHeight)
+  for (const { component, restart, restoredHeight, readHeight, isStarted } of sequencers) {
+    if (restart.kind === 'hangs' && (await isStarted()) && (await readHeight()) <= restoredHeight)
       throw new SequencerHangs(describeHang(component, restart.cause));
   }
 }

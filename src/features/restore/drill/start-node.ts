@@ -1,4 +1,5 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { ORDERING_STEP } from '../../../core/sets/drill-step-labels.ts';
 import { toPrintableLine } from '../../../core/text/printable.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { createGuardedHttp } from '../../../io/http/http.ts';
@@ -58,8 +59,6 @@ const formatLastLine = (output: string): string =>
 
 /** This step does not count toward the recovery time: the node already works. */
 export const STAY_HEALTHY_STEP = 'see it stay healthy';
-
-const ORDERING_STEP = 'see the sequencer deliver a block';
 
 const POLL_SECONDS = 1;
 const START_TIMEOUT_SECONDS = 1800;

@@ -17,7 +17,7 @@ export const describeHang = (sequencer: string, cause: HangCause): string =>
   `${sequencer} cannot start ordering: ${HANG_CAUSES[cause]}`;
 
 export const describeSilence = (missingBlocks: number): string =>
-  `drops every request for up to ${formatSeconds(getSilenceSeconds(missingBlocks))}`;
+  `drops every request for about ${formatSeconds(getSilenceSeconds(missingBlocks))}`;
 
 export const describeMissingBlocks = (sequencer: string, missingBlocks: number): string =>
   `the orderer of ${sequencer} lacks ${formatCount(missingBlocks, 'block')}`;

@@ -71,8 +71,8 @@ function losesTopologyTick({ epoch, topologyEpoch }: OrdererState, { height }: S
 /** An idle orderer makes an empty block at this interval. Requests make blocks sooner. */
 const IDLE_BLOCK_SECONDS = 5;
 
-/** How long an idle network takes to make the missing blocks again. */
-export const getSilenceSeconds = (missingBlocks: number): number => missingBlocks * IDLE_BLOCK_SECONDS;
+/** How long an idle network takes to make the missing blocks again, and the first new one. */
+export const getSilenceSeconds = (missingBlocks: number): number => (missingBlocks + 1) * IDLE_BLOCK_SECONDS;
 
 /** How many of a synchronizer's sequencers must run to order a block (`OrderingTopology.strongQuorumSize`). */
 export const getQuorumSize = (sequencers: number): number =>

@@ -5,7 +5,7 @@ import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 import type { CantonWorld } from '../../../support/restore/canton-world.ts';
 
 const World = await loadCantonWorld();
-const { buildStartSteps } = await import('../../../../src/features/restore/steps/start.ts');
+const { buildStartSteps, describeLostVetting } = await import('../../../../src/features/restore/steps/start.ts');
 const { selectClosingItems } = await import('../../../../src/features/restore/steps/closing.ts');
 const { splice } = await import('../../../../src/protocols/splice/splice.ts');
 const { canton } = await import('../../../../src/protocols/canton/canton.ts');
@@ -83,20 +83,31 @@ test.each([
   await expect(world.run({ onStep, timeoutSeconds: 600 })).rejects.toMatchObject({ name: 'ConditionFailed' });
 });
 
-/** The directions for a participant, and for the sequencer in the same node if it has one. */
-function listDirections(changes: Record<string, { packages?: string[]; isComplete: boolean }>): string {
+type Changes = Record<string, { packages?: string[]; isComplete: boolean }>;
+
+/** A participant, and a sequencer in the same node if it has one. */
+function buildNode(changes: Changes): RecoveredNode {
   const parts = Object.keys(changes).map((role) => ({ component: role, role }));
   const sets = [{ plan: { components: parts, changes }, manifest: { facts: {} } }];
-  const node = { name: 'net', protocol: canton, parts, sets } as unknown as RecoveredNode;
+  return { name: 'net', protocol: canton, parts, sets } as unknown as RecoveredNode;
+}
+
+function listDirections(changes: Changes): string {
+  const node = buildNode(changes);
   return JSON.stringify(buildStartSteps(node, [node], []).map(({ title, directions }) => [title, directions]));
 }
 
-test('a DAR is approved again after the participant has connected, if its sequencer goes back too', () => {
+test('a DAR is approved again only after the recovery, if its sequencer goes back too', () => {
   const participant = { packages: ['abc=loans-1.2'], isComplete: true };
   expect(listDirections({ participant })).toMatch(/loans-1\.2.*vetAllPackages = false/);
-  const both = listDirections({ participant, sequencer: { isComplete: true } });
-  expect(both).toMatch(/loans-1\.2.*reconnect_all.*vetAllPackages = true/);
-  expect(both).not.toContain('already approved');
+  expect(describeLostVetting([buildNode({ participant })])).toEqual([]);
+
+  const both = { participant, sequencer: { isComplete: true } };
+  expect(listDirections(both)).toMatch(/loans-1\.2.*turn its vetting off.*reconnect_all/);
+  expect(listDirections(both)).not.toMatch(/already approved|vetAllPackages = true/);
+  expect(describeLostVetting([buildNode(both)])).toEqual([
+    expect.stringMatching(/ping succeeds.*vetAllPackages = true/),
+  ]);
 });
 
 test('no DAR is asked for if the participant’s old database shows that none was added', () => {
