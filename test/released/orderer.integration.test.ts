@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { Assessment } from '../../src/core/checks/findings.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { RELEASED } from '../support/released.ts';
 
@@ -25,20 +26,20 @@ test('the backups of 0.9.0 with an orderer keep their verdicts', async () => {
 });
 
 test('status says what to expect from them, and raises no alarm', async () => {
-  const { exit, stdout, json } = await run('status', '--check', '--json');
-  const warnings = [...stdout.matchAll(/\{[^{}]*"check":"restart"[^{}]*\}/g)].map(([each]) => JSON.parse(each));
+  const { exit, json } = await run('status', '--check', '--json');
+  const findings = Assessment.parse(json()['assessment']).findings.filter(({ id }) => id === 'restart');
 
-  expect({ exit, ok: json()['ok'] }).toEqual({ exit: 0, ok: true });
-  expect(warnings).toMatchObject([
+  expect(exit).toBe(0);
+  expect(findings).toMatchObject([
     {
-      level: 'warn',
-      text: expect.stringMatching(
+      level: 'show',
+      message: expect.stringMatching(
         /^net\/2: .* lacks 14 blocks.* about 1 min 15 s\. Until a ping succeeds, make no topology change/,
       ),
     },
-    { level: 'warn', text: expect.stringMatching(/^upgraded\/1: .* may not start/) },
+    { level: 'show', message: expect.stringMatching(/^upgraded\/1: .* may not start/) },
   ]);
-  expect(warnings.filter((each) => 'alarm' in each)).toEqual([]);
+  expect((await run('status')).stdout).toContain('lacks 14 blocks');
 });
 
 test('the plan takes the newest backup, and names the newest without a gap and what that would lose', async () => {

@@ -4,10 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { DEMO_FILES } from '../../src/cli/demo/setup.ts';
+import { ComponentName, NetworkName } from '../../src/core/names.ts';
 import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
+import { initOrAssertVaultNetwork } from '../../src/vault/logs/format.ts';
 import { readManifest } from '../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../src/vault/sets/expire.ts';
 import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
+import { createBftSite } from '../support/sets/bft-site.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 /** Members and second accounts upgrade late, so this release must read what today's code writes. */
@@ -59,6 +62,46 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd:
     expect(left).toContain(kept.at(-2));
     for (const program of [previous, ROOT])
       expect(run(program, 'verify', '--all', ...vault)).toMatchObject({ status: 'proven' });
+  });
+
+  test('verifies and restores the paired dumps of an orderer and its sequencer', async () => {
+    await using site = await createBftSite();
+    await using node = await site.start();
+    await node.order(5);
+    expect(await node.whileOrdering(site.run(['backup']))).toMatchObject({ exit: 0 });
+
+    const program = join(previous, 'dist/ledgerhold.js');
+    for (const command of ['verify --deep', 'restore test'])
+      expect(
+        spawnSync(process.execPath, [program, ...command.split(' ')], { cwd: site.cwd, env: site.env }),
+      ).toMatchObject({ status: 0 });
+  });
+
+  test('asks for a newer release for a backup in a delayed order', async () => {
+    const folder = join(cwd, 'delayed');
+    const keys = generateKeys();
+    const [app, ledger] = [ComponentName.parse('app'), ComponentName.parse('ledger')];
+    const components = [
+      { component: app, role: 'app' },
+      { component: ledger, role: 'ledger', after: [app] },
+    ];
+    const vault = createFolderVault(folder);
+    await initOrAssertVaultNetwork(vault, NetworkName.parse('toy-net'));
+    await runToyBackup({ vault, keys }, 'one', { components });
+    writeFileSync(join(cwd, 'delayed.pem'), keys.publicKey);
+
+    const argv = [
+      join(previous, 'dist/ledgerhold.js'),
+      'verify',
+      '--vault',
+      folder,
+      '--public-key',
+      'delayed.pem',
+      '--json',
+    ];
+    const { stdout } = spawnSync(process.execPath, argv, { cwd, encoding: 'utf8' });
+    expect(stdout).toContain('was written by a newer release');
+    expect(JSON.parse(stdout)).toMatchObject({ status: 'unknown' });
   });
 
   test('keeps a backup on hold in the second account', async () => {

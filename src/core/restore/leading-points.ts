@@ -42,7 +42,8 @@ export function choosePointsWithLeaders(
     const ofSequencer = points.get(sequencer);
     if (log === undefined || ofSequencer === undefined) continue;
 
-    const limit = ofSequencer.isLogEnd && at === 'latest' ? ofSequencer.at + SAME_END_MS : ofSequencer.at + LEAD_MS;
+    const endsTogether = at === 'latest' && getEnd(log) - ofSequencer.at <= SAME_END_MS;
+    const limit = ofSequencer.at + (endsTogether ? SAME_END_MS : LEAD_MS);
     const point = findLastSecond(log.spans, limit);
     // This throws `OutsideLog` for a requested time, and leaves the log out for `latest`.
     if (point === undefined) chooseRestorePoints(at, [{ ...log, sources: [] }]);

@@ -36,6 +36,7 @@ const ROWS: [check: string, roles: string[], table: string, columns: string, ver
   ['forks', ['cantonbft'], 'ord_metadata_output_blocks', 'block_number'],
   // A backup's own notes say if these could not be read, so no role needs them.
   ['restart', [], 'ord_epochs', 'epoch_number start_block_number epoch_length topology_ts'],
+  ['restart', [], 'ord_metadata_output_blocks', 'bft_ts'],
   ['restart', [], 'ord_metadata_output_epochs', 'epoch_number'],
   ['restart', [], 'ord_pbft_messages_completed', 'epoch_number block_number'],
   ['restart', [], 'lapi_ledger_end_synchronizer_index', 'sequencer_timestamp'],

@@ -80,7 +80,11 @@ export class OrdererModel {
   }
 
   toOrdererTables(at: Progress): Tables {
-    const toBlock = (block: number) => ({ epoch_number: `${getEpoch(block)}`, block_number: `${block}` });
+    const toBlock = (block: number) => ({
+      epoch_number: `${getEpoch(block)}`,
+      block_number: `${block}`,
+      bft_ts: `${getTime(block)}`,
+    });
     return {
       ord_pbft_messages_completed: listUpTo(at.completed).map(toBlock),
       ord_metadata_output_blocks: listUpTo(at.output).map(toBlock),

@@ -47,7 +47,7 @@ const mayLackDars = (additions: ReturnType<typeof listAdditions>): boolean =>
   additions.some((part) => part.role === 'participant' && (!part.isComplete || part.packages.length > 0));
 
 const AWAIT_BLOCKS = byHand(
-  'before a key change reaches the synchronizer, wait until max(height) grows in its sequencer’s table seq_block_height',
+  'before a key change reaches the synchronizer, wait until its sequencer has a new row in seq_block_height',
   'a topology change before the first new block can stop the synchronizer permanently',
 );
 

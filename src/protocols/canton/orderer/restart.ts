@@ -60,12 +60,20 @@ function resumesInEarlierEpoch({ outputBlock, epoch }: OrdererState, { height }:
   return blocksBeforeEpoch > 0 && resumedEpoch > 0;
 }
 
-/** The first block that is made again gets the time that it had, so the sequencer has already seen its tick. */
-function losesTopologyTick({ epoch, topologyEpoch }: OrdererState, { height }: SequencerState, restored: number) {
+function losesTopologyTick(orderer: OrdererState, sequencer: SequencerState, restoredBlock: number): boolean {
+  const { epoch, topologyEpoch, outputBlock, outputTime } = orderer;
+  const { height, ownEventTime } = sequencer;
   if (topologyEpoch === undefined || topologyEpoch < epoch.number) return false;
 
+  // The first block that is made again gets the time that it had, so the sequencer has already seen its tick.
   const lastBlockOfEpoch = epoch.firstBlock + (topologyEpoch - epoch.number + 1) * epoch.length - 1;
-  return lastBlockOfEpoch >= restored + 2 && lastBlockOfEpoch <= height;
+  if (lastBlockOfEpoch >= restoredBlock + 2) return lastBlockOfEpoch <= height;
+
+  // These are the rows of an orderer that already hangs: it has made that block again, with a later time.
+  const isAtEpochEnd = outputBlock === lastBlockOfEpoch && outputBlock < height;
+  return (
+    isAtEpochEnd && outputTime !== undefined && ownEventTime !== undefined && BigInt(outputTime) > BigInt(ownEventTime)
+  );
 }
 
 /** An idle orderer makes an empty block at this interval. Requests make blocks sooner. */

@@ -4,6 +4,7 @@ import type { QueryFacts } from '../../../core/ports.ts';
 import type { FactQuery, FactRow, Facts } from '../../../core/sets/facts.ts';
 import { parseGeneration } from '../../../core/sets/generations.ts';
 import { hasRows, PositionUnclear, requireInteger, requireSingleRow, requireTableRows } from '../../shared/tables.ts';
+import { readUnlessPositionUnclear } from '../relations.ts';
 
 // The rows that decide whether a BFT orderer and its sequencer start. See spec/ledgers/orderer.md.
 
@@ -13,6 +14,8 @@ const Microseconds = z.string().regex(/^-?\d+$/);
 const OrdererState = z.object({
   /** The newest block that the orderer has prepared for its sequencer. */
   outputBlock: z.int(),
+  /** The time of that block. */
+  outputTime: Microseconds.optional(),
   /** The newest block on which the orderers have agreed. A restarted orderer continues after it. */
   completedBlock: z.int(),
   /** The newest epoch, which may have no block yet. */
@@ -86,6 +89,7 @@ async function queryOrdererState(query: QueryFacts, newest: Facts): Promise<Orde
     },
     { table: COMPLETED, columns: [], max: 'block_number', where: { epoch_number: listUpTo(number, 2) } },
     { table: TOPOLOGY_EPOCHS, columns: [], max: 'epoch_number' },
+    { table: BLOCKS, columns: ['bft_ts'], where: { block_number: [String(outputBlock)] } },
   ]);
 
   const epoch = {
@@ -96,7 +100,8 @@ async function queryOrdererState(query: QueryFacts, newest: Facts): Promise<Orde
   };
   const completedBlock = Math.max(outputBlock, ...listNumbers(facts, COMPLETED, 'block_number'));
   const [topologyEpoch] = listNumbers(facts, TOPOLOGY_EPOCHS, 'epoch_number');
-  return { outputBlock, completedBlock, epoch, topologyEpoch };
+  const outputTime = readUnlessPositionUnclear(() => requireInteger(requireSingleRow(facts, BLOCKS), BLOCKS, 'bft_ts'));
+  return { outputBlock, outputTime, completedBlock, epoch, topologyEpoch };
 }
 
 async function querySequencerState(query: QueryFacts, newest: Facts): Promise<SequencerState> {

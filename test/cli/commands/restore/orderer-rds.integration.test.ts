@@ -51,7 +51,7 @@ describe('an orderer on the RDS instance of its sequencer', () => {
     ])
       expect(await readOutput(network, ...command)).not.toContain('drops every request');
 
-    await readOutput(network, 'restore', 'apply', 'plan.json', '--fenced');
+    await network.cli('restore', 'apply', 'plan.json', '--fenced');
     expect(network.rds.log.filter(({ action }) => action.startsWith('RestoreDB'))).toHaveLength(2);
   });
 
