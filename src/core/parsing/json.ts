@@ -14,13 +14,11 @@ export function tryParseJson(input: string | Uint8Array | ArrayBuffer | undefine
   }
 }
 
-/** Says where and why `tryParseJson` refuses a text, such as `line 3, column 7: a value is expected`. Quotes nothing. */
-export function describeJsonError(text: string): string {
-  const tooDeep = findTooDeepOffset(text);
-  const { offset, reason } =
-    tooDeep === undefined
-      ? findSyntaxError(text)
-      : { offset: tooDeep, reason: `it is nested more than ${MAX_JSON_DEPTH} levels deep` };
+/** Says where and why `tryParseJson` refuses its input, such as `line 3, column 7: a value is expected`. Quotes nothing. */
+export function describeJsonError(input: string | Uint8Array): string {
+  const text = typeof input === 'string' ? input : new TextDecoder().decode(input);
+  const { offset, reason } = findFirstError(text);
+
   let line = 1;
   let lineStart = 0;
   for (let at = text.indexOf('\n'); at !== -1 && at < offset; at = text.indexOf('\n', at + 1)) {
@@ -28,6 +26,23 @@ export function describeJsonError(text: string): string {
     lineStart = at + 1;
   }
   return `line ${line}, column ${offset - lineStart + 1}: ${reason}`;
+}
+
+/** Like `JSON.parse`, but its `SyntaxError` has a position, and quotes nothing. */
+export function parseJsonText(text: string): unknown {
+  const value = tryParseJson(text);
+  if (value === undefined) throw new SyntaxError(`it is not JSON: ${describeJsonError(text)}`);
+  return value;
+}
+
+function findFirstError(text: string): { readonly offset: number; readonly reason: string } {
+  const tooDeep = findTooDeepOffset(text);
+  if (tooDeep !== undefined) return { offset: tooDeep, reason: `it is nested more than ${MAX_JSON_DEPTH} levels deep` };
+
+  // The decoder puts this character in the place of invalid bytes.
+  const replaced = text.indexOf('\ufffd');
+  const isEncodingError = replaced === 0 || (replaced > 0 && tryParseJson(text) !== undefined);
+  return isEncodingError ? { offset: replaced, reason: 'UTF-8 is expected' } : findSyntaxError(text);
 }
 
 function findTooDeepOffset(text: string): number | undefined {

@@ -1,6 +1,6 @@
 import { ConfigMissing } from '../../config/missing.ts';
 import { MAX_CONFIG_BYTES } from '../../core/parsing/input-limits.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
 import { rewriteFile } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/system/text-file.ts';
 import type { BaseContext } from '../shared/context.ts';
@@ -12,6 +12,8 @@ import {
   setDeployedValuesInYaml,
 } from './deployed-config.ts';
 import type { StackOutputsJson } from './json.ts';
+
+const OUTPUTS_REMEDY = 'Name the file that `npx cdk deploy --outputs-file FILE` has written.';
 
 export interface StackOutputsRequest {
   /** The config to change. It may still be incomplete. */
@@ -35,10 +37,13 @@ export async function writeStackOutputsIntoConfig(
     throw new ConfigMissing(`the config file ${file} cannot be read`, 'Name it with --config FILE.', { cause });
   });
   const outputsText = await readTextFile(ctx.resolvePath(outputs)).catch((cause: unknown) => {
-    const remedy = 'Name the file that `npx cdk deploy --outputs-file FILE` has written.';
-    throw new OutputsMissing(`the outputs ${outputs} cannot be read`, remedy, { cause });
+    throw new OutputsMissing(`the outputs ${outputs} cannot be read`, OUTPUTS_REMEDY, { cause });
   });
-  const parts = extractConfigValuesFromOutputs(tryParseJson(outputsText), findNetworkName(text));
+  const json = tryParseJson(outputsText);
+  if (json === undefined)
+    throw new OutputsMissing(`${outputs} is not JSON: ${describeJsonError(outputsText)}`, OUTPUTS_REMEDY);
+
+  const parts = extractConfigValuesFromOutputs(json, findNetworkName(text));
   const changed = setDeployedValuesInYaml(text, parts);
   if (changed !== text) await rewriteFile(file, changed);
   return { file, ...parts, isChanged: changed !== text };

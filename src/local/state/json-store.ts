@@ -1,5 +1,6 @@
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
 import { ignoreMissingFile } from '../../io/system/file-errors.ts';
 import { writeFileAtomically } from '../../io/system/replace-file.ts';
 import { matchOwnerOfParent } from './state-folder.ts';
@@ -16,7 +17,11 @@ export function createJsonStore<T>(path: string): ValueStore<T> {
   return {
     read: async () => {
       const text = await readFile(path, 'utf8').catch(ignoreMissingFile);
-      return text === undefined ? undefined : (JSON.parse(text) as T);
+      if (text === undefined) return undefined;
+
+      const value = tryParseJson(text);
+      if (value === undefined) throw new SyntaxError(`${path} is not JSON: ${describeJsonError(text)}`);
+      return value as T;
     },
     write: async (value) => {
       if (value === undefined) return rm(path, { force: true });

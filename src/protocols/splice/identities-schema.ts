@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { type Digest, toCanonicalBytes } from '../../core/canonical.ts';
 import type { Sha256 } from '../../core/names.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
 
 /** Whether a text is canonical Base64. Overwrites the decoded bytes, because they may be a key. */
 export function isBase64(text: string): boolean {
@@ -68,8 +68,11 @@ export function parseIdentitiesFacts(body: Uint8Array, digest: Digest, fail: (wh
 
 function parseIdentitiesDump(body: Uint8Array, fail: (why: string) => never): IdentitiesDump {
   const json = tryParseJson(body, { fatal: true });
-  if (json === undefined)
-    fail(/^\s*</.test(Buffer.from(body.subarray(0, 100)).toString('latin1')) ? 'it is HTML' : 'it is not JSON');
+  if (json === undefined) {
+    const isHtml = /^\s*</.test(Buffer.from(body.subarray(0, 100)).toString('latin1'));
+    fail(isHtml ? 'it is HTML' : `it is not JSON: ${describeJsonError(body)}`);
+  }
+
   const parsed = IdentitiesDump.safeParse(json);
   if (!parsed.success) fail(`its field ${formatIssuePath(parsed.error)} is missing or has a wrong value`);
   if (body.length < MIN_BYTES) fail(`it has only ${body.length} bytes`);

@@ -2,7 +2,7 @@ import type * as z from 'zod';
 import { serializeCanonicalJson, toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError, ignoreError } from '../../core/errors.ts';
 import type { Sha256 } from '../../core/names.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
 import { parseKnownFields } from '../../core/parsing/unknown-fields.ts';
 import type { Signer } from '../../core/ports.ts';
 import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
@@ -107,7 +107,7 @@ function requireValid<T>(key: string, bytes: Uint8Array, json: unknown, parsed: 
 
 function parseJson(key: string, bytes: Uint8Array): unknown {
   const json = tryParseJson(bytes, { fatal: true });
-  if (json === undefined) throw new NotADocument(`${key} is not JSON in UTF-8`);
+  if (json === undefined) throw new NotADocument(`${key} is not JSON in UTF-8: ${describeJsonError(bytes)}`);
   return json;
 }
 

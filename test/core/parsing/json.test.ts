@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { MAX_JSON_DEPTH } from '../../../src/core/parsing/input-limits.ts';
-import { describeJsonError, tryParseJson } from '../../../src/core/parsing/json.ts';
+import { describeJsonError, parseJsonText, tryParseJson } from '../../../src/core/parsing/json.ts';
 
 const nest = (depth: number) => `${'['.repeat(depth)}${']'.repeat(depth)}`;
 
@@ -22,4 +22,18 @@ test.each([
 ])('invalid JSON %# is refused with its position', (text, description) => {
   expect(tryParseJson(text)).toBeUndefined();
   expect(describeJsonError(text)).toBe(description);
+});
+
+test.each([
+  [Buffer.from('{\n"name": "Zürich"}', 'latin1'), 'line 2, column 11: UTF-8 is expected'],
+  [Buffer.from('\ufeff{}', 'utf16le'), 'line 1, column 1: UTF-8 is expected'],
+])(
+  'a file in another encoding is refused with the position of its first invalid byte (case %#)',
+  (bytes, description) => {
+    expect(describeJsonError(bytes)).toBe(description);
+  },
+);
+
+test('the error for a file that is not JSON has a position, and does not quote the file', () => {
+  expect(() => parseJsonText('{"key": secret}')).toThrow(/^it is not JSON: line 1, column 9: a value is expected$/);
 });

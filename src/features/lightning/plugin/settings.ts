@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { defineError, getErrorCode, getErrorMessage, type LedgerholdError } from '../../../core/errors.ts';
+import { parseJsonText } from '../../../core/parsing/json.ts';
 import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
 import { writeFileAtomically } from '../../../io/system/replace-file.ts';
 import { readTextFile } from '../../../io/system/text-file.ts';
@@ -66,7 +67,7 @@ export async function readSettings(folder: string): Promise<PluginSettings> {
 export async function readSettingsIfPresent(folder: string): Promise<PluginSettings | undefined> {
   const file = join(folder, SETTINGS_FILE);
   try {
-    return PluginSettings.parse(JSON.parse(await readTextFile(file)));
+    return PluginSettings.parse(parseJsonText(await readTextFile(file)));
   } catch (error) {
     if (getErrorCode(error) === 'ENOENT') return undefined;
     throw new SettingsUnusable(

@@ -16,6 +16,7 @@ import { SNAPSHOT_ASSUMPTIONS } from '../../../core/cost/snapshot-cost.ts';
 import { countStoredSets } from '../../../core/cost/stored-sets.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
+import { parseJsonText } from '../../../core/parsing/json.ts';
 import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
 import {
   countSetsAfterDays,
@@ -231,7 +232,7 @@ const MEMBER_ASSUMPTION = `${DELIVERY_ASSUMPTIONS.objectsPerSecond} objects a se
 async function readPriceOverrides(pricesFile: string): Promise<Partial<Prices>> {
   const remedy = `Give a JSON object with any of ${Object.keys(Prices.shape).join(', ')}, in US dollars.`;
   try {
-    return Prices.partial().parse(JSON.parse(await readTextFile(pricesFile))) as Partial<Prices>;
+    return Prices.partial().parse(parseJsonText(await readTextFile(pricesFile))) as Partial<Prices>;
   } catch (cause) {
     const why = cause instanceof z.ZodError ? describeSchemaError(cause) : (cause as Error).message;
     throw new UsageError(`the prices in ${pricesFile} cannot be used: ${why}`, remedy);
