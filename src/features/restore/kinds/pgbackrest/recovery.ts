@@ -11,6 +11,7 @@ import type { KindSteps, Recovering } from '../../contracts/kind.ts';
 import type { RunCondition, Step } from '../../contracts/recovery.ts';
 import { requireStillDone } from '../../shared/conditions.ts';
 import { listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
+import { listCollationConditions } from '../volume/collations.ts';
 import { listBackupServers } from './plan/backup-steps.ts';
 import { findPgBackRestConfig } from './plan/servers.ts';
 import { isPromoted, type Server } from './server.ts';
@@ -56,9 +57,14 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
     ...backups.flatMap((each) => findCopy(each) ?? findServer(each, each.id, each.seq)),
     ...recoveries.flatMap((each) => findServer(each, each.parts[0])),
   ];
+  // The volume kind covers the servers that are restored from a backup.
+  const ready = listCollationConditions(
+    nodes,
+    recoveries.flatMap(({ parts }) => parts),
+  );
   const isEarlierPlan = recoveries.length === 0 && (printed?.restore.length ?? 0) > 0;
   if (isEarlierPlan || servers.length < backups.length + recoveries.length)
-    return buildManualSteps(buildRestoreStepsForAllServers(backups), printed, down);
+    return { ...buildManualSteps(buildRestoreStepsForAllServers(backups), printed, down), ready };
   const steps = servers.map(buildStepsOfServer);
   const points = reviewPoints(async (run) =>
     (await Promise.all(servers.map((each) => isPromoted(each, run)))).includes(true),
@@ -86,6 +92,7 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
       ...points.restored,
     ],
     archive: steps.map(({ archive }) => archive),
+    ready,
     backup: withoutBackups.map((each) => buildStepsOfServer(each).backup),
   };
 }

@@ -13,6 +13,7 @@ import { VolumeNotDrilled } from '../../shared/errors.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { listHostedNeighborLosses } from '../../survey/neighbors.ts';
 import { readWithLedger } from '../file/test.ts';
+import { listCollationConditions } from './collations.ts';
 import { replaceClaims, waitForVolumeDatabases } from './replace-claims.ts';
 import { buildSharedServerSteps } from './shared-servers.ts';
 import { buildVolumeSteps } from './steps.ts';
@@ -48,6 +49,10 @@ async function buildSteps({ source: { ctx, vault, identity }, sets, nodes }: Rec
     configured && (await Promise.all(sets.map(({ plan }) => buildSharedServerSteps(configured, plan, names))));
   return {
     stop: [...new Map(shared?.flat().map((step) => [step.id, step])).values()],
+    ready: listCollationConditions(
+      nodes,
+      sets.flatMap(({ plan }) => listWholeServerParts(plan)),
+    ),
     buildStorage: (node) =>
       node.sets.flatMap((set) =>
         buildVolumeSteps(set, node.prepared?.node, (component, file) => {
