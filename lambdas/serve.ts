@@ -9,6 +9,7 @@ import {
   parseStepInput,
   parseStepOutput,
 } from '../src/core/step.ts';
+import { withRetryLimits } from '../src/io/async/retry-limits.ts';
 import { createPowertoolsJournal } from './journal.ts';
 
 /** Thrown if the Lambda lacks an environment variable that its step's contract declares. */
@@ -17,7 +18,11 @@ export const EnvironmentIncomplete = defineError('EnvironmentIncomplete', 'usage
 /** Lambda's invocation context. Absent in tests. */
 interface CallContext {
   readonly awsRequestId: string;
+  getRemainingTimeInMillis?(): number;
 }
+
+/** Retries end this long before the Lambda does, so that the step fails with an error that its workflow retries. */
+const RESERVE_SECONDS = 5;
 
 /**
  * Creates the Lambda handler for a step. Reads the environment and creates the ports once, at cold start. Validates
@@ -38,7 +43,8 @@ export function serve<S extends AnyStep, Ports>(
       const input = parseStepInput(step, event);
       logFields = { ...logFields, ...getInputLogFields(input) };
       journal.note('started', logFields);
-      const output = parseStepOutput(step, await run(input, ports));
+      const seconds = (context?.getRemainingTimeInMillis?.() ?? Infinity) / 1000 - RESERVE_SECONDS;
+      const output = parseStepOutput(step, await withRetryLimits({ seconds }, () => run(input, ports)));
       journal.note('ended', { ...logFields, ...pickScalarFields(output, LOGGED_OUTPUT_FIELDS) });
       return output;
     } catch (error) {

@@ -2,6 +2,7 @@ import { type Command, CommanderError } from 'commander';
 import type { VaultAccess } from '../features/shared/context.ts';
 import { Interrupted, type TerminationSignal } from '../features/shared/errors/interrupted.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
+import { withRetryLimits } from '../io/async/retry-limits.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
 import { type ExitCode, getExitCode } from './exit-codes.ts';
 import { getCommandPath } from './help/help.ts';
@@ -37,7 +38,7 @@ export async function runCommandLine(args: readonly string[], given: CliDeps): P
     );
   });
   try {
-    return await executeCommand(args, deps, abort.signal);
+    return await withRetryLimits({ signal: abort.signal }, () => executeCommand(args, deps, abort.signal));
   } finally {
     clearTimeout(reported);
     stopListening();

@@ -13,7 +13,9 @@ import {
   VaultUnfit,
 } from '../core/vault.ts';
 import { awaitAnswer, awaitEachAnswer, listErrorCodes, retryDuringOutage } from '../io/async/outages.ts';
+import { getPushback } from '../io/async/pushback.ts';
 import { hashStream } from '../io/crypto/hash-stream.ts';
+import { GatewayAnswer } from '../io/http/store-answers.ts';
 import { readSmallObject } from '../vault/access/get-small.ts';
 import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/layout/keys.ts';
 import { withAbortSignal } from '../vault/transfer/blocks.ts';
@@ -44,7 +46,9 @@ export interface ObjectClient {
   hasEndlessVersions(prefix: string): Promise<boolean>;
 }
 
-/** Leaves time for the SDKs' own retries. */
+const SLOW_DOWN_REMEDY = 'Run again later: the store asked us to slow down, also at the last retry.';
+
+/** Leaves time for a request's retries. */
 const ANSWER_SECONDS = 120;
 /** For a block of 16 MiB, so this allows 28 kB/s. */
 const UPLOAD_SECONDS = 600;
@@ -75,7 +79,10 @@ export function createObjectStore(
     // The next request reads the credentials again: they may have been rotated.
     client = undefined;
     if (cause instanceof LedgerholdError) return cause;
-    return new VaultUnavailable(`${url} refused: ${getErrorMessage(cause).split('\n')[0]}`, remedy, { cause });
+    if (cause instanceof GatewayAnswer)
+      return new VaultUnavailable(`in front of ${url}, ${cause.message}`, cause.remedy, { cause });
+    const advice = getPushback(cause)?.kind === 'slow-down' ? SLOW_DOWN_REMEDY : remedy;
+    return new VaultUnavailable(`${url} refused: ${getErrorMessage(cause).split('\n')[0]}`, advice, { cause });
   };
   const rejectTranslated = (error: unknown) => Promise.reject(translate(error));
   const call = <T>(request: (client: ObjectClient) => Promise<T>): Promise<T> =>

@@ -3,6 +3,8 @@ import * as z from 'zod';
 import { serve } from '../../lambdas/serve.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
+import { markPushback } from '../../src/io/async/pushback.ts';
+import { withRetry } from '../../src/io/async/retry.ts';
 
 const double = defineStep({
   name: 'double',
@@ -106,6 +108,26 @@ const ticket = {
 };
 const event = { ticket, handle: 'sentinel-in' };
 const context = { awsRequestId: 'request-1' };
+
+test('a Lambda fails with the server’s error instead of waiting beyond its remaining time', async () => {
+  const refusal = markPushback(new VaultUnavailable('slow down', 'Wait.'), {
+    kind: 'slow-down',
+    retryAfterSeconds: 20,
+  });
+  const pause = jest.fn(async () => {});
+  const run = () =>
+    withRetry(async (attempt) => (attempt === 1 ? Promise.reject(refusal) : { n: 2 }), {
+      delays: [],
+      pause,
+      isRetryable: () => true,
+    });
+  const handler = serve(double, run, Object, { FACTOR: '2', PREFIX: '' });
+  const invoke = (seconds: number) => handler({ n: 1 }, { ...context, getRemainingTimeInMillis: () => seconds * 1000 });
+
+  await expect(invoke(24)).rejects.toBe(refusal);
+  expect(pause).not.toHaveBeenCalled();
+  expect(await invoke(60)).toEqual({ n: 2 });
+});
 
 describe('the log of a step', () => {
   test('a Lambda logs each call’s node and outcome, but not its whole input and output', async () => {

@@ -1,6 +1,8 @@
 import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
+import { createPacer, type Pacer } from '../../io/async/pacer.ts';
 import { withRetry } from '../../io/async/retry.ts';
+import { GatewayAnswer } from '../../io/http/store-answers.ts';
 import { getHttpStatus, hasErrorName, isS3OrNetworkError } from '../s3/errors.ts';
 import type { MemberBucket } from './bucket.ts';
 import {
@@ -12,18 +14,26 @@ import {
 } from './faults.ts';
 
 /** Upper bounds of the delays between six attempts. With jitter, the average delay is half as long. */
-const MAX_WAITS_MS = [400, 800, 1600, 3200, 6400];
+const MAX_DELAYS_SECONDS = [0.4, 0.8, 1.6, 3.2, 6.4];
+/** A bucket that serves nothing for so long is left to the next delivery, so that it does not use up this one’s time. */
+const PATIENCE_SECONDS = 12;
+
+const pacers = new WeakMap<object, Pacer>();
 
 /**
  * Retries a call on transient errors, with exponential backoff. Jitter keeps calls that failed together from retrying
  * together. Rejects with S3's last error, or the reason of `signal`.
  */
 export async function withS3Retry<T>(
-  { pace }: Pick<MemberBucket, 'pace'>,
+  target: Pick<MemberBucket, 'pace' | 'url'>,
   signal: AbortSignal | undefined,
   call: (attempt: number) => Promise<T>,
   shouldRetry: (error: unknown) => boolean = isRetryableS3Error,
 ): Promise<T> {
+  const { pace, url } = target;
+  const pacer = pacers.get(target) ?? createPacer(url);
+  pacers.set(target, pacer);
+
   const callUnlessAborted = async (attempt: number) => {
     signal?.throwIfAborted();
     try {
@@ -34,8 +44,12 @@ export async function withS3Retry<T>(
     }
   };
   return withRetry(callUnlessAborted, {
-    delays: MAX_WAITS_MS,
-    pause: (milliseconds) => pace.wait(pace.random() * milliseconds, signal),
+    delays: MAX_DELAYS_SECONDS,
+    patienceSeconds: PATIENCE_SECONDS,
+    jitter: (seconds) => pace.random() * seconds,
+    pause: (seconds) => pace.wait(seconds * 1000, signal),
+    pacer,
+    signal,
     isRetryable: (error) => signal?.aborted !== true && shouldRetry(error),
   });
 }
@@ -85,6 +99,7 @@ const WAIT_REMEDY = 'Wait: it is retried automatically, after longer and longer 
 const WRONG_REGION_ERRORS = ['PermanentRedirect', 'AuthorizationHeaderMalformed', 'IllegalLocationConstraintException'];
 
 function toMemberFault(target: MemberBucket, error: Error, detail: string): MemberFault {
+  if (error instanceof GatewayAnswer) return { ...createRefusedFault(target, detail), remedy: error.remedy };
   if (hasErrorName(error, 'NoSuchBucket')) return createNoSuchBucketFault(target);
   if (hasErrorName(error, ...WRONG_REGION_ERRORS) || getHttpStatus(error) === 301)
     return createWrongRegionFault(target, detail);
@@ -94,6 +109,7 @@ function toMemberFault(target: MemberBucket, error: Error, detail: string): Memb
 }
 
 export function formatS3Error(error: unknown): string {
+  if (error instanceof GatewayAnswer) return error.message;
   const { name, code, message } = error as Error & { code?: string };
   const status = getHttpStatus(error);
   return `${message} (${code ?? name}${status === undefined ? '' : `, HTTP ${status}`})`;

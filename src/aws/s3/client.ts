@@ -1,9 +1,9 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { getErrorCode } from '../../core/errors.ts';
-import { reportOutage, retryDuringOutage } from '../../io/async/outages.ts';
+import { retryDuringOutage } from '../../io/async/outages.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
 import { createProxyAwareRequestHandler } from '../clients/request-handler.ts';
-import { addEarlierAttempts, hasErrorName, isS3Outage } from './errors.ts';
+import { addEarlierAttempts, isS3Outage } from './errors.ts';
+import { classifyAnswers, S3_RETRY_DELAYS, useRetryPolicy } from './retries.ts';
 
 export interface S3Connection {
   readonly region?: string | undefined;
@@ -22,9 +22,7 @@ const AGENT = { maxSockets: 512 } as const;
 
 /** Settings of all our S3 clients, so that no call waits for ever. Times in milliseconds. */
 export const S3_LIMITS = {
-  // The SDK waits four times, at most 0.75 s in all, or 15 s if S3 asks to slow down.
-  maxAttempts: 5,
-  retryMode: 'standard',
+  maxAttempts: S3_RETRY_DELAYS.length + 1,
   // `socketTimeout` limits idle time, not total duration: a large part may take minutes.
   requestHandler: { connectionTimeout: 5_000, socketTimeout: 60_000, httpAgent: AGENT, httpsAgent: AGENT },
 } as const satisfies S3ClientConfig;
@@ -43,22 +41,11 @@ export function createS3Client(connection: S3Connection): S3Client {
         });
       return retryDuringOutage(nameServer(args.input), send, { isOutage: isS3Outage });
     },
-    // Runs outside the SDK's retries, so that each round is signed anew.
+    // Runs outside the retries and the renewal of credentials, so that each round repeats both.
     { step: 'initialize', priority: 'high', name: 'waitOutOutages' },
   );
-  client.middlewareStack.add(
-    (next) => (args) =>
-      next(args).catch((error: unknown) => {
-        // The SDK's retries of a silent server take minutes.
-        if (hasErrorName(error, 'TimeoutError') && getErrorCode(error) === undefined)
-          reportOutage(nameServer(args.input), error);
-        throw hasErrorName(error, ...EXTRA_RETRYABLE_ERRORS)
-          ? Object.assign(error as Error, { $retryable: {} })
-          : error;
-      }),
-    // Runs inside the SDK's retry middleware, which sees the `$retryable` flag.
-    { step: 'finalizeRequest', priority: 'low', name: 'retriedToo' },
-  );
+  useRetryPolicy(client, nameServer);
+  classifyAnswers(client);
   client.middlewareStack.add(
     (next) => async (args) => {
       const result = await next(args);
@@ -79,9 +66,6 @@ function dropChecksumsOfPartialBody(headers: Record<string, string>): void {
   for (const name of Object.keys(headers)) if (name.startsWith('x-amz-checksum-')) delete headers[name];
 }
 
-/** Errors that the SDK does not retry by default: write conflicts on a key, and data corrupted in transit. */
-const EXTRA_RETRYABLE_ERRORS: readonly string[] = ['ConditionalRequestConflict', 'OperationAborted', 'BadDigest'];
-
 const buildClientConfig = ({ region, endpoint, pathStyle = endpoint !== undefined, credentials }: S3Connection) => ({
   ...S3_LIMITS,
   ...REREAD_PROFILES,
@@ -96,13 +80,16 @@ const buildClientConfig = ({ region, endpoint, pathStyle = endpoint !== undefine
  * Creates a client for a member's bucket. SDK retries are off, because the destination must see each attempt. Automatic
  * checksums are off, because they would replace the sealed digest that the destination sends.
  */
-export const createMemberS3Client = (connection: S3Connection): S3Client =>
-  new S3Client({
+export function createMemberS3Client(connection: S3Connection): S3Client {
+  const client = new S3Client({
     ...buildClientConfig(connection),
     maxAttempts: 1,
     requestChecksumCalculation: 'WHEN_REQUIRED',
     logger: SILENT_LOGGER,
   });
+  classifyAnswers(client);
+  return client;
+}
 
 /** Without a logger the SDK prints a warning for each broken body. We report it ourselves. */
 const SILENT_LOGGER = { trace: () => {}, debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };

@@ -2,13 +2,28 @@ import { types } from 'node:util';
 import { LedgerholdError } from '../../core/errors.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { isServerOutage } from '../../io/async/outages.ts';
+import { type ResponseHead } from '../../io/async/pushback.ts';
+import { findProxyProduct } from '../../io/http/gateway.ts';
+import { GatewayAnswer } from '../../io/http/store-answers.ts';
 import type { S3Bucket } from './bucket.ts';
 
 /** What errors of the SDK and of the network have in common. */
 interface SdkError extends Error {
   readonly $metadata?: { readonly httpStatusCode?: number; readonly attempts?: number };
+  readonly $response?: SdkResponse;
+  readonly Code?: string;
   readonly code?: string;
 }
+
+export interface SdkResponse {
+  readonly statusCode: number;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+export const toResponseHead = ({ statusCode, headers }: SdkResponse): ResponseHead => ({
+  status: statusCode,
+  headers: new Map(Object.entries(headers)),
+});
 
 const CREDENTIALS_REMEDY =
   'Give this process AWS credentials that are valid now (`aws sts get-caller-identity` shows whose), or correct the bucket’s `credentials`.';
@@ -17,6 +32,8 @@ const NETWORK_REMEDY = 'Check the network, the proxy and the endpoint from this 
 
 const CERTIFICATE_REMEDY =
   'Start this process with NODE_EXTRA_CA_CERTS=FILE, the certificate (PEM) of the authority that this server’s own is from.';
+
+const SLOW_DOWN_REMEDY = 'Run again later: S3 asked us to slow down, also at the last retry.';
 
 const PROXY_REMEDY = 'Let the proxy let this host through, or name the host in NO_PROXY if it is reached without one.';
 
@@ -35,7 +52,7 @@ const remedies: Readonly<Record<string, string>> = {
   ExpiredToken: CREDENTIALS_REMEDY,
   CredentialsProviderError: CREDENTIALS_REMEDY,
   RequestTimeTooSkewed: 'Set the clock of this machine: S3 refuses requests more than 15 minutes off.',
-  SlowDown: 'Run again later: S3 asked us to slow down, also at the last retry.',
+  SlowDown: SLOW_DOWN_REMEDY,
   ConditionalRequestConflict: 'Run again: another writer was at the same object.',
   BadDigest: 'Check memory and network of this machine: what S3 received is not what we sent.',
   EntityTooLarge: 'Give this server smaller objects, or use one that takes 50 TB as S3 does.',
@@ -92,15 +109,28 @@ export async function callS3IgnoringError<T>(
  * permissions that the request needs, if not those of every backup.
  */
 export function translateS3Error(bucket: S3Bucket, error: unknown, actions?: string): unknown {
+  if (error instanceof GatewayAnswer)
+    return new VaultUnavailable(`in front of ${bucket.url}, ${error.message}`, error.remedy, { cause: error });
   if (!isS3OrNetworkError(error)) return error;
   const name = error.code ?? error.name;
   const remedy =
+    findChangedRequestRemedy(error) ??
     remedies[error.name] ??
     remedies[name] ??
     remedies[error.message] ??
     getRemedyForStatus(bucket, getHttpStatus(error), actions);
   const status = getHttpStatus(error) === undefined ? '' : `, HTTP ${getHttpStatus(error)}`;
   return new VaultUnavailable(`${bucket.url} refused: ${error.message} (${name}${status})`, remedy, { cause: error });
+}
+
+/** A proxy that changes a signed header or the method breaks the signature. The response to HEAD has no error code. */
+function findChangedRequestRemedy(error: SdkError): string | undefined {
+  const isUnexplained = getHttpStatus(error) === 403 && error.Code === undefined;
+  const maySignatureDiffer = error.name === 'SignatureDoesNotMatch' || isUnexplained;
+  const product = error.$response && findProxyProduct(toResponseHead(error.$response).headers);
+  if (!maySignatureDiffer || product === undefined) return undefined;
+
+  return `The request went through a proxy (${product}), which must not change its Host and Range headers or its method (nginx: proxy_set_header Host $http_host, and proxy_cache off). If it changes none, check the credentials and their permissions.`;
 }
 
 export const hasErrorName = (error: unknown, ...names: readonly string[]): boolean =>
@@ -130,7 +160,7 @@ const DOCUMENTED_STATUS: Readonly<Record<string, number>> = {
   PreconditionFailed: 412,
 };
 
-/** How many attempts the SDK made before the call failed. */
+/** How many attempts were made before the call failed. */
 export const getAttemptCount = (error: unknown): number => (error as SdkError).$metadata?.attempts ?? 1;
 
 /** Counts our own repeats too, because any earlier attempt of a write may have succeeded. */
@@ -161,6 +191,7 @@ function getRemedyForStatus(
   }
   if (status === 301) return REGION_REMEDY;
   if (status === 401) return CREDENTIALS_REMEDY;
+  if (status === 429) return SLOW_DOWN_REMEDY;
   if (status === undefined) return NETWORK_REMEDY;
   return status >= 500 ? 'Run again later: the fault is with S3.' : 'Look the error up in the S3 API reference.';
 }

@@ -3,7 +3,9 @@ import { createHmac } from 'node:crypto';
 import { addAbortListener } from 'node:events';
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Clock } from '../../core/ports.ts';
+import { markPushback, type Pushback, readPushback } from '../../io/async/pushback.ts';
 import { withRetry } from '../../io/async/retry.ts';
+import { diagnoseGatewayAnswer } from '../../io/http/gateway.ts';
 import type { Http, HttpCall } from '../../io/http/http.ts';
 import { RequestTimedOut } from '../../io/http/http-errors.ts';
 import { startAbortTimer } from '../../local/timers.ts';
@@ -139,6 +141,8 @@ export interface CallOptions {
 
 /** Seconds between attempts. */
 const RETRY_DELAYS = [1, 5] as const;
+/** How long a rate limit may hold up `serve`. */
+const PATIENCE_SECONDS = 10;
 
 /** Does not repeat a call that timed out, because `serve` would wait three times as long. The next pass tries again. */
 async function callHttpWithRetry(options: CallOptions, signal: AbortSignal, buildCall: () => HttpCall): Promise<void> {
@@ -148,10 +152,12 @@ async function callHttpWithRetry(options: CallOptions, signal: AbortSignal, buil
     if (failure === undefined) return;
     // The message leaves out the URL's path, which is often a secret.
     const message = `${new URL(options.url).origin} did not accept a call: ${failure.why}`;
-    throw new (failure.kind === 'refused' ? NotificationRefused : NotificationFailed)(message, failure.remedy);
+    if (failure.kind === 'refused') throw new NotificationRefused(message, failure.remedy);
+    throw markPushback(new NotificationFailed(message, failure.remedy), failure.pushback);
   };
   await withRetry(callOnce, {
     delays: RETRY_DELAYS,
+    patienceSeconds: PATIENCE_SECONDS,
     pause: (seconds) => options.pause(seconds, signal),
     isRetryable: (error) => error instanceof NotificationFailed && failure?.kind === 'transient',
   });
@@ -161,6 +167,7 @@ interface CallFailure {
   readonly kind: 'refused' | 'transient' | 'timeout';
   readonly why: string;
   readonly remedy: string;
+  readonly pushback?: Pushback | undefined;
 }
 
 async function findCallFailure(
@@ -169,14 +176,19 @@ async function findCallFailure(
   signal: AbortSignal,
 ): Promise<CallFailure | undefined> {
   try {
-    const { status, body } = await http(url, { ...call, signal, name: 'it' });
+    const response = await http(url, { ...call, signal, name: 'it' });
+    const { status, body } = response;
     if (status >= 200 && status < 300) return undefined;
-    const why = `it answered ${status}${quoteErrorCode(body)}`;
+
+    // Receivers report their own errors in JSON with only a message, as some gateways do.
+    const gateway = body.toString('utf8', 0, 1) === '{' ? undefined : diagnoseGatewayAnswer(response);
+    const why = gateway?.text ?? `it answered ${status}${quoteErrorCode(body)}`;
     if (status >= 500 || status === 429 || status === 408) {
-      return { kind: 'transient', why, remedy: `Check the state of the service of \`notify.${key}\`, and try again.` };
+      const remedy = gateway?.remedy ?? `Check the state of the service of \`notify.${key}\`, and try again.`;
+      return { kind: 'transient', why, remedy, pushback: readPushback(response) };
     }
     const remedy = `Check that the address and secret of \`notify.${key}\` are current, and that the receiver takes this format. Then run \`ledgerhold notify test\`.`;
-    return { kind: 'refused', why, remedy };
+    return { kind: 'refused', why, remedy: gateway === undefined ? remedy : `${gateway.remedy} ${remedy}` };
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof LedgerholdError)) throw error;

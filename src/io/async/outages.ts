@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { getErrorMessage } from '../../core/errors.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { getRetrySecondsLeft, withRetryLimits } from './retry-limits.ts';
 
 /** Ten minutes of outage, and time for the server to come up. */
 export const MAX_OUTAGE_SECONDS = 900;
@@ -25,6 +26,7 @@ interface Transfer extends OutageOptions {
   readonly servers: Map<string, number | undefined>;
   readonly pending: Set<PendingRequest>;
   waitedAt?: number;
+  slowDownNoticeAt?: number;
   hasAbandonedRequest?: boolean;
 }
 
@@ -48,7 +50,7 @@ export async function withOutageWaits<T>({ signal, warn }: OutageOptions, work: 
   const onAbort = () => transfer.pending.forEach(({ limitTime }) => limitTime());
   signal.addEventListener('abort', onAbort);
   try {
-    return await current.run(transfer, work);
+    return await withRetryLimits({ signal }, () => current.run(transfer, work));
   } finally {
     signal.removeEventListener('abort', onAbort);
   }
@@ -75,6 +77,19 @@ export function reportOutage(server: string, error: unknown, secondsLeft = MAX_O
   transfer.warn(`waiting for ${server}, up to ${formatSeconds(Math.ceil(secondsLeft))}: ${why}`);
 }
 
+/** Records that the transfer waits for a rate limit. Tells the user of a long wait, at most once a minute. */
+export function reportSlowDown(server: string, error: unknown, waitSeconds: number): void {
+  const transfer = findTransfer();
+  if (transfer === undefined) return;
+
+  transfer.waitedAt = performance.now();
+  const isNoticeDue = transfer.waitedAt - (transfer.slowDownNoticeAt ?? -Infinity) >= NOTICE_EVERY_MS;
+  if (!isNoticeDue || waitSeconds * 1000 < SLOW_REQUEST_MS) return;
+
+  transfer.slowDownNoticeAt = transfer.waitedAt;
+  transfer.warn(`slowing down for ${server}: ${getErrorMessage(error).split('\n')[0]}`);
+}
+
 export interface OutageTracker {
   /** The server has answered, so the limit starts anew. */
   noteProgress(): void;
@@ -89,7 +104,7 @@ export function trackOutage(server: string, stop?: AbortSignal): OutageTracker {
   let unansweredSince = performance.now();
   return {
     noteProgress: () => {
-      // An SDK's own retries may have outlasted an outage that was reported meanwhile.
+      // A request's own retries may have outlasted an outage that was reported meanwhile.
       const hasWaited = since !== undefined || (transfer?.servers.get(server) ?? 0) > unansweredSince;
       unansweredSince = Infinity;
       if (transfer === undefined || (!hasWaited && transfer.servers.has(server))) return;
@@ -105,8 +120,10 @@ export function trackOutage(server: string, stop?: AbortSignal): OutageTracker {
       if (transfer?.servers.has(server) !== true) throw error;
       const signal = AbortSignal.any([transfer.signal, ...(stop === undefined ? [] : [stop])]);
       if (signal.aborted) throw error;
+      const pauseMs = Math.min(500 + waitedMs / 2, MAX_PAUSE_MS);
+      if (pauseMs / 1000 > getRetrySecondsLeft()) throw error;
       reportOutage(server, error, MAX_OUTAGE_SECONDS - waitedMs / 1000);
-      await pauseUntilAborted(Math.min(500 + waitedMs / 2, MAX_PAUSE_MS), signal);
+      await pauseUntilAborted(pauseMs, signal);
       if (signal.aborted) throw error;
     },
   };

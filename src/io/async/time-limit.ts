@@ -1,5 +1,6 @@
 import { defineError } from '../../core/errors.ts';
 import { withoutOutageWaits } from './outages.ts';
+import { withRetryLimits } from './retry-limits.ts';
 
 export const CheckTimedOut = defineError('CheckTimedOut', 'external', (seconds: number) => [
   `no answer within ${seconds} s`,
@@ -23,7 +24,8 @@ export async function withTimeLimit<T>(
   const timer = setTimeout(() => abort(new CheckTimedOut(seconds)), seconds * 1000);
   signal?.addEventListener('abort', forwardAbort);
   try {
-    return await Promise.race([aborted, withoutOutageWaits(() => work(limit.signal))]);
+    const check = () => withoutOutageWaits(() => work(limit.signal));
+    return await Promise.race([aborted, withRetryLimits({ seconds, signal: limit.signal }, check)]);
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener('abort', forwardAbort);

@@ -1,4 +1,7 @@
+import { type LedgerholdError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
+import { markPushback, readPushback } from '../async/pushback.ts';
+import { attributeToGateway } from './gateway.ts';
 import type { Http, HttpResponse } from './http.ts';
 import { BodyTooLarge } from './http-errors.ts';
 import { NotJsonRpc, RpcHostRefused, RpcRefused, RpcUnavailable } from './json-rpc-errors.ts';
@@ -22,7 +25,7 @@ export type RpcBatch =
   /** In the order of the calls; undefined for calls without an answer. `bytes`: size of the whole answer. */
   | { readonly kind: 'answers'; readonly outcomes: readonly (RpcOutcome | undefined)[]; readonly bytes: number }
   /** The endpoint refuses this many calls at once, or such a long answer. Never for a single call. */
-  | { readonly kind: 'too much'; readonly why: string };
+  | { readonly kind: 'too much'; readonly why: string; readonly error?: RpcFailure };
 
 /**
  * Makes several calls in one HTTP request. A single call is sent without an array. Never retries. Rejects with
@@ -39,10 +42,13 @@ export interface Endpoint {
   readonly authorization?: string | undefined;
   /** True if RPC errors come with a non-200 HTTP status, as in Bitcoin. The body's error is then used instead. */
   readonly errorsHaveStatus?: boolean;
+  /** The remedy for the node's own HTTP 403, if its protocol gives that status one meaning. */
+  readonly forbiddenRemedy?: string;
   readonly http: Http;
 }
 
-export function createJsonRpcClient({ name, url, authorization, errorsHaveStatus = false, http }: Endpoint): JsonRpc {
+export function createJsonRpcClient(endpoint: Endpoint): JsonRpc {
+  const { name, url, authorization, errorsHaveStatus = false, forbiddenRemedy, http } = endpoint;
   const secrets = [
     ...extractUrlSecrets(url),
     ...(authorization === undefined ? [] : extractHeaderSecrets(authorization)),
@@ -62,8 +68,9 @@ export function createJsonRpcClient({ name, url, authorization, errorsHaveStatus
     const sent = { method: 'POST', headers, body, name, ...(signal && { signal }) } as const;
     try {
       const answer = await http(url, sent);
-      const status = errorsHaveStatus && answer.status !== 200 && hasJsonErrorObject(answer.body) ? 200 : answer.status;
-      return parseBatchResponse({ name, secrets }, { ...answer, status }, first, calls.length);
+      const isRpcError = errorsHaveStatus && ![200, 429].includes(answer.status) && hasJsonErrorObject(answer.body);
+      const status = isRpcError ? 200 : answer.status;
+      return parseBatchResponse({ name, secrets, forbiddenRemedy }, { ...answer, status }, first, calls.length);
     } catch (error) {
       if (error instanceof BodyTooLarge && calls.length > 1) return { kind: 'too much', why: error.message };
       throw error;
@@ -81,6 +88,7 @@ function hasJsonErrorObject(body: Buffer): boolean {
 interface ResponseSource {
   readonly name: string;
   readonly secrets: readonly string[];
+  readonly forbiddenRemedy: string | undefined;
 }
 
 /** The secrets in the header: the token, or the password and its encoded form. */
@@ -93,21 +101,17 @@ function extractHeaderSecrets(authorization: string): string[] {
 
 function parseBatchResponse(
   source: ResponseSource,
-  { status, body }: HttpResponse,
+  response: HttpResponse,
   firstCallId: number,
   callCount: number,
 ): RpcBatch {
   const { name } = source;
+  const { status, body } = response;
   // An endpoint without batch support may answer with any 4xx status. Retrying with one call shows the real reason.
   if (callCount > 1 && status >= 400 && status < 500 && !SIZE_INDEPENDENT_STATUSES.has(status))
     return { kind: 'too much', why: `${name} answers ${status}` };
-  if (status !== 501 && (status === 408 || status === 429 || status >= 500)) {
-    throw new RpcUnavailable(name, `it answers ${status}`);
-  }
-  if (status === 403 && /host not authorized|invalid host specified/i.test(Buffer.from(body).toString('utf8', 0, 100)))
-    throw new RpcHostRefused(name);
-  if (status !== 200) throw new RpcRefused(name, status);
-  const answers = parseResponses(source, body);
+  if (status !== 200) throw attributeToGateway(toStatusError(source, response), name, response);
+  const answers = parseResponses(source, response);
   const outcomes = Array.from<RpcOutcome | undefined>({ length: callCount });
   let matched = 0;
   for (const answer of answers) {
@@ -123,7 +127,19 @@ function parseBatchResponse(
     only !== undefined && 'error' in only.outcome && (matched === 0 || (callCount > 1 && another === undefined));
   if (!isBatchError) return { kind: 'answers', outcomes, bytes: body.length };
   if (callCount === 1) return { kind: 'answers', outcomes: [only.outcome], bytes: body.length };
-  return { kind: 'too much', why: `${name} answers ${only.outcome.error.code} ${only.outcome.error.message}` };
+  const { error } = only.outcome;
+  return { kind: 'too much', why: `${name} answers ${error.code} ${error.message}`, error };
+}
+
+function toStatusError({ name, forbiddenRemedy }: ResponseSource, response: HttpResponse): LedgerholdError {
+  const { status, body } = response;
+  const isTransient = status !== 501 && (status === 408 || status === 429 || status >= 500);
+  if (isTransient)
+    return markPushback(new RpcUnavailable(name, `it answers ${status}`, status === 429), readPushback(response));
+  if (status !== 403) return new RpcRefused(name, status);
+
+  const isHostRefused = /host not authorized|invalid host specified/i.test(body.toString('utf8', 0, 100));
+  return isHostRefused ? new RpcHostRefused(name) : new RpcRefused(name, status, forbiddenRemedy);
 }
 
 /** HTTP statuses that a smaller batch would not avoid, such as failed authentication, timeout and rate limit. */
@@ -134,9 +150,11 @@ interface RpcResponse {
   readonly outcome: RpcOutcome;
 }
 
-function parseResponses(source: ResponseSource, body: Buffer): readonly RpcResponse[] {
-  const value = tryParseJson(body.toString());
-  if (value === undefined) throw new NotJsonRpc(source.name, 'it answers 200, but not with JSON');
+function parseResponses(source: ResponseSource, response: HttpResponse): readonly RpcResponse[] {
+  const { name } = source;
+  const value = tryParseJson(response.body.toString());
+  if (value === undefined)
+    throw attributeToGateway(new NotJsonRpc(name, 'it answers 200, but not with JSON'), name, response);
   return (Array.isArray(value) ? value : [value]).map((one) => parseRpcResponse(source, one));
 }
 

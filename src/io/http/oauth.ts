@@ -3,7 +3,9 @@ import * as oauth from 'oauth4webapi';
 import * as z from 'zod';
 import { defineError, type LedgerholdError } from '../../core/errors.ts';
 import { isLoopbackHost } from '../../core/parsing/loopback.ts';
-import type { Http, HttpResponse } from './http.ts';
+import { attributeToGateway, diagnoseGatewayAnswer } from './gateway.ts';
+import type { Http, HttpCall, HttpResponse } from './http.ts';
+import { withRateLimitRetry } from './paced-http.ts';
 
 /**
  * How a client authenticates, with the names from OAuth's registry: a secret in the body or in the
@@ -78,9 +80,7 @@ async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, 
   const parameters = Object.entries({ audience: auth.audience, scope: auth.scope }).filter(hasDefinedValue);
   const response = await oauth.clientCredentialsGrantRequest(server, client, await createClientAuth(auth), parameters, {
     [oauth.customFetch]: (url, { method, headers, body }) =>
-      http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(
-        consumeAsResponse,
-      ),
+      callTokenServer(http, url, { method, headers, body: String(body), ...(signal && { signal }) }),
     // Turns off the OAuth library's HTTPS check: our HTTP client enforces which origins may use plain HTTP.
     [oauth.allowInsecureRequests]: true,
   });
@@ -151,6 +151,15 @@ function importSigningKey(pem: string): oauth.CryptoKey {
 }
 
 const hasDefinedValue = (entry: [string, string | undefined]): entry is [string, string] => entry[1] !== undefined;
+
+/** Waits for a rate limit, and rejects the answer of a proxy with the error that its status would have. */
+async function callTokenServer(http: Http, url: string, call: HttpCall): Promise<Response> {
+  const response = await withRateLimitRetry(http)(url, call);
+  if (diagnoseGatewayAnswer(response) === undefined) return consumeAsResponse(response);
+
+  const where = url.replace(/[?#].*/, '');
+  throw attributeToGateway(toTokenError(where, '', response.status, undefined), `the token server ${where}`, response);
+}
 
 export function consumeAsResponse({ status, headers, body }: HttpResponse): Response {
   const text = body.toString();

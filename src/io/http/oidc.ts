@@ -1,7 +1,9 @@
 import * as oauth from 'oauth4webapi';
 import { defineError, getErrorMessage, LedgerholdError } from '../../core/errors.ts';
+import { attributeToGateway, describeAnswer, diagnoseGatewayAnswer } from './gateway.ts';
 import { createGuardedHttp } from './http.ts';
 import { consumeAsResponse, TokenServerFailed } from './oauth.ts';
+import { withRateLimitRetry } from './paced-http.ts';
 
 /** A web application as it is registered at an OpenID Connect provider. */
 export interface OidcClient {
@@ -98,8 +100,16 @@ function createTransport({ issuer, token_endpoint, jwks_uri, userinfo_endpoint }
       call: oauth.CustomFetchOptions<'GET' | 'POST', URLSearchParams | undefined>,
     ) {
       const { method, headers, body } = call;
-      const response = await http(url, { method, headers, ...(method === 'POST' && { body: String(body) }) });
-      if (response.status >= 500) throw new TokenServerFailed(url, response.status);
+      const response = await withRateLimitRetry(http)(url, {
+        method,
+        headers,
+        ...(method === 'POST' && { body: String(body) }),
+      });
+      if (response.status === 429 || response.status >= 500)
+        throw attributeToGateway(new TokenServerFailed(url, response.status), url, response);
+
+      const gateway = diagnoseGatewayAnswer(response);
+      if (gateway !== undefined) throw new SignInRefused(describeAnswer(url, response), gateway.remedy);
       return consumeAsResponse(response);
     },
     // The allow-list decides where plain HTTP may be used.

@@ -1,7 +1,12 @@
 import * as z from 'zod';
+import { type LedgerholdError } from '../../core/errors.ts';
 import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import { toPrintableLine } from '../../core/text/printable.ts';
+import { getPacer } from '../../io/async/pacer.ts';
+import { markPushback, readPushback } from '../../io/async/pushback.ts';
+import { attributeToGateway, diagnoseGatewayAnswer } from '../../io/http/gateway.ts';
+import { type HttpResponse } from '../../io/http/http.ts';
 import { RpcUnavailable } from '../../io/http/json-rpc-errors.ts';
 import { createTokenProvider, type TokenProvider } from '../../io/http/oauth.ts';
 import type { NodePorts } from '../contracts/fetched.ts';
@@ -35,6 +40,21 @@ const RESPONSE_TIMEOUT_MS = 120_000;
 const Failure = z.object({ code: z.string(), cause: z.string().default('') });
 const Page = z.object({ nextPageToken: z.string().default('') });
 
+/** Throws on a failed login, a retryable status, or the answer of a proxy. */
+function assertParticipantAnswered(endpoint: string, response: HttpResponse): void {
+  const { status } = response;
+  const attribute = (error: LedgerholdError) => attributeToGateway(error, endpoint, response);
+  if (status === 401 || status === 403) throw attribute(new LedgerApiRefused(endpoint, status));
+
+  // The participant is starting or overloaded. It has not run the request, so a retry is safe.
+  if (status === 429 || status >= 502)
+    throw markPushback(
+      attribute(new RpcUnavailable(endpoint, `HTTP ${status}`, status === 429)),
+      readPushback(response),
+    );
+  if (diagnoseGatewayAnswer(response)) throw attribute(new NotLedgerApi(endpoint, `it answers ${status}`));
+}
+
 export function createLedgerApi(
   { ledgerApi: url, auth }: ApiNode,
   { http, secret, now, signal }: NodePorts,
@@ -62,14 +82,14 @@ export function createLedgerApi(
     const posted = body && ({ method: 'POST', body: JSON.stringify(body) } as const);
     const response = await call(`${base}${path}`, { headers, signal, ...posted });
     const { status } = response;
-    if (status === 401 || status === 403) throw new LedgerApiRefused(formatEndpoint(path), status);
-    // The participant is starting or overloaded. It has not run the request, so a retry is safe.
-    if (status === 429 || status >= 502) throw new RpcUnavailable(formatEndpoint(path), `HTTP ${status}`);
+    assertParticipantAnswered(formatEndpoint(path), response);
     return { status, json: tryParseJson(response.body) };
   }
 
   const sendWithRetry = (path: string, body?: object) =>
-    withNetworkRetry(retryOptions, signal, () => sendAuthenticatedRequest(path, body));
+    withNetworkRetry({ timing: retryOptions, pacer: getPacer(base) }, signal, () =>
+      sendAuthenticatedRequest(path, body),
+    );
 
   const formatEndpoint = (path: string): string => base + path.replace(/\?.*/, '');
 

@@ -73,8 +73,12 @@ export const isResponseTooLarge = ({ code, message }: RpcFailure): boolean =>
   code === -32003 && /too large/i.test(message);
 
 /** Whether there were too many calls: EIP-1474 "limit exceeded", or similar errors from proxies. */
-export const isRateLimited = ({ code, message }: RpcFailure): boolean =>
-  code === -32005 || code === 429 || /too many requests|\brate.?limit|requests? limit/i.test(message);
+export const isRateLimited = (error: RpcFailure): boolean =>
+  error.code === -32005 || /requests? limit/i.test(error.message) || namesRateLimit(error);
+
+/** Stricter, for the error of a whole batch: there, "limit exceeded" may mean that the batch is too large. */
+export const namesRateLimit = ({ code, message }: RpcFailure): boolean =>
+  code === 429 || (/too many requests|\brate.?limit|request rate/i.test(message) && !/batch/i.test(message));
 
 /** Whether an error means that this chain or client has no finalized blocks. */
 export const isFinalityUnsupported = (error: RpcFailure): boolean =>

@@ -2,11 +2,12 @@ import type * as z from 'zod';
 import { ignoreError } from '../../core/errors.ts';
 import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { getPacer } from '../../io/async/pacer.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/http/json-rpc.ts';
 import type { NodePorts } from '../contracts/fetched.ts';
 import { ignoreNodeError } from '../shared/answers.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
-import { systemRetryTiming, withNetworkRetry } from '../shared/retry.ts';
+import { systemRetryTiming, withNetworkRetry, withRateLimitWaits } from '../shared/retry.ts';
 import { CONF_FILES, readOption } from './conf.ts';
 import { NodeStarting, NotMultiChain, WalletCallFailed, WalletLocked, WrongChainName } from './errors.ts';
 import type { MultiChainNode } from './schema.ts';
@@ -26,7 +27,7 @@ export interface WalletRpc {
     parseResultOrThrow: (result: z.infer<Schema>, at: number) => Value,
     batch?: number,
   ): Promise<Value[]>;
-  /** Makes a call without retries and ignores its result. Success does not guarantee a change, so check afterwards. */
+  /** Makes a call, repeated only if a rate limit refuses it, and ignores its result. Success does not guarantee a change, so check afterwards. */
   callOnce(method: string, params: readonly unknown[]): Promise<void>;
 }
 
@@ -51,6 +52,10 @@ const DEFAULT_BATCH_SIZE = 100;
 /** Long, because a node responds slowly while it processes blocks or when its wallet is large. */
 const RPC_TIMEOUT_MS = 5 * 60_000;
 
+/** MultiChain answers 403 before it reads the password. */
+const FORBIDDEN_REMEDY =
+  'The node refuses this machine’s address, and has not checked the password. Add `rpcallowip=ADDRESS` to its multichain.conf, and restart it. For a node in a container, that is the gateway of the container’s network.';
+
 /** `totalMs` is the timeout of each call. */
 export async function createWalletRpc(
   { name, blockchain, rpc, auth, folder, state }: MultiChainRpcNode,
@@ -66,7 +71,12 @@ export async function createWalletRpc(
   });
   const credentials = Buffer.from(`${auth.user}:${password}`).toString('base64');
   const endpoint = { name, url: rpc, authorization: `Basic ${credentials}`, errorsHaveStatus: true };
-  const send = createJsonRpcClient({ ...endpoint, http: http([rpc], { totalMs, maxBytes: MAX_NODE_RESPONSE_BYTES }) });
+  const send = createJsonRpcClient({
+    ...endpoint,
+    forbiddenRemedy: FORBIDDEN_REMEDY,
+    http: http([rpc], { totalMs, maxBytes: MAX_NODE_RESPONSE_BYTES }),
+  });
+  const retry = { timing: systemRetryTiming, pacer: getPacer(rpc, name) };
 
   const buildCall = (method: string, params: readonly unknown[]) => ({ method, params, chain_name: blockchain });
 
@@ -76,7 +86,7 @@ export async function createWalletRpc(
     params: readonly (readonly unknown[])[],
   ): Promise<unknown[]> {
     const calls = params.map((each) => buildCall(method, each));
-    const batch = await withNetworkRetry(systemRetryTiming, signal, () => send(calls, signal));
+    const batch = await withNetworkRetry(retry, signal, () => send(calls, signal));
     if (batch.kind === 'answers') return batch.outcomes.map((outcome) => unwrapResult(method, outcome));
     const half = Math.ceil(params.length / 2);
     return [
@@ -118,7 +128,7 @@ export async function createWalletRpc(
       return parseResultOrThrow(method, schema, result);
     },
     callOnce: async (method, params) => {
-      const batch = await send([buildCall(method, params)], signal);
+      const batch = await withRateLimitWaits(retry, signal, () => send([buildCall(method, params)], signal));
       if (batch.kind === 'answers') unwrapResult(method, batch.outcomes[0]);
     },
     callBatched: async (method, params, schema, mapResult, batch = DEFAULT_BATCH_SIZE) => {

@@ -1,16 +1,23 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
-import { tryParseJson } from '../../core/parsing/json.ts';
+import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
 import { toIdentitiesReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { createTokenProvider } from '../../io/http/oauth.ts';
+import { withRateLimitRetry } from '../../io/http/paced-http.ts';
 import type { FetchPorts } from '../contracts/fetched.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
 import { fetchReadiness } from '../splice/app-status.ts';
-import { catchFetchFailure, describeIdentities, type IdentitiesApi, isJsonObject } from '../splice/identities.ts';
+import {
+  attributeIdentitiesFailure,
+  catchFetchFailure,
+  describeIdentities,
+  type IdentitiesApi,
+  isJsonObject,
+} from '../splice/identities.ts';
 import { AppNotReady, ForeignParticipant, KeysNotGivenOut, ValidatorFailed } from '../splice/identities-errors.ts';
 import { formatIssuePath, type IdentitiesFacts, parseIdentitiesFacts } from '../splice/identities-schema.ts';
 import { fetchScanFacts } from '../splice/scan.ts';
@@ -55,7 +62,7 @@ function parseSvIdentities(body: Uint8Array, where: string): SvFacts {
     throw new NotSvIdentities(where, why);
   };
   const json = tryParseJson(body, { fatal: true });
-  if (json === undefined) return fail('it is not JSON');
+  if (json === undefined) return fail(`it is not JSON: ${describeJsonError(body)}`);
   const parsed = IdentitiesResponse.safeParse(json);
   if (!parsed.success) return fail(`its field ${formatIssuePath(parsed.error)} is missing or has a wrong value`);
   const { participant, sequencer, mediator, domain_id: synchronizer } = parsed.data.identities;
@@ -77,7 +84,8 @@ export async function fetchSvIdentities(
   const { auth, registered } = source;
   const http = httpTo('unsafe' in auth ? [source.url] : [source.url, auth.tokenUrl]);
   const token = await createTokenProvider(auth, endpoint, http, now)(signal);
-  const { status, body } = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, signal });
+  const response = await withRateLimitRetry(http)(endpoint, { headers: { authorization: `Bearer ${token}` }, signal });
+  const { status, body } = response;
   try {
     if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
     if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);
@@ -92,8 +100,9 @@ export async function fetchSvIdentities(
       throw new ForeignParticipant(endpoint, facts.id, registered);
     return { ...facts, body };
   } catch (error) {
+    const failure = attributeIdentitiesFailure(error, endpoint, response);
     body.fill(0);
-    throw error;
+    throw failure;
   }
 }
 

@@ -2,7 +2,9 @@ import * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
+import { describeAnswer } from '../../io/http/gateway.ts';
 import type { Http } from '../../io/http/http.ts';
+import { withRateLimitRetry } from '../../io/http/paced-http.ts';
 import type { Calls } from '../contracts/fetched.ts';
 import { ignoreNodeError } from '../shared/answers.ts';
 
@@ -88,9 +90,10 @@ export function listReadinessWarnings(node: string, facts: Readonly<Record<strin
 export async function fetchReadiness(url: string, http: Http, signal?: AbortSignal): Promise<AppStatus> {
   const endpoint = `${url.replace(/\/+$/, '')}/readyz`;
   try {
-    const { status, headers } = await http(endpoint, signal && { signal });
+    const response = await withRateLimitRetry(http)(endpoint, signal && { signal });
+    const { status, headers } = response;
     if (status !== 200)
-      return { readiness: status >= 500 ? 'not-ready' : 'unknown', detail: `${endpoint} answered ${status}` };
+      return { readiness: status >= 500 ? 'not-ready' : 'unknown', detail: describeAnswer(endpoint, response) };
     // The wallet's web server returns its page for any path.
     const isWebPage = headers.get('content-type')?.includes('html') === true;
     return isWebPage ? { readiness: 'unknown', detail: `${endpoint} returned a web page` } : { readiness: 'ready' };
@@ -104,6 +107,8 @@ const Version = z.object({ version: z.string().regex(/^\d+\.\d+\.\d+[\w.+-]{0,90
 
 /** Returns undefined if the app is unreachable or reports no valid version. */
 export async function fetchAppVersion(url: string, http: Http, signal?: AbortSignal): Promise<string | undefined> {
-  const response = await ignoreNodeError(http(`${url.replace(/\/+$/, '')}/version`, signal && { signal }));
+  const response = await ignoreNodeError(
+    withRateLimitRetry(http)(`${url.replace(/\/+$/, '')}/version`, signal && { signal }),
+  );
   return response?.status === 200 ? Version.safeParse(tryParseJson(response.body.toString())).data?.version : undefined;
 }

@@ -5,8 +5,10 @@ import { AbsentIdentities, toIdentitiesReading } from '../../core/sets/absent-id
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
+import { attributeToGateway } from '../../io/http/gateway.ts';
 import type { Http, HttpResponse } from '../../io/http/http.ts';
 import { type Auth, createTokenProvider } from '../../io/http/oauth.ts';
+import { withRateLimitRetry } from '../../io/http/paced-http.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
 import { fetchReadiness } from './app-status.ts';
 import {
@@ -62,7 +64,10 @@ export async function fetchIdentities(
   const endpoint = getIdentitiesEndpoint(source);
   const aborting = signal === undefined ? {} : { signal };
   const token = await createTokenProvider(source.auth, endpoint, http, now)(signal);
-  const response = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, ...aborting });
+  const response = await withRateLimitRetry(http)(endpoint, {
+    headers: { authorization: `Bearer ${token}` },
+    ...aborting,
+  });
   try {
     if (response.status === 401 || response.status === 403)
       throw new NotAnAdministrator(endpoint, response.status, describeTokenAudience(token, source.auth));
@@ -74,10 +79,17 @@ export async function fetchIdentities(
     const facts = validateIdentitiesResponse(endpoint, response, source.registered);
     return { ...facts, body: response.body };
   } catch (error) {
+    const failure = attributeIdentitiesFailure(error, endpoint, response);
     response.body.fill(0);
-    throw error;
+    throw failure;
   }
 }
+
+/** Names a proxy that has answered, unless the app's readiness has already explained the failure. */
+export const attributeIdentitiesFailure = (error: unknown, endpoint: string, response: HttpResponse): unknown =>
+  error instanceof LedgerholdError && !(error instanceof AppNotReady)
+    ? attributeToGateway(error, endpoint, response)
+    : error;
 
 const NOT_SERVED_STATUSES: readonly number[] = [404, 405, 410];
 

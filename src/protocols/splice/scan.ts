@@ -1,6 +1,8 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../core/errors.ts';
+import { describeAnswer, diagnoseGatewayAnswer } from '../../io/http/gateway.ts';
 import type { Http } from '../../io/http/http.ts';
+import { withRateLimitRetry } from '../../io/http/paced-http.ts';
 
 /**
  * Facts from Scan about the network at the time of a set. If one is missing, its value is `unavailable: ` and the
@@ -105,9 +107,10 @@ async function fetchScanJson<T extends z.ZodType>(
   signal: AbortSignal | undefined,
 ): Promise<z.infer<T> | `unavailable: ${string}`> {
   try {
-    const { status, body } = await http(url, signal === undefined ? {} : { signal });
-    if (status !== 200) return `unavailable: Scan answered ${status}`;
-    return schema.parse(JSON.parse(body.toString()));
+    const response = await withRateLimitRetry(http)(url, signal === undefined ? {} : { signal });
+    if (response.status !== 200 || diagnoseGatewayAnswer(response))
+      return `unavailable: ${describeAnswer('Scan', response)}`;
+    return schema.parse(JSON.parse(response.body.toString()));
   } catch (error) {
     if (error instanceof LedgerholdError) return `unavailable: ${error.name}`;
     if (error instanceof SyntaxError || error instanceof z.ZodError)

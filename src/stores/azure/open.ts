@@ -6,6 +6,7 @@ import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
+import { assertStoreAnswered, createRequestSender, withRetriedRequests } from '../requests.ts';
 import type { AzureSettings } from './kind.ts';
 
 const REMEDY =
@@ -16,6 +17,9 @@ const getBlockSize = (index: number): number => 2 ** (24 + Math.floor(index / 10
 
 /** A version's id is the time of its creation, from which lifecycle rules count too. */
 const OLD_VERSION_MS = 90 * 86_400_000;
+
+/** With jitter, at most 16 s in all. */
+const RETRY_DELAYS = [0.5, 3, 7] as const;
 
 export const openStore: StoreOpener<AzureSettings> = (settings, sources) =>
   createObjectStore(`azure://${settings.account}/${settings.container}`, settings, REMEDY, () =>
@@ -29,7 +33,9 @@ async function openContainer(settings: AzureSettings, { readSecret }: StoreSourc
   const credential = accountKey
     ? new sdk.StorageSharedKeyCredential(account, accountKey)
     : new (await importSdk<typeof Identity>('@azure/identity')).DefaultAzureCredential();
-  return new sdk.BlobServiceClient(endpoint, credential).getContainerClient(settings.container);
+  return new sdk.BlobServiceClient(endpoint, credential, { retryOptions: { maxTries: 1 } }).getContainerClient(
+    settings.container,
+  );
 }
 
 /** The SDK reports a download that was cut as if we had aborted it. */
@@ -56,16 +62,32 @@ function formatThawCommands(settings: AzureSettings): Pick<Thaw, 'command' | 'li
   };
 }
 
+type BlobListing = ReturnType<Sdk.ContainerClient['listBlobsFlat']>;
+
 async function connect(settings: AzureSettings, sources: StoreSources): Promise<ObjectClient> {
   let container = await openContainer(settings, sources);
   const thawCommands = formatThawCommands(settings);
+  const sendRequest = createRequestSender(
+    `azure://${settings.account}/${settings.container}`,
+    settings.endpoint,
+    RETRY_DELAYS,
+  );
+
+  /** Makes a new iterator for each attempt, because one that has failed cannot continue. */
+  const listPage = (options: Sdk.ContainerListBlobsOptions, page: Parameters<BlobListing['byPage']>[0] = {}) =>
+    sendRequest(async (): Promise<Sdk.ContainerListBlobFlatSegmentResponse> => {
+      const checked = { ...options, onResponse: assertStoreAnswered };
+      const { value } = await container.listBlobsFlat(checked).byPage(page).next();
+      return value;
+    });
+
   return {
     async create(key, body, writeId, upload) {
       const send = (
         request: (blob: Sdk.BlockBlobClient, abortSignal: AbortSignal) => Promise<unknown>,
         stop?: AbortSignal,
       ) =>
-        upload.send(
+        withRetriedRequests(upload, sendRequest).send(
           (signal) =>
             request(container.getBlockBlobClient(key), signal).catch(async (error: unknown) => {
               // The key may have been rotated during the upload.
@@ -88,33 +110,42 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
       await uploadParts(body, { partSize: getBlockSize, sendPart, signal: upload.signal });
       await send((blob, abortSignal) => blob.commitBlockList(ids, { ...options, abortSignal }));
     },
-    readWriteId: async (key) => (await container.getBlobClient(key).getProperties()).metadata?.['writeid'],
+    readWriteId: async (key) =>
+      (await sendRequest(() => container.getBlobClient(key).getProperties())).metadata?.['writeid'],
     async read(key, { from, to, version, signal }) {
-      const response = await container.getBlobClient(key).download(from, to - from, {
-        abortSignal: signal,
-        conditions: version === undefined ? {} : { ifMatch: version },
-        // The SDK would resume a body without checking which range it gets.
-        maxRetryRequests: 0,
-      });
+      const response = await sendRequest(
+        () =>
+          container.getBlobClient(key).download(from, to - from, {
+            abortSignal: signal,
+            conditions: version === undefined ? {} : { ifMatch: version },
+            // The SDK would resume a body without checking which range it gets.
+            maxRetryRequests: 0,
+          }),
+        signal,
+      );
 
       const { readableStreamBody, contentRange, contentLength, etag } = response;
       const body = nameBrokenConnection(destroyOnAbort(readableStreamBody as AsyncIterable<Uint8Array>, signal));
       return { body, status: response._response.status, contentRange, contentLength, version: etag };
     },
     async *list(prefix, _from, maxPageSize) {
-      for await (const { segment } of container.listBlobsFlat({ prefix }).byPage({ maxPageSize }))
-        for (const { name: key, properties } of segment.blobItems) {
+      let continuationToken: string | undefined;
+      do {
+        const page = await listPage({ prefix }, { maxPageSize, ...(continuationToken && { continuationToken }) });
+        for (const { name: key, properties } of page.segment.blobItems) {
           const { contentLength: size = 0, lastModified: modifiedAt, accessTier, archiveStatus } = properties;
           const thaw = { ...thawCommands, name: key, isUnderWay: archiveStatus !== undefined };
           // Azure's tier named Cold is read like any other.
           yield { key, size, modifiedAt, ...(accessTier === 'Archive' && { isArchived: true, thaw }) };
         }
+        ({ continuationToken } = page);
+      } while (continuationToken);
     },
-    remove: async (key) => void (await container.getBlobClient(key).deleteIfExists()),
+    remove: async (key) => void (await sendRequest(() => container.getBlobClient(key).deleteIfExists())),
     // Only the management API shows lifecycle rules, so this looks at the first page for a version that none has removed.
     async hasEndlessVersions(prefix) {
-      const page = await container.listBlobsFlat({ prefix, includeVersions: true }).byPage().next();
-      return (page.done === true ? [] : page.value.segment.blobItems).some(
+      const page = await listPage({ prefix, includeVersions: true });
+      return page.segment.blobItems.some(
         ({ versionId = '', isCurrentVersion }) =>
           !isCurrentVersion && Date.now() - Date.parse(versionId) > OLD_VERSION_MS,
       );

@@ -2,9 +2,6 @@ import type { Readable } from 'node:stream';
 import type * as Sdk from '@google-cloud/storage';
 import { destroyOnAbort, type RangeRequest, type RangeResponse } from '../../vault/transfer/range-source.ts';
 
-/** Five pauses for a busy server take 13 s in all. */
-const RETRIES = 5;
-
 /**
  * Resolves when the headers have arrived. Reading a generation needs no further permission. The SDK's own stream is not
  * used, because it cannot be aborted, and repeats a failed request without a limit.
@@ -19,7 +16,6 @@ export async function downloadRange(
     params: { alt: 'media', ...(version !== undefined && { generation: version }) },
     headers: { Range: `bytes=${from}-${to - 1}`, 'Cache-Control': 'no-store' },
     responseType: 'stream',
-    retryConfig: { retry: RETRIES },
     signal,
   });
 

@@ -1,7 +1,9 @@
 import type * as Sdk from '@google-cloud/storage';
+import { describeJsonError } from '../../core/parsing/json.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
+import { assertStoreAnswered, createRequestSender, withRetriedRequests } from '../requests.ts';
 import { downloadRange } from './download.ts';
 import type { GcsSettings } from './kind.ts';
 import { uploadChunks } from './upload.ts';
@@ -11,6 +13,9 @@ const REMEDY =
 
 /** Without a key and a project, the SDK would look for default credentials even for an emulator. */
 const EMULATOR_LOGIN = { projectId: 'emulator', apiKey: 'emulator' };
+
+/** With jitter, at most 2.1 s in all. */
+const RETRY_DELAYS = [0.1, 0.4, 0.9] as const;
 
 export const openStore: StoreOpener<GcsSettings> = (settings, sources) =>
   createObjectStore(`gs://${settings.bucket}`, settings, REMEDY, () => connect(settings, sources));
@@ -26,9 +31,12 @@ async function connect(
     ...(credentials && !isEmulator && { credentials: parseKey(await readSecret(credentials.serviceAccountKey)) }),
     ...(endpoint !== undefined && { apiEndpoint: endpoint, useAuthWithCustomEndpoint: !isEmulator }),
     ...(isEmulator && EMULATOR_LOGIN),
+    retryOptions: { autoRetry: false, retryableErrorFn: () => false },
   }).bucket(name);
+  const send = createRequestSender(`gs://${name}`, endpoint, RETRY_DELAYS);
   return {
-    async create(key, body, writeId, upload) {
+    async create(key, body, writeId, plainUpload) {
+      const upload = withRetriedRequests(plainUpload, send);
       const options = { preconditionOpts: { ifGenerationMatch: 0 }, metadata: { metadata: { writeId } } };
       const file = bucket.file(key);
       if (body instanceof Uint8Array)
@@ -36,20 +44,22 @@ async function connect(
       const [url] = await upload.send(() => file.createResumableUpload(options));
       await uploadChunks(bucket.storage, url, body, upload);
     },
-    readWriteId: async (key) => (await bucket.file(key).getMetadata())[0].metadata?.['writeId']?.toString(),
-    read: (key, request) => downloadRange(bucket, key, request),
+    readWriteId: async (key) => (await send(() => bucket.file(key).getMetadata()))[0].metadata?.['writeId']?.toString(),
+    read: (key, request) => send(() => downloadRange(bucket, key, request), request.signal),
     async *list(prefix, startOffset, maxResults) {
       let query: Sdk.GetFilesOptions | undefined = { prefix, maxResults, ...(startOffset !== '' && { startOffset }) };
       while (query) {
-        const [files, next]: Sdk.GetFilesResponse = await bucket.getFiles({ ...query, autoPaginate: false });
+        const page: Sdk.GetFilesOptions = { ...query, autoPaginate: false };
+        const [files, next, response]: Sdk.GetFilesResponse = await send(() => bucket.getFiles(page));
+        assertStoreAnswered(response);
         for (const { name: key, metadata } of files)
           yield { key, size: Number(metadata.size ?? 0), modifiedAt: new Date(metadata.timeCreated ?? Number.NaN) };
         query = next;
       }
     },
-    remove: async (key) => void (await bucket.file(key).delete({ ignoreNotFound: true })),
+    remove: async (key) => void (await send(() => bucket.file(key).delete({ ignoreNotFound: true }))),
     async hasEndlessVersions(prefix) {
-      const [{ versioning, lifecycle }] = await bucket.getMetadata();
+      const [{ versioning, lifecycle }] = await send(() => bucket.getMetadata());
       const expires = lifecycle?.rule?.some(({ action, condition: { isLive, matchesPrefix = [''] } }) => {
         const overlaps = matchesPrefix.some((start) => prefix.startsWith(start) || start.startsWith(prefix));
         return action.type === 'Delete' && isLive !== true && overlaps;
@@ -64,6 +74,9 @@ function parseKey(text: string): NonNullable<Sdk.StorageOptions['credentials']> 
   try {
     return JSON.parse(text);
   } catch {
-    throw new VaultUnavailable('`credentials.serviceAccountKey` is not JSON', 'Give the key file as Google made it.');
+    throw new VaultUnavailable(
+      `\`credentials.serviceAccountKey\` is not JSON: ${describeJsonError(text)}`,
+      'Give the key file as Google made it.',
+    );
   }
 }

@@ -1,3 +1,4 @@
+import '../../support/no-pauses.ts';
 import { createHmac, generateKeyPairSync, verify } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { describe, expect, test } from '@jest/globals';

@@ -1,3 +1,4 @@
+import '../../support/no-pauses.ts';
 import { expect, test } from '@jest/globals';
 import { LedgerholdError } from '../../../src/core/errors.ts';
 import { createGuardedHttp } from '../../../src/io/http/http.ts';

@@ -1,3 +1,4 @@
+import '../../support/no-pauses.ts';
 import type { RequestListener } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
 import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';

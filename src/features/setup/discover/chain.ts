@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../../core/parsing/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../../core/parsing/json.ts';
+import { getPacer } from '../../../io/async/pacer.ts';
 import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
 import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
 import { readTextFile } from '../../../io/system/text-file.ts';
@@ -19,7 +20,7 @@ import { listStorageHazards } from '../../../protocols/ethereum/restore/storage-
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { readListedValidators } from '../../../protocols/ethereum/seals/read-seals.ts';
 import { toRpcEndpoint } from '../../../protocols/schema/rpc-address.ts';
-import { systemRetryTiming } from '../../../protocols/shared/retry.ts';
+import { systemRetryTiming, withRateLimitWaits } from '../../../protocols/shared/retry.ts';
 import { askClient, requireCompatibleClientBinary } from '../../restore/ledgers/chain/compatible-client.ts';
 import { ClientTooNew } from '../../restore/ledgers/chain/errors.ts';
 import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
@@ -134,12 +135,11 @@ async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: 
   const endpoint = toRpcEndpoint({ name: host, url });
   const http = createHttpCalls(signal, { maxBytes: RPC_BODY_BYTES }).http([endpoint.url]);
   const rpc = createJsonRpcClient({ ...endpoint, http });
-  const batch = await rpc([{ method: 'web3_clientVersion', params: [] }], signal).catch((error: unknown) => {
+  const retry = { timing: systemRetryTiming, pacer: getPacer(endpoint.url, host) };
+  const askVersion = () => rpc([{ method: 'web3_clientVersion', params: [] }], signal);
+  const batch = await withRateLimitWaits(retry, signal, askVersion).catch((error: unknown) => {
     if (!(error instanceof RpcRefused)) throw error;
-    throw new NodeNotFound(
-      error.message,
-      'Check the address and its login. For a Splice validator, also give its database’s address.',
-    );
+    throw new NodeNotFound(error.message, `${error.remedy} For a Splice validator, also give its database’s address.`);
   });
   const [answer] = batch.kind === 'answers' ? batch.outcomes : [];
   const version = answer !== undefined && 'result' in answer ? String(answer.result) : '';
@@ -152,7 +152,7 @@ async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: 
   }
   const node = openChainNode({ ...endpoint, ...systemRetryTiming, client, http });
   const [genesisHash = ''] = await node.fetchHashes([0], signal);
-  const connection = { name: host, rpc, retryTiming: systemRetryTiming };
+  const connection = { name: host, rpc, retry };
   // A proxy may refuse this call, and backups do not need it.
   const id = await callOne(connection, { method: 'eth_chainId', params: [] }, signal).catch(() => ({}));
   return { client, node, genesisHash, chainId: 'result' in id ? id.result : undefined };

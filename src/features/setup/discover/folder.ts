@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import * as z from 'zod';
 import { formatCopyRemedy } from '../../../core/sets/ledger-copies.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
+import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
 import { NodeInfo } from '../../../protocols/lightning/captures.ts';
 import { readOptions, toCommandLine } from '../../../protocols/lightning/options.ts';
 import { createLightningRpc } from '../../../protocols/lightning/rpc.ts';
@@ -79,7 +80,8 @@ async function discoverMultiChain(ctx: DiscoveryContext, folder: string, url: st
   if (!URL.canParse(node.rpc)) throw new NodeNotFound(`the files in ${folder} name no RPC port`, remedy);
   const rpc = await createWalletRpc(node, ports);
   await rpc.callOnce('getblockcount', []).catch((cause: Error) => {
-    throw new NodeNotFound(`the node of ${folder} does not answer: ${cause.message}`, remedy, { cause });
+    const advice = cause instanceof RpcRefused ? cause.remedy : remedy;
+    throw new NodeNotFound(`the node of ${folder} does not answer: ${cause.message}`, advice, { cause });
   });
   const parts = [formatCount((await listWalletAddresses(rpc)).size, 'address', 'addresses')];
   const copy = await ignoreNodeError(readChainCopy(node, rpc, ports));

@@ -5,6 +5,8 @@ export interface BatchSizer {
   recordSuccess(items: number, bytes: number): void;
   /** Records that a request for `items` blocks was rejected as too large. */
   recordRejection(items: number): void;
+  /** Records that a rate limit keeps refusing a request for `items` blocks. The size recovers as fast as it grew. */
+  recordThrottling(items: number): void;
 }
 
 const INITIAL_ITEMS = 8;
@@ -31,6 +33,9 @@ export function createBatchSizer(): BatchSizer {
       if (items >= lastRejectedBatchSize) [lastRejectedBatchSize, retryAfter] = [Number.POSITIVE_INFINITY, 1];
       if (items < limit || (limit + 1 >= lastRejectedBatchSize && responses < retryAfter)) return;
       limit = Math.min(MAX_BATCH_ITEMS, everRefused ? limit + 1 : limit * 2);
+    },
+    recordThrottling(items) {
+      limit = Math.max(1, Math.min(limit, items >> 1));
     },
     recordRejection(items) {
       everRefused = true;

@@ -1,15 +1,16 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
-import type { JsonRpc, RpcCall, RpcOutcome } from '../../../io/http/json-rpc.ts';
+import { markPushback } from '../../../io/async/pushback.ts';
+import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/http/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/http/json-rpc-errors.ts';
-import { type RetryTiming, withNetworkRetry } from '../../shared/retry.ts';
-import { isBlockNotFound, isFinalityUnsupported, isRateLimited, toHexQuantity } from '../clients.ts';
+import { type NodeRetry, withNetworkRetry } from '../../shared/retry.ts';
+import { isBlockNotFound, isFinalityUnsupported, isRateLimited, namesRateLimit, toHexQuantity } from '../clients.ts';
 import { AnswerUnreadable, NodeRefused, OtherBlock } from './errors.ts';
 
 /** A node to call. `name` is its name in the config. */
 export interface NodeConnection {
   readonly name: string;
   readonly rpc: JsonRpc;
-  readonly retryTiming: RetryTiming;
+  readonly retry: NodeRetry;
 }
 
 /** Sends the calls as a batch, and halves it if the node cannot answer it in full. Retries transient failures. */
@@ -19,12 +20,21 @@ export async function callBatchSplittingIfIncomplete(
   signal: AbortSignal,
 ): Promise<readonly RpcOutcome[]> {
   if (calls.length === 0) return [];
-  const batch = await withNetworkRetry(node.retryTiming, signal, async () => {
-    const sent = await node.rpc(calls, signal);
-    if (sent.kind === 'answers') assertNotRateLimited(node.name, sent.outcomes);
-    return sent;
+
+  const answered = new Map<RpcCall, RpcOutcome>();
+  await withNetworkRetry(node.retry, signal, async () => {
+    const open = calls.filter((call) => !answered.has(call));
+    const batch = await node.rpc(open, signal);
+    for (const [at, call] of open.entries()) {
+      const outcome = batch.kind === 'answers' ? batch.outcomes[at] : undefined;
+      if (outcome !== undefined && !isRateLimitOutcome(outcome)) answered.set(call, outcome);
+    }
+    assertNotRateLimited(node, batch);
   });
-  if (batch.kind === 'answers' && batch.outcomes.every((outcome) => outcome !== undefined)) return batch.outcomes;
+
+  const outcomes = calls.flatMap((call) => answered.get(call) ?? []);
+  if (outcomes.length === calls.length) return outcomes;
+
   const [only] = calls;
   if (calls.length === 1) throw new NotJsonRpc(node.name, `it does not answer ${only?.method}`);
   const half = calls.length >> 1;
@@ -32,13 +42,23 @@ export async function callBatchSplittingIfIncomplete(
   return [...first, ...(await callBatchSplittingIfIncomplete(node, calls.slice(half), signal))];
 }
 
-/** Throws `RpcUnavailable` if an outcome says that there were too many calls. */
-export function assertNotRateLimited(name: string, outcomes: readonly (RpcOutcome | undefined)[]): void {
-  for (const outcome of outcomes) {
-    if (outcome !== undefined && 'error' in outcome && isRateLimited(outcome.error)) {
-      throw new RpcUnavailable(name, outcome.error.message);
-    }
-  }
+export const isRateLimitOutcome = (outcome: RpcOutcome | undefined): boolean =>
+  outcome !== undefined && 'error' in outcome && isRateLimited(outcome.error);
+
+/** Throws `RpcUnavailable` if the node says that there were too many calls. The caller keeps the other outcomes. */
+export function assertNotRateLimited({ name, retry }: NodeConnection, batch: RpcBatch): void {
+  const refusal = findRateLimitRefusal(batch);
+  if (refusal === undefined) return;
+
+  const isPartlyServed = batch.kind === 'answers' && batch.outcomes.some((each) => each && 'result' in each);
+  if (isPartlyServed) retry.pacer.recordAnswer();
+  throw markPushback(new RpcUnavailable(name, refusal.message, true), { kind: 'slow-down' });
+}
+
+function findRateLimitRefusal(batch: RpcBatch): RpcFailure | undefined {
+  if (batch.kind === 'answers')
+    return batch.outcomes.flatMap((each) => (each && 'error' in each ? each.error : [])).find(isRateLimited);
+  return batch.error !== undefined && namesRateLimit(batch.error) ? batch.error : undefined;
 }
 
 export async function callOne(node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<RpcOutcome> {

@@ -1,7 +1,8 @@
 import { LedgerholdError } from '../../../core/errors.ts';
+import { getPacer } from '../../../io/async/pacer.ts';
 import type { Http } from '../../../io/http/http.ts';
 import { createJsonRpcClient, type Endpoint, type RpcOutcome } from '../../../io/http/json-rpc.ts';
-import type { RetryTiming } from '../../shared/retry.ts';
+import { IMMEDIATE_RETRIES, type RetryTiming } from '../../shared/retry.ts';
 import { createKeccak256 } from '../blocks/keccak.ts';
 import {
   BLOCK_METHODS,
@@ -64,7 +65,8 @@ type DetectedSource = BlockSource & { readonly version: string | undefined };
 
 /** Makes no network call. The first request for blocks detects which RPC method returns them. */
 export function openChainNode(settings: ChainNodeSettings): ChainNode {
-  const node: NodeConnection = { name: settings.name, rpc: createJsonRpcClient(settings), retryTiming: settings };
+  const retry = { timing: settings, pacer: getPacer(settings.url, settings.name) };
+  const node: NodeConnection = { name: settings.name, rpc: createJsonRpcClient(settings), retry };
   let source: DetectedSource | undefined;
   return {
     name: settings.name,
@@ -74,7 +76,7 @@ export function openChainNode(settings: ChainNodeSettings): ChainNode {
     fetchHashes: async (numbers, signal = AbortSignal.any([])) => await fetchBlockHashes(node, numbers, signal),
     // A proxy may refuse the method with any status, so a retry is not worth a pause.
     tryCall: (method, signal = AbortSignal.any([])) =>
-      tryCallOne({ ...node, retryTiming: { ...settings, pause: async () => {} } }, { method, params: [] }, signal),
+      tryCallOne({ ...node, retry: { ...retry, delays: IMMEDIATE_RETRIES } }, { method, params: [] }, signal),
     async *streamBlocks(first, last, signal = AbortSignal.any([])) {
       source ??= await openBlockSource(node, settings, first, signal);
       yield* streamBlocksInOrder(source, first, last, signal);

@@ -3,6 +3,7 @@ import { type FileCompression, NodeUnavailable } from '../../../core/chain/chain
 import { LedgerholdError } from '../../../core/errors.ts';
 import { normalizeServerUrl } from '../../../core/parsing/normalize-url.ts';
 import type { Clock } from '../../../core/ports.ts';
+import { getPushback } from '../../../io/async/pushback.ts';
 import { createGuardedHttp } from '../../../io/http/http.ts';
 import { HostUnreachable } from '../../../io/http/http-errors.ts';
 import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http/http-guard.ts';
@@ -151,7 +152,7 @@ function withUnavailableErrors(node: ChainNode, address: RpcAddress): ChainNode 
       try {
         yield* node.streamBlocks(first, last, signal);
       } catch (error) {
-        throw toNodeUnavailable(error, address);
+        throw toNodeUnavailable(error, address, SMALLER_FILES_REMEDY);
       }
     },
   };
@@ -159,9 +160,14 @@ function withUnavailableErrors(node: ChainNode, address: RpcAddress): ChainNode 
 
 const START_NODE_REMEDY = 'Start that node, or correct its `rpc` address in the config. Then try again.';
 
-function toNodeUnavailable(error: unknown, { name, url, isHostShown }: RpcAddress): unknown {
+/** A file that is not finished starts again, and a Lambda has 15 minutes for it. */
+const SMALLER_FILES_REMEDY =
+  'With a lower `blocksPerFile`, each file needs fewer requests, and finished files are kept.';
+
+function toNodeUnavailable(error: unknown, { name, url, isHostShown }: RpcAddress, rateLimitRemedy?: string): unknown {
   if (!(error instanceof LedgerholdError) || error.kind !== 'external') return error;
   const message = isHostShown ? error.message.replace(name, `${name} at ${URL.parse(url)?.host}`) : error.message;
-  const remedy = error instanceof HostUnreachable ? START_NODE_REMEDY : error.remedy;
+  const ownRemedy = error instanceof HostUnreachable ? START_NODE_REMEDY : error.remedy;
+  const remedy = rateLimitRemedy && getPushback(error) ? `${ownRemedy} ${rateLimitRemedy}` : ownRemedy;
   return new NodeUnavailable(message, remedy, isHostShown ? {} : { cause: error });
 }

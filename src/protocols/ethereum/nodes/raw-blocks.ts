@@ -1,10 +1,11 @@
+import { getPushback, type Pushback } from '../../../io/async/pushback.ts';
 import type { RpcOutcome } from '../../../io/http/json-rpc.ts';
 import { NotJsonRpc } from '../../../io/http/json-rpc-errors.ts';
 import { withNetworkRetry } from '../../shared/retry.ts';
 import { type BlockMethod, isResponseTooLarge } from '../clients.ts';
 import { type BatchSizer, createBatchSizer } from './batch-size.ts';
 import type { ReadBlock } from './block-response.ts';
-import { assertNotRateLimited, fetchHeadNumber, type NodeConnection } from './calls.ts';
+import { assertNotRateLimited, fetchHeadNumber, isRateLimitOutcome, type NodeConnection } from './calls.ts';
 import { BlockMissing, NodeRefused, NodeWentBackwards } from './errors.ts';
 
 /** More concurrent requests were no faster, and each one needs memory. */
@@ -65,11 +66,12 @@ async function fetchBlockRangeInBatches(
     let requested = wanted.slice(0, Math.min(limit, size.getNextSize()));
     const before = received.size;
     await withNetworkRetry(
-      source.node.retryTiming,
+      source.node.retry,
       signal,
       () => fetchBlockBatchIntoMap(source, requested, received, size, signal),
-      (_, isLast) => {
-        size.recordRejection(requested.length);
+      (error, isLast, failures) => {
+        requested = requested.filter((number) => !received.has(number));
+        shrinkBatchesAfterFailure(size, requested.length, getPushback(error), failures);
         // Some nodes answer every batch with status 500. The last attempt asks for a single block.
         requested = requested.slice(0, isLast ? 1 : size.getNextSize());
       },
@@ -78,6 +80,22 @@ async function fetchBlockRangeInBatches(
     wanted = wanted.filter((number) => !received.has(number));
   }
   return Array.from({ length: count }, (_, at) => received.get(first + at) ?? new Uint8Array());
+}
+
+/**
+ * Most rate limits count requests, so smaller batches would reach them sooner. But some count calls, and never let a
+ * large batch pass. That shows when waiting does not help.
+ */
+function shrinkBatchesAfterFailure(
+  size: BatchSizer,
+  items: number,
+  pushback: Pushback | undefined,
+  failures: number,
+): void {
+  if (pushback === undefined) return size.recordRejection(items);
+
+  const hasWaitedInVain = failures > (pushback.retryAfterSeconds === undefined ? 2 : 1);
+  if (hasWaitedInVain) size.recordThrottling(items);
 }
 
 /** Makes one request and stores its blocks in `received`. The caller requests the missing ones again. */
@@ -90,12 +108,16 @@ async function fetchBlockBatchIntoMap(
 ): Promise<void> {
   const { node, way } = source;
   const batch = await node.rpc(requested.map(way.call), signal);
-  if (batch.kind === 'too much') return size.recordRejection(requested.length);
-  assertNotRateLimited(node.name, batch.outcomes);
+  if (batch.kind === 'too much') {
+    assertNotRateLimited(node, batch);
+    return size.recordRejection(requested.length);
+  }
+
   let receivedCount = 0;
   let tooLarge = false;
   for (const [at, number] of requested.entries()) {
     const outcome = batch.outcomes[at];
+    if (isRateLimitOutcome(outcome)) continue;
     const over = outcome !== undefined && 'error' in outcome && isResponseTooLarge(outcome.error);
     tooLarge ||= over;
     if (outcome === undefined || over) {
@@ -107,6 +129,8 @@ async function fetchBlockBatchIntoMap(
     received.set(number, bytes);
     receivedCount += 1;
   }
+
+  assertNotRateLimited(node, batch);
   if (tooLarge) size.recordRejection(requested.length);
   else if (receivedCount > 0) size.recordSuccess(receivedCount, batch.bytes);
 }

@@ -1,8 +1,9 @@
+import { getPacer } from '../../../io/async/pacer.ts';
 import { createGuardedHttp } from '../../../io/http/http.ts';
 import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
 import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
-import { systemRetryTiming } from '../../shared/retry.ts';
+import { IMMEDIATE_RETRIES, systemRetryTiming } from '../../shared/retry.ts';
 import { fetchBlockHashes, fetchHeadNumber, type NodeConnection, tryCallOne } from '../nodes/calls.ts';
 import { openChainNode, RPC_BODY_BYTES } from '../nodes/chain-node.ts';
 import { normalizeRules } from './rules.ts';
@@ -29,7 +30,8 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
   const allowlist = createOriginAllowlist([endpoint.url]);
   const http = createGuardedHttp(allowlist, { connectMs: TIMEOUT_MS, totalMs: TIMEOUT_MS });
   const rpc = createJsonRpcClient({ ...endpoint, http });
-  const node: NodeConnection = { name: endpoint.name, rpc, retryTiming: { pause: async () => {}, random: () => 0 } };
+  const retry = { timing: systemRetryTiming, pacer: getPacer(endpoint.url, endpoint.name), delays: IMMEDIATE_RETRIES };
+  const node: NodeConnection = { name: endpoint.name, rpc, retry };
   const tryCall = (method: string, ...params: readonly unknown[]) => tryCallOne(node, { method, params }, signal);
   return {
     tryCall,

@@ -1,7 +1,10 @@
-import { withRetry } from '../../../io/async/retry.ts';
+import { type LedgerholdError } from '../../../core/errors.ts';
+import { markPushback, readPushback } from '../../../io/async/pushback.ts';
+import { createJitteredTiming, withRetry } from '../../../io/async/retry.ts';
+import { attributeToGateway } from '../../../io/http/gateway.ts';
 import type { Http, HttpResponse } from '../../../io/http/http.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
-import { createJitteredPause, type RetryTiming, systemRetryTiming } from '../../shared/retry.ts';
+import { type RetryTiming, systemRetryTiming } from '../../shared/retry.ts';
 import { fetchAppVersion } from '../app-status.ts';
 import { NotAnAdministrator, ValidatorFailed } from '../identities-errors.ts';
 import { fetchAccessToken, supportsRollForwardRecovery, type ValidatorApi } from './api.ts';
@@ -64,12 +67,16 @@ export async function saveDataSnapshot<T>(
     if (result !== undefined) return result;
     const error = await diagnoseSnapshotFailure(api, endpoint, request, response, http, ports);
     if (isRetryable(response)) transientError = error;
-    throw error;
+    // Its remedy is more exact than that for any gateway.
+    if (!(error instanceof SnapshotCutOff)) attributeToGateway(error, endpoint, response);
+
+    // Each attempt is costly for the participant, so only a time that the server names replaces the long delays.
+    const pushback = readPushback(response);
+    throw pushback?.kind === 'slow-down' && pushback.retryAfterSeconds ? markPushback(error, pushback) : error;
   };
-  const pause = createJitteredPause(timing, ports.signal);
   return withRetry(attemptSnapshotDownload, {
+    ...createJitteredTiming(timing, ports.signal),
     delays: RETRY_DELAYS_SECONDS,
-    pause,
     isRetryable: (error) => error === transientError,
   });
 }
@@ -117,7 +124,7 @@ async function diagnoseSnapshotFailure(
   response: HttpResponse,
   http: Http,
   { signal }: NodePorts,
-): Promise<Error> {
+): Promise<LedgerholdError> {
   const { status } = response;
   if (status === 429 && isTimeNotReached(response)) return new StateNotReached(endpoint, at);
   if (status === 400 && getErrorText(response).includes('UNAVAILABLE_ACS_SNAPSHOT'))

@@ -1,6 +1,8 @@
 import * as z from 'zod';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
+import { describeAnswer, diagnoseGatewayAnswer } from '../../../io/http/gateway.ts';
+import { withRateLimitRetry } from '../../../io/http/paced-http.ts';
 import { getSynchronizerSerial, toLogicalSynchronizerId } from '../../canton/upgrades.ts';
 import type {
   LedgerCommand,
@@ -180,9 +182,13 @@ async function fetchAnnouncedSuccessor(
   if (scan === undefined) return toUnknownAnnouncement('unknown: the config has no `scan`. Give --successor');
   const { serial } = await fetchScanFacts(scan, http([scan]), signal);
   try {
-    const { status, body } = await http([scan])(`${scan.replace(/\/+$/, '')}/api/scan/v0/roll-forward-lsu`, { signal });
-    if (status !== 200) return toUnknownAnnouncement(`unknown: Scan answered ${status}. Give --successor`, serial);
-    const { rollForwardLsu } = RollForward.parse(JSON.parse(body.toString()));
+    const response = await withRateLimitRetry(http([scan]))(
+      `${scan.replace(/\/+$/, '')}/api/scan/v0/roll-forward-lsu`,
+      { signal },
+    );
+    if (response.status !== 200 || diagnoseGatewayAnswer(response))
+      return toUnknownAnnouncement(`unknown: ${describeAnswer('Scan', response)}. Give --successor`, serial);
+    const { rollForwardLsu } = RollForward.parse(JSON.parse(response.body.toString()));
     const successor = rollForwardLsu?.successorPhysicalSynchronizerId;
     return { successor, message: 'none announced by Scan', isUnknown: false, serial };
   } catch (error) {
