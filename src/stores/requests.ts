@@ -1,3 +1,4 @@
+import { getErrorCode } from '../core/errors.ts';
 import { isServerOutage } from '../io/async/outages.ts';
 import { getPacer } from '../io/async/pacer.ts';
 import { getPushback, markPushback, type ResponseHead } from '../io/async/pushback.ts';
@@ -11,7 +12,6 @@ export type SendRequest = <T>(request: () => Promise<T>, signal?: AbortSignal) =
 /** `delays`: the seconds between attempts at a store that is down. */
 export function createRequestSender(url: string, endpoint: string | undefined, delays: readonly number[]): SendRequest {
   const pacer = getPacer(`${url} ${endpoint}`, url);
-  const isRetryable = (error: unknown): boolean => getPushback(error) !== undefined || isServerOutage(error);
 
   return (request, signal) => {
     const timing = createJitteredTiming(systemRetryTiming, signal);
@@ -19,6 +19,10 @@ export function createRequestSender(url: string, endpoint: string | undefined, d
     return withRetry(send, { ...timing, delays, pacer, isRetryable });
   };
 }
+
+/** Azure reports a listing that was cut off as `PARSE_ERROR`, with the status 200. */
+const isRetryable = (error: unknown): boolean =>
+  getPushback(error) !== undefined || isServerOutage(error) || getErrorCode(error) === 'PARSE_ERROR';
 
 export const withRetriedRequests = (upload: Upload, send: SendRequest): Upload => ({
   ...upload,

@@ -135,3 +135,20 @@ test('a signature that a proxy has broken is not blamed on the credentials alone
 
   await expect(vault.stat('a')).rejects.toMatchObject({ remedy: expect.stringContaining('proxy_set_header Host') });
 });
+
+test('a listing on Azure continues at the page that was refused', async () => {
+  const markers: (string | null)[] = [];
+  await using server = await serve(({ url = '' }, response) => {
+    const marker = new URL(url, 'http://azure').searchParams.get('marker');
+    if (markers.push(marker) === 2) return sendNginxPage(response, 429);
+
+    const blob = `<Blob><Name>${marker ?? 'a'}</Name><Properties><Last-Modified>${DATE}</Last-Modified></Properties></Blob>`;
+    const next = marker === null ? '<NextMarker>b</NextMarker>' : '<NextMarker />';
+    return response.writeHead(200, XML).end(`<EnumerationResults><Blobs>${blob}</Blobs>${next}</EnumerationResults>`);
+  });
+  const azure = { account: 'acme', container: 'backups', endpoint: `${server.origin}/acme` };
+  const { vault } = await openStore({ azure }, { path: String, secrets });
+
+  expect(await Array.fromAsync(vault.list(''), ({ key }) => key)).toEqual(['a', 'b']);
+  expect(markers).toEqual([null, 'b', 'b']);
+});

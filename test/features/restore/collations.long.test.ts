@@ -10,9 +10,7 @@ const run = { ctx: { childEnv: process.env, report: () => {} } } as unknown as R
 test('a recovery stops at indexes that another system has sorted, and its printed SQL lets it continue', async () => {
   const server = await startTestPostgres();
   await using _ = { [Symbol.asyncDispose]: () => server.stop() };
-  const toSource = (database: string) => ({
-    url: `postgres://postgres:${encodeURIComponent(server.password)}@127.0.0.1:${server.port}/${database}`,
-  });
+  const toSource = (database: string) => ({ url: server.url(database) });
   const connect = (database: string) => openSession(parseConnection(toSource(database)), { environment: process.env });
   const read = () => requireSameCollations('bank', 'participant', toSource('bank')).read(run);
 
