@@ -11,7 +11,7 @@ export interface GatewayDiagnosis {
 
 type Cause = readonly [cause: string, remedy: string];
 
-const ADDRESS_REMEDY = 'Check the address in the config, and that the proxy passes this path and method on.';
+const ADDRESS_REMEDY = 'Check that the proxy passes the configured host name, path and method on.';
 const LOGIN_REMEDY = 'Exempt this machine from the proxy’s login, or use an address that does not go through it.';
 const TIMEOUT: Cause = [
   'the server behind it did not answer in time',
@@ -23,7 +23,7 @@ const UNREACHABLE: Cause = [
 ];
 const SIGN_IN_PAGE: Cause = [
   'it sent a web page, probably to sign in or as its default site',
-  'Check the address in the config. If it is right, exempt this machine from the proxy’s login.',
+  'If the configured address is right, exempt this machine from the proxy’s login.',
 ];
 const REDIRECT: Cause = [
   'it redirects, probably to HTTPS or to a page to sign in',
@@ -41,7 +41,7 @@ const CAUSES: Readonly<Record<number, Cause>> = {
   ],
   401: [
     'it probably wants a login of its own',
-    'Check the login that the proxy expects, or exempt this machine from it.',
+    'Exempt this machine from the proxy’s login. For an Ethereum node, you can put that login into `auth` instead.',
   ],
   403: [
     'its rules probably forbid this machine, path or method',
@@ -140,5 +140,8 @@ export function attributeToGateway<Failure extends LedgerholdError>(
   const diagnosis = diagnoseGatewayAnswer(response);
   if (diagnosis === undefined) return error;
 
-  return Object.assign(error, { message: describeAnswer(server, response), remedy: diagnosis.remedy });
+  // A wrong address leads to such pages too, and only the client's own remedy names the right one.
+  const mayBeWrongAddress = response.status < 300 || response.status === 404;
+  const remedy = mayBeWrongAddress ? `${error.remedy} ${diagnosis.remedy}` : diagnosis.remedy;
+  return Object.assign(error, { message: describeAnswer(server, response), remedy });
 }

@@ -158,7 +158,8 @@ async function callTokenServer(http: Http, url: string, call: HttpCall): Promise
   if (diagnoseGatewayAnswer(response) === undefined) return consumeAsResponse(response);
 
   const where = url.replace(/[?#].*/, '');
-  throw attributeToGateway(toTokenError(where, '', response.status, undefined), `the token server ${where}`, response);
+  const error = Object.assign(toTokenError(where, '', response.status, undefined), { remedy: 'Check auth.tokenUrl.' });
+  throw attributeToGateway(error, `the token server ${where}`, response);
 }
 
 export function consumeAsResponse({ status, headers, body }: HttpResponse): Response {

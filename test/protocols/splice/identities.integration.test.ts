@@ -1,3 +1,4 @@
+import { parseIdentitiesFacts } from '../../../src/protocols/splice/identities-schema.ts';
 import '../../support/no-pauses.ts';
 import type { RequestListener } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
@@ -100,6 +101,16 @@ describe('fetchIdentities', () => {
     expect((await factsOf(again)).fingerprint).toBe(fingerprint);
     expect((await factsOf({ ...dump, keys: buildIdentitiesDump().keys })).fingerprint).not.toBe(fingerprint);
     expect((await factsOf({ ...dump, id: buildParticipantId('bob') })).fingerprint).not.toBe(fingerprint);
+  });
+
+  test('identities that are not JSON, as in a file for `splice recover --from`, are refused with a position', () => {
+    const fail = (why: string): never => {
+      throw new Error(why);
+    };
+    const file = Buffer.from(`{\n  "id": ${SENTINEL}\n}`);
+    expect(() => parseIdentitiesFacts(file, sha256, fail)).toThrow(
+      /^it is not JSON: line 2, column 9: a value is expected$/,
+    );
   });
 
   test('a hand-made identities dump may lack a version, and unknown fields are ignored', async () => {

@@ -63,7 +63,7 @@ describe('fetchScanFacts', () => {
   });
 
   test.each([
-    ['a web page', '<html>'],
+    ['plain text', 'hello'],
     ['unexpected JSON', { domains: [] }],
     ['null', 'null'],
   ])('the active network is unknown if the response of Splice’s Scan API is malformed (%s)', async (_, answer) => {
