@@ -1,4 +1,3 @@
-import { parseIdentitiesFacts } from '../../../src/protocols/splice/identities-schema.ts';
 import '../../support/no-pauses.ts';
 import type { RequestListener } from 'node:http';
 import { describe, expect, test } from '@jest/globals';
@@ -7,6 +6,7 @@ import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { createGuardedHttp, type HttpSettings } from '../../../src/io/http/http.ts';
 import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
 import { captureIdentities, fetchIdentities, type StoreSecret } from '../../../src/protocols/splice/identities.ts';
+import { parseIdentitiesFacts } from '../../../src/protocols/splice/identities-schema.ts';
 import { captureRejection, dumpError } from '../../support/errors.ts';
 import { type Loopback, serve } from '../../support/loopback.ts';
 import { buildIdentitiesDump, buildKmsDump, buildParticipantId } from '../../support/sets/identities.ts';
