@@ -1,8 +1,8 @@
 import { type Command, CommanderError } from 'commander';
 import type { VaultAccess } from '../features/shared/context.ts';
 import { Interrupted, type TerminationSignal } from '../features/shared/errors/interrupted.ts';
+import { runInterruptibly } from '../features/shared/transfer/interruptible.ts';
 import { UsageError } from '../features/shared/usage-error.ts';
-import { withRetryLimits } from '../io/async/retry-limits.ts';
 import type { CliContext, CommandResult, GlobalFlags } from './command.ts';
 import { type ExitCode, getExitCode } from './exit-codes.ts';
 import { getCommandPath } from './help/help.ts';
@@ -38,7 +38,7 @@ export async function runCommandLine(args: readonly string[], given: CliDeps): P
     );
   });
   try {
-    return await withRetryLimits({ signal: abort.signal }, () => executeCommand(args, deps, abort.signal));
+    return await runInterruptibly(abort.signal, () => executeCommand(args, deps, abort.signal));
   } finally {
     clearTimeout(reported);
     stopListening();

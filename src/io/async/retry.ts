@@ -74,13 +74,11 @@ interface Streak {
  * the attempts of `delays`. One that pushes back (see `markPushback`) is paced and waited for. `spec/retries.md` has the rules.
  */
 export async function withRetry<T>(work: (attempt: number) => Promise<T>, policy: RetryPolicy): Promise<T> {
-  const { pacer = createPacer('the server'), pause, isRetryable, onRetry } = policy;
+  const { pacer = createPacer('the server'), isRetryable, onRetry } = policy;
   const startedAt = performance.now();
   let streak: Streak | undefined;
 
-  const holdSeconds = pacer.getHoldSeconds();
-  const canHold = holdSeconds <= (policy.patienceSeconds ?? PATIENCE_SECONDS) && canWaitFor(holdSeconds);
-  if (holdSeconds > 0 && canHold) await pause(holdSeconds, getRetryStopSignal());
+  await awaitEarlierRetryAfter(pacer, policy);
 
   for (let attempt = 1; ; attempt += 1) {
     const turn = await pacer.awaitTurn(policy.signal);
@@ -112,6 +110,15 @@ export async function withRetry<T>(work: (attempt: number) => Promise<T>, policy
       await pauseBeforeRetry(seconds, policy, patientSeconds === undefined ? undefined : { pacer, streak, error });
     }
   }
+}
+
+/** Waits for the `Retry-After` that another request has got. Without the time for that, the server's own refusal is the error. */
+async function awaitEarlierRetryAfter(
+  pacer: Pacer,
+  { pause, patienceSeconds = PATIENCE_SECONDS }: RetryPolicy,
+): Promise<void> {
+  const seconds = pacer.getHoldSeconds();
+  if (seconds > 0 && seconds <= patienceSeconds && canWaitFor(seconds)) await pause(seconds, getRetryStopSignal());
 }
 
 async function pauseBeforeRetry(
