@@ -27,6 +27,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
     withDatabaseServer: async (source: PostgresSource, _tools: unknown, work: (server: unknown) => unknown) =>
       work(world().connect(parseConnection(source))),
   });
+  await replace('io/postgres/servers/collations', { queryCollationMismatches: async () => world().collations });
   await replace('protocols/readers/server-databases', {
     listServerDatabases: async (source: PostgresSource) => world().listServerDatabases(parseConnection(source)),
   });

@@ -20,6 +20,7 @@ import {
 import type { Context } from '../../../src/features/shared/context.ts';
 import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
+import type { CollationMismatch } from '../../../src/io/postgres/servers/collations.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
 import { loadCheckedSet, type VerifiedSet } from '../../../src/vault/verify/verified-set.ts';
@@ -370,6 +371,9 @@ export class CantonWorld implements World {
 
   /** The databases of others on the participant's server. */
   neighbors: string[] = [];
+
+  /** The collations whose versions differ on the restored server. */
+  collations: CollationMismatch[] = [];
 
   listServerDatabases(address: Address) {
     this.connect(address);
