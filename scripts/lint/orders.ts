@@ -126,7 +126,15 @@ export const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'drills',
   ],
   'src/local': ['timers.ts', 'holder.ts', 'state', 'keys', 'disk', 'folder', 'members'],
-  'src/stores': ['address.ts', 'kind.ts', 'resumed-reads.ts', 'object-store.ts', OTHER_FOLDERS, 'kinds.ts'],
+  'src/stores': [
+    'address.ts',
+    'kind.ts',
+    'resumed-reads.ts',
+    'object-store.ts',
+    'requests.ts',
+    OTHER_FOLDERS,
+    'kinds.ts',
+  ],
   'src/features': [
     'shared',
     'lightning',
