@@ -1,4 +1,6 @@
-import { DatabaseSync } from 'node:sqlite';
+import type { DatabaseSync } from 'node:sqlite';
+import { tryOrUndefined } from '../../core/errors.ts';
+import { readWithoutLock } from './read-database.ts';
 import { unpackStatements } from './statements.ts';
 
 /** Values from the `vars` table of a lightningd database. */
@@ -8,19 +10,20 @@ export interface DatabaseVars {
   readonly nodeId: string | undefined;
 }
 
-/** Undefined if the file is missing, is not a lightningd database, or has a journal that needs a rollback. */
-export function tryReadDatabaseVars(file: string): DatabaseVars | undefined {
-  try {
-    using database = new DatabaseSync(file, { readOnly: true });
-    const select = database.prepare('SELECT * FROM vars WHERE name = ?');
-    const id = select.get('node_id')?.['blobval'];
-    return {
-      version: Number(select.get('data_version')?.['intval'] ?? 0) % 2 ** 32,
-      nodeId: id instanceof Uint8Array ? Buffer.from(id).toString('hex') : undefined,
-    };
-  } catch {
-    return undefined;
-  }
+/** A commit takes milliseconds, and the caller's event loop is blocked meanwhile. */
+const WAIT_MS = 200;
+
+/** Takes no lock. Undefined if the file is missing, is not a lightningd database, or has an unfinished commit. */
+export const tryReadDatabaseVars = (file: string): DatabaseVars | undefined =>
+  tryOrUndefined(() => readWithoutLock(file, queryDatabaseVars, WAIT_MS));
+
+export function queryDatabaseVars(database: DatabaseSync): DatabaseVars {
+  const select = database.prepare('SELECT * FROM vars WHERE name = ?');
+  const id = select.get('node_id')?.['blobval'];
+  return {
+    version: Number(select.get('data_version')?.['intval'] ?? 0) % 2 ** 32,
+    nodeId: id instanceof Uint8Array ? Buffer.from(id).toString('hex') : undefined,
+  };
 }
 
 const INSERTS_NODE_ID = /^\s*INSERT INTO vars\b[^']*'node_id'[^']*x'([0-9a-f]+)'/i;

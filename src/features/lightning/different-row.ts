@@ -1,16 +1,19 @@
-import { DatabaseSync, type SQLOutputValue } from 'node:sqlite';
+import type { DatabaseSync, SQLOutputValue } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
-import { findDifferentTable, iterateRows, type SqliteRow } from './log/compare.ts';
+import { compareTables, iterateRows, type SqliteRow } from './log/compare.ts';
+import { readWithoutLock } from './read-database.ts';
 
 /**
  * Describes the first table and row that differ between two databases, such as `channels, where id = 7`. Only primary
  * key values are shown. Returns undefined if all rows are equal.
  */
 export function describeFirstDifferingRow(databaseFile: string, otherDatabaseFile: string): string | undefined {
-  const table = findDifferentTable(databaseFile, otherDatabaseFile);
+  return readWithoutLock(databaseFile, (one) => readWithoutLock(otherDatabaseFile, (two) => findRow(one, two)));
+}
+
+function findRow(one: DatabaseSync, two: DatabaseSync): string | undefined {
+  const table = compareTables(one, two);
   if (table === undefined) return undefined;
-  using one = new DatabaseSync(databaseFile, { readOnly: true });
-  using two = new DatabaseSync(otherDatabaseFile, { readOnly: true });
   if (!hasTable(one, table) || !hasTable(two, table)) return `${table}, which only one of them has`;
   const rows = iterateRows(one, table);
   const others = iterateRows(two, table);

@@ -8,6 +8,11 @@ import { isDeepStrictEqual } from 'node:util';
 export function findDifferentTable(databaseFile: string, otherDatabaseFile: string): string | undefined {
   using one = new DatabaseSync(databaseFile, { readOnly: true });
   using two = new DatabaseSync(otherDatabaseFile, { readOnly: true });
+  return compareTables(one, two);
+}
+
+/** Like `findDifferentTable`, for open databases. */
+export function compareTables(one: DatabaseSync, two: DatabaseSync): string | undefined {
   const tables = listTables(one);
   const others = listTables(two);
   const isTableEqualInBothDatabases = (table: string) =>

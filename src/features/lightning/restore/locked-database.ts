@@ -17,7 +17,7 @@ export const DatabaseUnusable = defineError('DatabaseUnusable', 'usage', (file: 
 export async function withLockedDatabase<Result>(
   folder: string,
   file: string,
-  task: () => Promise<Result>,
+  task: (database: DatabaseSync) => Promise<Result>,
 ): Promise<Result> {
   if (await isNodeRunning(folder)) throw new NodeRuns(folder);
   if (!existsSync(file)) throw new DatabaseUnusable(file, 'it does not exist');
@@ -28,5 +28,5 @@ export async function withLockedDatabase<Result>(
   } catch (error) {
     throw new DatabaseUnusable(file, getErrorMessage(error));
   }
-  return await task();
+  return await task(database);
 }

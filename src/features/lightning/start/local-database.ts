@@ -1,30 +1,20 @@
-import { constants, existsSync, readdirSync, readlinkSync, readSync, statSync } from 'node:fs';
+import { constants, existsSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { chmod, chown, copyFile, link, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage, tryOrUndefined } from '../../../core/errors.ts';
 import { syncFolder } from '../../../io/system/replace-file.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
-import { openDescriptor } from '../log/files.ts';
 import { getSqliteCode } from '../log/rebuild.ts';
+import { readWithoutLock } from '../read-database.ts';
 import { DatabaseUnusable } from '../restore/locked-database.ts';
 import type { DatabaseState } from './decide.ts';
 
 /** SQLite applies these files to whatever database has their name. */
 export const SIDE_FILE_SUFFIXES = ['-journal', '-wal', '-shm'];
 
-/** SQLITE_ERROR, SQLITE_IOERR, SQLITE_CORRUPT and SQLITE_NOTADB. A lock or a missing permission is no damage. */
+/** SQLITE_ERROR, SQLITE_IOERR, SQLITE_CORRUPT and SQLITE_NOTADB. A commit or a missing permission is no damage. */
 const DAMAGE_CODES = [1, 10, 11, 26];
-
-/** Whether SQLite would roll the file back: after a crash within a commit, or a power cut soon after one. */
-export function hasHotJournal(file: string): boolean {
-  if (!existsSync(file) || !existsSync(`${file}-journal`)) return false;
-  // The journal's first bytes stay zero until the commit begins.
-  const first = Buffer.alloc(1);
-  using journal = openDescriptor(`${file}-journal`, 'r');
-  readSync(journal.fd, first);
-  return first[0] !== 0;
-}
 
 export const formatFileTime = (time: Date): string => time.toISOString().replace(/\W/g, '');
 
@@ -55,9 +45,8 @@ export function inspectDatabase(file: string, isThorough: boolean): DatabaseStat
   if (statSync(file).size === 0) return { kind: 'empty' };
   const version = tryReadDatabaseVars(file)?.version;
   try {
-    using database = new DatabaseSync(file, { readOnly: true });
     const pragma = isThorough ? 'integrity_check' : 'quick_check';
-    const result = String(database.prepare(`PRAGMA ${pragma}(1)`).get()?.[pragma]);
+    const result = readWithoutLock(file, (database) => String(database.prepare(`PRAGMA ${pragma}(1)`).get()?.[pragma]));
     if (result !== 'ok') return { kind: 'damaged', why: result.split('\n').at(-1) ?? result, version };
     return version === undefined ? { kind: 'damaged', why: 'it has no data_version' } : { kind: 'sound', version };
   } catch (error) {

@@ -18,6 +18,7 @@ import {
   readSpoolSummary,
 } from '../plugin/spool.ts';
 import { sendRecordsMissingFromReplica } from '../plugin/spooling.ts';
+import { hasHotJournal } from '../read-database.ts';
 import { lockFolderWithSocket } from '../replica/replica-folder.ts';
 import { DatabaseUnusable, NodeRuns } from '../restore/locked-database.ts';
 import { OlderState } from '../restore/restore.ts';
@@ -29,7 +30,6 @@ import {
   copyCommittedState,
   findProcessUsing,
   formatFileTime,
-  hasHotJournal,
   inspectDatabase,
   replaceDatabase,
 } from './local-database.ts';
@@ -81,7 +81,7 @@ export async function prepareDatabase(
   const file = existsSync(node.database) ? realpathSync(node.database) : node.database;
   if (await isNodeRunning(node.folder)) {
     if (request.rows) throw new NodeRuns(node.folder);
-    // Reads only the version: a long read would lock lightningd out.
+    // Reads only the version: a long read would overlap a commit.
     const version = tryReadDatabaseVars(file)?.version;
     if (version === undefined) return { open: [NODE_RUNS] };
     const state = { kind: 'sound', version } as const;

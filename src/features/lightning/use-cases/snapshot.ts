@@ -1,8 +1,10 @@
+import { tryOrUndefined } from '../../../core/errors.ts';
 import type { BaseContext } from '../../shared/context.ts';
-import { tryReadDatabaseVars } from '../database-vars.ts';
+import { queryDatabaseVars } from '../database-vars.ts';
 import { isNodeRunning } from '../node-running.ts';
+import { hasHotJournal } from '../read-database.ts';
 import { withLockedDatabase } from '../restore/locked-database.ts';
-import { copyWithJournal, formatFileTime, hasHotJournal } from '../start/local-database.ts';
+import { copyWithJournal, formatFileTime } from '../start/local-database.ts';
 import { loadConfiguredNode, type NodeRequest } from './local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from './restore-steps.ts';
 
@@ -22,10 +24,10 @@ export async function uploadStoppedNodeDatabase(ctx: BaseContext, { args }: Node
     const message = `${file} was not closed cleanly, so its last commit, which a peer may have seen, is undone. A copy from before is ${kept}. ${WAIT_FOR_PEERS_STEP}`;
     ctx.report({ type: 'warning', message });
   }
-  const version = await withLockedDatabase(folder, file, async () => {
+  const version = await withLockedDatabase(folder, file, async (database) => {
     await using replica = await connect(settings.lease);
     // Report first, so that the replica knows of this version even if the upload fails.
-    await replica.report(tryReadDatabaseVars(file) ?? {});
+    await replica.report(tryOrUndefined(() => queryDatabaseVars(database)) ?? {});
     return await replica.upload(file);
   });
   return { node: settings.node, file, version };

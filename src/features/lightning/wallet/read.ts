@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { DatabaseSync } from 'node:sqlite';
+import type { DatabaseSync } from 'node:sqlite';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import { BadPostgresSource } from '../../../core/parsing/postgres-source.ts';
 import { type Connection, parseConnection } from '../../../io/postgres/connection.ts';
@@ -8,6 +8,7 @@ import { openSession, queryRequiredValue, quoteLiteral } from '../../../io/postg
 import type { Session } from '../../../io/postgres/sessions/session-port.ts';
 import { assertNotReplica } from '../../../io/postgres/sessions/snapshot.ts';
 import type { Environment } from '../../shared/context.ts';
+import { CommitUnfinished, readWithoutLock } from '../read-database.ts';
 import type { PostgresWallet } from './address.ts';
 import type { ChannelStates, WalletState } from './witness.ts';
 
@@ -54,18 +55,23 @@ export const readPostgresState = (wallet: PostgresWallet, environment: Environme
     return error instanceof NoSuchDatabase ? { kind: 'empty' } : { kind: 'unread', why: error.message };
   });
 
-/** Changes nothing, so it cannot read a file that needs a rollback. */
+/** How long a read looks for a moment between the commits of a running lightningd. */
+const WAIT_MS = 2000;
+
+/** Locks and changes nothing, so it cannot read a file that needs a rollback. */
 export function readSqliteState(file: string): WalletState {
   try {
     if ((statSync(file, { throwIfNoEntry: false })?.size ?? 0) === 0) return { kind: 'empty' };
-    using database = new DatabaseSync(file, { readOnly: true });
-    // Waits for the commit of a running lightningd.
-    database.exec('PRAGMA busy_timeout = 2000');
-    if (database.prepare('SELECT 1 FROM sqlite_schema').get() === undefined) return { kind: 'empty' };
-    const channels = toChannelStates(database.prepare(CHANNELS_SQL).all().map(Object.values));
-    const id = database.prepare(`SELECT lower(hex(blobval)) AS id FROM vars WHERE name = 'node_id'`).get()?.['id'];
-    return { kind: 'read', nodeId: id?.toString(), channels };
+    return readWithoutLock(file, querySqliteState, WAIT_MS);
   } catch (error) {
-    return { kind: 'unread', why: getErrorMessage(error) };
+    return { kind: 'unread', why: getErrorMessage(error), isInCommit: error instanceof CommitUnfinished };
   }
+}
+
+function querySqliteState(database: DatabaseSync): WalletState {
+  if (database.prepare('SELECT 1 FROM sqlite_schema').get() === undefined) return { kind: 'empty' };
+
+  const channels = toChannelStates(database.prepare(CHANNELS_SQL).all().map(Object.values));
+  const id = database.prepare(`SELECT lower(hex(blobval)) AS id FROM vars WHERE name = 'node_id'`).get()?.['id'];
+  return { kind: 'read', nodeId: id?.toString(), channels };
 }

@@ -3,7 +3,7 @@ export type ChannelStates = ReadonlyMap<string, readonly [local: number, remote:
 
 export type WalletState =
   | { readonly kind: 'empty' }
-  | { readonly kind: 'unread'; readonly why: string }
+  | { readonly kind: 'unread'; readonly why: string; readonly isInCommit?: boolean }
   | { readonly kind: 'read'; readonly nodeId: string | undefined; readonly channels: ChannelStates };
 
 /** The note in which a backup records the states that it has seen. They can prove a database too old, never the newest. */

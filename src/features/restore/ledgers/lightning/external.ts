@@ -3,7 +3,9 @@ import { dirname } from 'node:path';
 import { getErrorMessage } from '../../../../core/errors.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import { copyCommittedState, hasHotJournal, SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
+import { isNodeRunning } from '../../../lightning/node-running.ts';
+import { hasHotJournal } from '../../../lightning/read-database.ts';
+import { copyCommittedState, findProcessUsing, SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
 import type { SqliteWallet } from '../../../lightning/wallet/address.ts';
 import { readPostgresState, readSqliteState } from '../../../lightning/wallet/read.ts';
 import {
@@ -54,6 +56,10 @@ function judgeDatabase(name: string, state: WalletState, witness: Witness): Step
   return cannotTell(`${seen}. Go on only if it has every change of the node`);
 }
 
+/** Whether lightningd runs or is starting, so that an unfinished commit is no sign of a crash. */
+const isInUse = async ({ folder }: LightningTarget, file: string): Promise<boolean> =>
+  (await isNodeRunning(folder)) || findProcessUsing(file) !== undefined;
+
 async function checkDatabase(run: RunState, target: LightningTarget): Promise<StepCheck> {
   const wallet = await readWallet(run, target);
   const witness = await readWitness(run, target);
@@ -68,8 +74,8 @@ async function checkDatabase(run: RunState, target: LightningTarget): Promise<St
       return cannotTell('the backup has no config that names the database, so it cannot be checked');
   }
   const own = readSqliteState(main);
-  // A lock means only that lightningd is in a long commit.
-  if (own.kind === 'unread' && own.why !== 'database is locked' && copied?.kind === 'read' && copied.channels.size > 0)
+  const copyHasChannels = copied?.kind === 'read' && copied.channels.size > 0;
+  if (own.kind === 'unread' && copyHasChannels && !(own.isInCommit === true && (await isInUse(target, main))))
     return notDone(
       `${main} cannot be compared with ${copy}, which lightningd would overwrite: ${own.why}. Make it readable, or move it away and keep it`,
     );

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
 import { buffer } from 'node:stream/consumers';
 import { defineError, getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
 import {
@@ -24,6 +23,7 @@ import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
 import { generatePrivateKey } from '../../../lightning/identity.ts';
 import { getDatabasePath, getLastOptionValue } from '../../../lightning/plugin/lightningd-config.ts';
 import { SETTINGS_FILE, writeSettings } from '../../../lightning/plugin/settings.ts';
+import { readWithoutLock } from '../../../lightning/read-database.ts';
 import { SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
 import { assertStartIsGuarded, commentOutOptions, setPluginLine } from '../../../lightning/use-cases/install.ts';
 import { listFolderArgs, loadConfiguredNode } from '../../../lightning/use-cases/local-node.ts';
@@ -121,8 +121,7 @@ async function findOtherOwner(run: Run, target: LightningTarget, secret: string)
 
 function hasChannels(file: string): boolean {
   try {
-    using database = new DatabaseSync(file, { readOnly: true });
-    return database.prepare('SELECT 1 FROM channels').get() !== undefined;
+    return readWithoutLock(file, (database) => database.prepare('SELECT 1 FROM channels').get() !== undefined);
   } catch {
     // A person is still asked, and the file is kept.
     return false;
