@@ -11,6 +11,8 @@ const Settings = z.object({
   recipients: z.array(z.string()).default([]),
   /** The nodes that have a probe, with their registered identities. */
   probed: z.array(z.object({ node: z.string(), identity: z.string().nullable() })).default([]),
+  /** The nodes that have a secret for their OAuth token. */
+  tokenSecrets: z.array(z.string()).default([]),
   sharedServers: SharedServers.default([]),
 });
 

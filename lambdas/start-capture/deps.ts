@@ -7,6 +7,7 @@ import type { Probe } from '../../src/core/aws/probe.ts';
 import type { CaptureOrder } from '../../src/core/ports.ts';
 import { type Http, type HttpSettings } from '../../src/io/http/http.ts';
 import type { OutboundAllowlist } from '../../src/io/http/http-guard.ts';
+import type { TokenCache } from '../../src/io/http/token-cache.ts';
 
 /** The AWS clients and deployment settings that captures need. */
 export interface CaptureDeps extends LambdaStorage, RdsDeps {
@@ -15,6 +16,8 @@ export interface CaptureDeps extends LambdaStorage, RdsDeps {
   readonly http?: (outbound: OutboundAllowlist, settings?: HttpSettings) => Http;
   /** Returns undefined if the node has no probe. */
   readonly findProbe?: (order: CaptureOrder) => Probe | undefined;
+  /** Default: each capture requests its own token. */
+  readonly getTokenCache?: (order: CaptureOrder) => TokenCache;
   readonly ecs: ECSClient;
   /** Where the node's dump tasks run. Undefined if it has none. */
   readonly place: DumpTaskPlacement | undefined;

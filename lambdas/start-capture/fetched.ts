@@ -34,6 +34,7 @@ export async function captureComponentOverHttp(
       signal: controller.signal,
       probe: deps.findProbe?.(order),
       now: () => clock.now(),
+      tokens: deps.getTokenCache?.(order),
       secret: ({ secretsManager = '' }) => readSecretValue(secretsManager, secrets),
       store,
       // This Lambda has no access to the node's databases.

@@ -19,6 +19,7 @@ import { startCapture } from './contract.ts';
 import { inspectDatabase } from './inspect.ts';
 import { run, type StartCapturePorts } from './run.ts';
 import { createCaptureSourceByKind } from './sources.ts';
+import { createNodeTokenCaches } from './tokens.ts';
 
 /** Enough for a cold start and the 10 s after which the probe reports an unreachable database. */
 const PROBE_TIMEOUT_SECONDS = 20;
@@ -29,7 +30,8 @@ export const handler = serve(startCapture, run, (env): StartCapturePorts => {
   const placements = DumpPlacements.parse(JSON.parse(env.DUMP_PLACES));
   const kms = new KMSClient();
   const ecs = new ECSClient();
-  const { tags, recipients, probed, sharedServers } = readBundledSettings(import.meta.dirname);
+  const secrets = new SecretsManagerClient();
+  const { tags, recipients, probed, sharedServers, tokenSecrets } = readBundledSettings(import.meta.dirname);
   const findProbe = ({ network, node }: CaptureOrder) =>
     probed.some((each) => each.node === node)
       ? openProbe({ network, node, timeoutSeconds: PROBE_TIMEOUT_SECONDS })
@@ -41,7 +43,8 @@ export const handler = serve(startCapture, run, (env): StartCapturePorts => {
     ownerTags: tags,
     ecs,
     encryption: createDeployedEncryption(kms, env.ENVELOPE_KEY, recipients),
-    secrets: new SecretsManagerClient(),
+    secrets,
+    getTokenCache: createNodeTokenCaches(secrets, tokenSecrets),
     // Only snapshots that are copied to another account need a key other than RDS's own.
     ...(env.COPIED_ELSEWHERE === 'yes' && { isDefaultKey: createAwsManagedKeyCheck(kms) }),
   };

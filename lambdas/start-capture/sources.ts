@@ -88,7 +88,7 @@ async function captureNodeIdentities(
   const http = createCaptureHttp(deps, [url, auth.tokenUrl], source.private);
   const { clientSecretArn, ...client } = auth;
   const credentials = { ...client, clientSecret: () => readSecretValue(clientSecretArn, secrets) };
-  const calls = { http, now: () => clock.now() };
+  const calls = { http, now: () => clock.now(), tokens: deps.getTokenCache?.(order) };
   const recordAbsence = (why: LedgerholdError) => storeAbsentIdentitiesMarker(order, why, participant, deps);
   const capture = captureIdentities({ url, auth: credentials, registered: participant }, calls, store, recordAbsence);
   return addNotes(capture, source, deps, order);

@@ -2,8 +2,10 @@ import { Duration } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { startCapture } from '../../lambdas/start-capture/contract.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
+import type { BackupNode } from '../../src/config/sets/backup-nodes.ts';
 import { computeCaptureEnvironmentBytes, ENVIRONMENT_LIMIT } from '../../src/core/aws/capture-environment.ts';
 import { type CaptureSources, type DumpPlacements, listCaptureSecretArns } from '../../src/core/aws/capture-sources.ts';
+import { listNodesWithTokenSecret } from '../../src/core/aws/token-secrets.ts';
 import { defineError } from '../../src/core/errors.ts';
 import type { SharedServers } from '../../src/core/snapshots/turns.ts';
 import { listRecordPatterns } from '../../src/core/storage/vault-folders.ts';
@@ -15,9 +17,11 @@ import type { Storage } from '../storage/storage.ts';
 import type { DumpTasks } from './dump-tasks.ts';
 import type { IdentitiesSecrets } from './identities-secrets.ts';
 import type { DatabaseProbe } from './probe.ts';
+import { TokenSecrets } from './token-secrets.ts';
 
 export interface StartCaptureProps {
   readonly captures: CaptureSources;
+  readonly nodes?: readonly BackupNode[] | undefined;
   readonly secrets: IdentitiesSecrets;
   /** Whether snapshots are copied to another account. Then databases whose key that account cannot use are refused. */
   readonly copiedElsewhere?: boolean | undefined;
@@ -41,6 +45,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
     storage: Storage,
     {
       captures,
+      nodes = [],
       secrets,
       copiedElsewhere,
       vpc,
@@ -55,7 +60,10 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       node: deployment.probed.node,
       identity: deployment.identity ?? null,
     }));
+    const tokenSecrets = listNodesWithTokenSecret(nodes, captures);
+    const tokens = new TokenSecrets(scope, 'Tokens', storage.network, tokenSecrets);
     const list = {
+      ...(tokenSecrets.length > 0 && { tokenSecrets }),
       ...(tags && { tags }),
       ...(recipients && { recipients }),
       ...(probed.length > 0 && { probed }),
@@ -96,6 +104,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
         const because = 'It logs in to the nodes in the config.';
         allowReadingSecrets(role, Object.values(captures).flatMap(listCaptureSecretArns), because);
         secrets.grantStore(role);
+        tokens.grantReadWrite(role);
         const resources = buildRdsArns(scope, storage.network, captures);
         allowCreatingSnapshots(role, storage.network, resources);
         if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);

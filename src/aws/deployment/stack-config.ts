@@ -1,5 +1,5 @@
 import { CloudFormationClient, DescribeStacksCommand, GetTemplateCommand } from '@aws-sdk/client-cloudformation';
-import { CONFIG_OUTPUT } from '../../core/aws/deployed-names.ts';
+import { CONFIG_OUTPUT, isTokenSecretName } from '../../core/aws/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 
@@ -68,9 +68,10 @@ export async function listDeletableResources(name: string): Promise<string[]> {
   try {
     const { TemplateBody = '' } = await client.send(new GetTemplateCommand({ StackName: name }));
     return Object.entries<Record<string, unknown>>(JSON.parse(TemplateBody).Resources).flatMap(
-      ([id, { Type, DeletionPolicy, UpdateReplacePolicy }]) => {
+      ([id, { Type, Properties, DeletionPolicy, UpdateReplacePolicy }]) => {
         const isRetained = String(DeletionPolicy).startsWith('Retain') && UpdateReplacePolicy === 'Retain';
-        return isRetained || !KEPT_TYPES.includes(String(Type)) ? [] : `${id} of ${name}`;
+        const mustBeKept = KEPT_TYPES.includes(String(Type)) && !isTokenSecretName(Object(Properties).Name);
+        return isRetained || !mustBeKept ? [] : `${id} of ${name}`;
       },
     );
   } catch (cause) {

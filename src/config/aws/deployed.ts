@@ -2,6 +2,7 @@ import { type AwsAlarm, type AwsRule, awsAlarms, getCloudWatchAlarmRule } from '
 import { type Dimension, GAUGES } from '../../core/alarms/gauges.ts';
 import type { CaptureSource } from '../../core/aws/capture-sources.ts';
 import { listCaptureSecretArns } from '../../core/aws/capture-sources.ts';
+import { listNodesWithTokenSecret } from '../../core/aws/token-secrets.ts';
 import type { Deployed } from '../../core/cost/cost.ts';
 import { sum } from '../../core/cost/month.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
@@ -69,7 +70,7 @@ export function countDeployedResources(config: Config): Deployed {
       sum(nodes, ({ components }) => components),
     // One KMS key each for the bucket, data keys, signatures and alarms, and a fifth if there are secrets.
     keys: (secrets > 0 ? 5 : 4) + (hasSecond ? 2 : 0),
-    secrets,
+    secrets: secrets + sum(groups, (group) => listNodesWithTokenSecret(group.nodes, group.captures).length),
   };
 }
 

@@ -132,6 +132,11 @@ export const getBesideSecondVaultAlias = (network: string, bucket: string): stri
 export const getIdentitiesSecretName = (network: string, node: string): string =>
   `ledgerhold/${network}/${node}/identities`;
 
+export const getTokenSecretName = (network: string, node: string): string => `ledgerhold/${network}/${node}/token`;
+
+export const isTokenSecretName = (name: unknown): boolean =>
+  typeof name === 'string' && /^ledgerhold\/[^/]+\/[^/]+\/token$/.test(name);
+
 /**
  * The prefix of all snapshots of a network or node. Retention, permissions and quotas use it together with the tags.
  * RDS allows only single hyphens, so each name comes after its length: no network's prefix begins with another's.

@@ -9,6 +9,7 @@ import { createCachedAssessor } from '../checks/cached-assessor.ts';
 import { hasLightningReplica } from '../checks/registry.ts';
 import { openOrInitializeMemberRegistry } from '../members/registry.ts';
 import type { Context } from '../shared/context.ts';
+import { openTokenCache } from '../shared/ledgers/ledger-ports.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { createDeadMansSwitchPorts, openAlarmBoard, requireSignerOrPage, watchOutages } from './alarm-setup.ts';
 import { createAuditJob } from './audit.ts';
@@ -36,7 +37,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
   const log = (message: string) => logProgress(base, message);
   const warn = (message: string) => logWarning(base, message);
   const restarted = await restartStoppedNodesOrWarn(base, clock, warn);
-  const ctx = { ...base, vault: await base.openVault() };
+  const ctx = { ...base, vault: await base.openVault(), tokens: openTokenCache(base, { isUnattended: true }) };
   const nodes = await listServedNodes(ctx);
   await requireSignerOrPage(ctx);
   await warnOfMissingSecrets(ctx);

@@ -13,6 +13,7 @@ import type { ConvertFileTime, Encryption, Signer } from '../../core/ports.ts';
 import { formatSuggestion } from '../../core/text/nearest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { noEncryption } from '../../io/crypto/no-encryption.ts';
+import type { TokenCache } from '../../io/http/token-cache.ts';
 import { FileTooLarge } from '../../io/system/file-errors.ts';
 import { readTextFile } from '../../io/system/text-file.ts';
 import { createKeyFileSigner } from '../../local/keys/key-file-signer.ts';
@@ -31,6 +32,8 @@ export interface LoadedConfig {
   readonly convertFileTime?: ConvertFileTime | undefined;
   /** See `BaseContext`. `createContext` sets it. */
   readonly filledView?: Vault | undefined;
+  /** The OAuth tokens of a scheduler. Other commands share theirs only through the state folder. */
+  readonly tokens?: TokenCache | undefined;
 }
 
 /** How a message names the config. The file of a stack's config is a fetched copy, which nobody should edit. */

@@ -2,8 +2,10 @@ import { createHmac, createPrivateKey, type KeyObject } from 'node:crypto';
 import * as oauth from 'oauth4webapi';
 import * as z from 'zod';
 import { defineError, type LedgerholdError } from '../../core/errors.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import { isLoopbackHost } from '../../core/parsing/loopback.ts';
 import type { Http, HttpResponse } from './http.ts';
+import { createTokenCache, isValid, type Token, type TokenCache } from './token-cache.ts';
 
 /**
  * How a client authenticates, with the names from OAuth's registry: a secret in the body or in the
@@ -15,7 +17,7 @@ type ClientMethod = 'client_secret_post' | 'client_secret_basic' | 'private_key_
 interface ClientCredentials {
   readonly tokenUrl: string;
   readonly clientId: string;
-  /** Read only when a token is needed. For `private_key_jwt`, the private key in PEM. */
+  /** Read once for each operation that needs a token. For `private_key_jwt`, the private key in PEM. */
   readonly clientSecret: () => Promise<string>;
   /** Default: `client_secret_post`. */
   readonly method?: ClientMethod | undefined;
@@ -32,31 +34,90 @@ interface UnsafeAuth {
 
 export type Auth = ClientCredentials | UnsafeAuth;
 
-/** Resolves to a token for the `Authorization: Bearer` header. */
-export type TokenProvider = (signal?: AbortSignal) => Promise<string>;
+/**
+ * Resolves to a token for the `Authorization: Bearer` header. With `refused`, it resolves to a replacement for that
+ * token, or to the same one if another would be refused too.
+ */
+export type TokenProvider = (signal?: AbortSignal, refused?: string) => Promise<string>;
 
 /** A token is not used in the last minute before it expires, so that it does not expire during a call. */
 const EXPIRY_MARGIN_MS = 60_000;
 
+/** For a token that states no lifetime. If that is too long, the node refuses it, and it is replaced. */
+const DEFAULT_LIFETIME_SECONDS = 3600;
+
+/** A token that this provider has just received was not revoked: the node refuses the client. */
+const FRESH_MS = 60_000;
+
 /**
- * Gets tokens for calls to `url`, and reuses each until shortly before it expires. Throws `UnsafeAuthRefused`. A call
- * rejects with `CredentialsRefused`, `TokenServerFailed`, `NotAToken`, or an error of `http`. No error has a secret.
+ * Gets tokens for the calls of one operation to `url`. `cache` keeps each until shortly before it expires. Throws
+ * `UnsafeAuthRefused`. A call rejects with `CredentialsRefused`, `TokenServerFailed`, `NotAToken`, or an error of
+ * `http`. No error has a secret.
  */
-export function createTokenProvider(auth: Auth, url: string, http: Http, now: () => Date): TokenProvider {
+export function createTokenProvider(
+  auth: Auth,
+  url: string,
+  http: Http,
+  now: () => Date,
+  cache: TokenCache = createTokenCache(),
+): TokenProvider {
   if ('unsafe' in auth) {
     const called = URL.parse(url);
     if (called === null || !isLocalHost(called.hostname)) throw new UnsafeAuthRefused(called?.origin ?? 'this URL');
-    return async () => signJwtWithWellKnownSecret(auth.unsafe.user, auth.unsafe.audience, now());
+    return async (_, refused) => refused ?? signJwtWithWellKnownSecret(auth.unsafe.user, auth.unsafe.audience, now());
   }
-  let cached = { token: '', until: 0 };
-  let lastUsedAt = 0;
-  return async (signal) => {
-    const time = now().getTime();
-    // After the clock has gone back, the token's age is unknown.
-    if (time >= cached.until || time < lastUsedAt) cached = await fetchToken(auth, http, now, signal);
-    lastUsedAt = time;
-    return cached.token;
+
+  const client = JSON.stringify([
+    auth.tokenUrl,
+    auth.clientId,
+    auth.method ?? 'client_secret_post',
+    auth.keyId,
+    auth.audience,
+    auth.scope,
+  ]);
+  let current: Token | undefined;
+  let fetchedAt = Number.NEGATIVE_INFINITY;
+  let pending: Promise<Token> | undefined;
+
+  const findToken = async (signal: AbortSignal | undefined, refused: string | undefined): Promise<Token> => {
+    const secret = await auth.clientSecret();
+    const fetch = async (): Promise<Token> => {
+      const token = await fetchToken(auth, secret, http, now, signal);
+      fetchedAt = now().getTime();
+      return token;
+    };
+    current = await cache({ client, secret, refused, now, fetch });
+    return current;
   };
+
+  return async (signal, refused) => {
+    const isFresh = now().getTime() - fetchedAt < FRESH_MS;
+    if (isValid(current, now()) && (current.value !== refused || isFresh)) return current.value;
+
+    // Parallel calls share one request, and its failure.
+    pending ??= findToken(signal, refused).finally(() => {
+      pending = undefined;
+    });
+    return (await pending).value;
+  };
+}
+
+/**
+ * Sends a request with a token. If the node refuses a kept token, which may have been revoked, sends it once more with a
+ * new one. Resolves to the last response and its token.
+ */
+export async function sendWithToken(
+  provider: TokenProvider,
+  signal: AbortSignal | undefined,
+  send: (headers: { readonly authorization: string }) => Promise<HttpResponse>,
+): Promise<{ readonly response: HttpResponse; readonly token: string }> {
+  const token = await provider(signal);
+  const response = await send({ authorization: `Bearer ${token}` });
+  if (response.status !== 401 && response.status !== 403) return { response, token };
+
+  const replacement = await provider(signal, token);
+  if (replacement === token) return { response, token };
+  return { response: await send({ authorization: `Bearer ${replacement}` }), token: replacement };
 }
 
 /** This machine, or a name without a domain, as a service has in the network of its containers. */
@@ -71,26 +132,48 @@ export function getUnsafeAuthWarning(auth: object): string | undefined {
   );
 }
 
-async function fetchToken(auth: ClientCredentials, http: Http, now: () => Date, signal: AbortSignal | undefined) {
+async function fetchToken(
+  auth: ClientCredentials,
+  secret: string,
+  http: Http,
+  now: () => Date,
+  signal: AbortSignal | undefined,
+): Promise<Token> {
   const server = { issuer: new URL(auth.tokenUrl).origin, token_endpoint: auth.tokenUrl };
   const client = { client_id: auth.clientId };
   const requestedAt = now().getTime();
   const parameters = Object.entries({ audience: auth.audience, scope: auth.scope }).filter(hasDefinedValue);
-  const response = await oauth.clientCredentialsGrantRequest(server, client, await createClientAuth(auth), parameters, {
-    [oauth.customFetch]: (url, { method, headers, body }) =>
-      http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(
-        consumeAsResponse,
-      ),
-    // Turns off the OAuth library's HTTPS check: our HTTP client enforces which origins may use plain HTTP.
-    [oauth.allowInsecureRequests]: true,
-  });
+  const response = await oauth.clientCredentialsGrantRequest(
+    server,
+    client,
+    createClientAuth(auth, secret),
+    parameters,
+    {
+      [oauth.customFetch]: (url, { method, headers, body }) =>
+        http(url, { method, headers, body: String(body), ...(signal === undefined ? {} : { signal }) }).then(
+          consumeAsResponse,
+        ),
+      // Turns off the OAuth library's HTTPS check: our HTTP client enforces which origins may use plain HTTP.
+      [oauth.allowInsecureRequests]: true,
+    },
+  );
   const { status } = response;
   const where = server.issuer + new URL(auth.tokenUrl).pathname;
   const body: unknown = await response.json().catch(() => undefined);
   const granted = TokenResponse.safeParse(body);
   if (status !== 200 || !granted.success) throw toTokenError(where, auth.clientId, status, body);
   const { access_token, expires_in } = granted.data;
-  return { token: access_token, until: requestedAt + expires_in * 1000 - EXPIRY_MARGIN_MS };
+  const lifetimeMs = (expires_in ?? readJwtLifetime(access_token) ?? DEFAULT_LIFETIME_SECONDS) * 1000;
+  const usableUntil = requestedAt + lifetimeMs - Math.min(EXPIRY_MARGIN_MS, lifetimeMs / 2);
+  return { value: access_token, requestedAt, usableUntil };
+}
+
+const JwtTimes = z.object({ iat: z.number(), exp: z.number() });
+
+/** In seconds. Both times are the server's, so the clock of this machine does not matter. */
+function readJwtLifetime(token: string): number | undefined {
+  const claims = JwtTimes.safeParse(tryParseJson(Buffer.from(token.split('.')[1] ?? '', 'base64url'))).data;
+  return claims && claims.exp - claims.iat;
 }
 
 /**
@@ -101,16 +184,10 @@ const TokenResponse = z.object({
   access_token: z.string().regex(/^[\x21-\x7e]+$/),
   token_type: z.string().regex(/^bearer$/i),
   /** Some servers write the number as text. */
-  expires_in: z.coerce.number().min(0).default(0),
+  expires_in: z.coerce.number().min(0).optional(),
 });
 
-async function createClientAuth({
-  method,
-  clientSecret,
-  keyId,
-  tokenUrl,
-}: ClientCredentials): Promise<oauth.ClientAuth> {
-  const secret = await clientSecret();
+function createClientAuth({ method, keyId, tokenUrl }: ClientCredentials, secret: string): oauth.ClientAuth {
   if (method === 'client_secret_basic') return oauth.ClientSecretBasic(secret);
   if (method !== 'private_key_jwt') return oauth.ClientSecretPost(secret);
   return oauth.PrivateKeyJwt(

@@ -3,7 +3,7 @@ import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import { toPrintableLine } from '../../core/text/printable.ts';
 import { RpcUnavailable } from '../../io/http/json-rpc-errors.ts';
-import { createTokenProvider, type TokenProvider } from '../../io/http/oauth.ts';
+import { createTokenProvider, sendWithToken } from '../../io/http/oauth.ts';
 import type { NodePorts } from '../contracts/fetched.ts';
 import { toAuthWithLazySecret } from '../shared/login.ts';
 import { type RetryTiming, systemRetryTiming, withNetworkRetry } from '../shared/retry.ts';
@@ -37,7 +37,7 @@ const Page = z.object({ nextPageToken: z.string().default('') });
 
 export function createLedgerApi(
   { ledgerApi: url, auth }: ApiNode,
-  { http, secret, now, signal }: NodePorts,
+  { http, secret, now, signal, tokens }: NodePorts,
   retryOptions: RetryTiming = systemRetryTiming,
 ): LedgerApi {
   const base = url.replace(/\/+$/, '');
@@ -48,19 +48,18 @@ export function createLedgerApi(
     totalMs: RESPONSE_TIMEOUT_MS,
     maxBytes: MAX_NODE_RESPONSE_BYTES,
   });
-  const bearer = auth && withTokenCache(createTokenProvider(toAuthWithLazySecret(auth, secret), url, call, now), now);
+  const bearer = auth && createTokenProvider(toAuthWithLazySecret(auth, secret), url, call, now, tokens);
 
   /** Sends one request. Rejects on a failed login or a retryable status; otherwise returns the status and JSON body. */
   async function sendAuthenticatedRequest(
     path: string,
     body?: object,
   ): Promise<{ readonly status: number; readonly json: unknown }> {
-    const headers = {
-      ...(bearer && { authorization: `Bearer ${await bearer(signal)}` }),
-      ...(body && { 'content-type': 'application/json' }),
-    };
+    const type = body && { 'content-type': 'application/json' };
     const posted = body && ({ method: 'POST', body: JSON.stringify(body) } as const);
-    const response = await call(`${base}${path}`, { headers, signal, ...posted });
+    const send = (login?: { readonly authorization: string }) =>
+      call(`${base}${path}`, { headers: { ...login, ...type }, signal, ...posted });
+    const response = bearer === undefined ? await send() : (await sendWithToken(bearer, signal, send)).response;
     const { status } = response;
     if (status === 401 || status === 403) throw new LedgerApiRefused(formatEndpoint(path), status);
     // The participant is starting or overloaded. It has not run the request, so a retry is safe.
@@ -124,21 +123,5 @@ export function createLedgerApi(
       if (exists) return false;
       throw toApiError(path, status, json);
     },
-  };
-}
-
-/** Many servers do not report a token's lifetime. A short cache avoids requesting a new token for every user. */
-const TOKEN_CACHE_MS = 30_000;
-
-function withTokenCache(bearer: TokenProvider, now: () => Date): TokenProvider {
-  let cached = { token: Promise.resolve(''), until: 0 };
-  return (signal) => {
-    if (now().getTime() < cached.until) return cached.token;
-    const token = bearer(signal).catch((error: unknown) => {
-      cached.until = 0;
-      throw error;
-    });
-    cached = { token, until: now().getTime() + TOKEN_CACHE_MS };
-    return token;
   };
 }

@@ -5,6 +5,7 @@ import type { LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
 import type { VolumeFile } from '../../core/sets/volumes.ts';
 import type { Http, HttpSettings } from '../../io/http/http.ts';
+import type { TokenCache } from '../../io/http/token-cache.ts';
 import type { Secret } from '../schema/values.ts';
 import type { Volume } from '../schema/volumes.ts';
 
@@ -20,6 +21,8 @@ export interface Calls {
 export interface NodePorts extends Calls {
   secret(secret: Secret): Promise<string>;
   now(): Date;
+  /** Keeps OAuth tokens from one operation to the next. Default: each operation requests its own. */
+  readonly tokens?: TokenCache | undefined;
 }
 
 /** The dependencies that a `StoppableService` gets for stopping and starting its service. */

@@ -6,7 +6,7 @@ import { toIdentitiesReading } from '../../core/sets/absent-identities.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
-import { createTokenProvider } from '../../io/http/oauth.ts';
+import { createTokenProvider, sendWithToken } from '../../io/http/oauth.ts';
 import type { FetchPorts } from '../contracts/fetched.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
 import { fetchReadiness } from '../splice/app-status.ts';
@@ -71,13 +71,14 @@ function parseSvIdentities(body: Uint8Array, where: string): SvFacts {
 /** Fetches and validates the identities. The caller must overwrite `body` after use. */
 export async function fetchSvIdentities(
   source: IdentitiesApi,
-  { http: httpTo, now, signal }: Pick<FetchPorts, 'http' | 'now' | 'signal'>,
+  { http: httpTo, now, signal, tokens }: Pick<FetchPorts, 'http' | 'now' | 'signal' | 'tokens'>,
 ): Promise<SvFacts & { readonly body: Buffer }> {
   const endpoint = getSvIdentitiesEndpoint(source);
   const { auth, registered } = source;
   const http = httpTo('unsafe' in auth ? [source.url] : [source.url, auth.tokenUrl]);
-  const token = await createTokenProvider(auth, endpoint, http, now)(signal);
-  const { status, body } = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, signal });
+  const provider = createTokenProvider(auth, endpoint, http, now, tokens);
+  const { response, token } = await sendWithToken(provider, signal, (headers) => http(endpoint, { headers, signal }));
+  const { status, body } = response;
   try {
     if (status === 429 || status >= 500) throw new ValidatorFailed(endpoint, status);
     if (status === 400 && isJsonObject(body)) throw new KeysNotGivenOut(endpoint, status);

@@ -37,7 +37,7 @@ async function captureNodeIdentities(node: SpliceNode, ports: FetchPorts): Promi
   if (source === undefined) throw new Error(`no address is known for the identities of ${node.name}`);
   const captured = await captureIdentities(
     { ...source, registered: participant },
-    { http: ports.http(listAllowedOrigins(node)), now: ports.now, signal: ports.signal },
+    { http: ports.http(listAllowedOrigins(node)), now: ports.now, signal: ports.signal, tokens: ports.tokens },
     (bytes, { content }) => ports.store(bytes, { name: '.json', content }),
     (why) => ports.recordAbsence(why, participant),
   );

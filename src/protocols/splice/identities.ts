@@ -6,7 +6,8 @@ import type { Reading } from '../../core/sets/positions.ts';
 import type { Artifact, Captured } from '../../core/sets/receipts.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import type { Http, HttpResponse } from '../../io/http/http.ts';
-import { type Auth, createTokenProvider } from '../../io/http/oauth.ts';
+import { type Auth, createTokenProvider, sendWithToken } from '../../io/http/oauth.ts';
+import type { TokenCache } from '../../io/http/token-cache.ts';
 import { readUnlessDamaged } from '../shared/readings.ts';
 import { fetchReadiness } from './app-status.ts';
 import {
@@ -35,6 +36,7 @@ export interface IdentitiesPorts {
   readonly http: Http;
   readonly now: () => Date;
   readonly signal?: AbortSignal;
+  readonly tokens?: TokenCache | undefined;
 }
 
 /** Validated identities. `body` has the original bytes; the caller must overwrite it after use. */
@@ -57,12 +59,14 @@ export function getIdentitiesEndpoint({ url }: { readonly url: string }): string
  */
 export async function fetchIdentities(
   source: IdentitiesApi,
-  { http, now, signal }: IdentitiesPorts,
+  { http, now, signal, tokens }: IdentitiesPorts,
 ): Promise<Identities> {
   const endpoint = getIdentitiesEndpoint(source);
   const aborting = signal === undefined ? {} : { signal };
-  const token = await createTokenProvider(source.auth, endpoint, http, now)(signal);
-  const response = await http(endpoint, { headers: { authorization: `Bearer ${token}` }, ...aborting });
+  const provider = createTokenProvider(source.auth, endpoint, http, now, tokens);
+  const { response, token } = await sendWithToken(provider, signal, (headers) =>
+    http(endpoint, { headers, ...aborting }),
+  );
   try {
     if (response.status === 401 || response.status === 403)
       throw new NotAnAdministrator(endpoint, response.status, describeTokenAudience(token, source.auth));

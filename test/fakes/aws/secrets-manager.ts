@@ -68,7 +68,20 @@ export function createFakeSecretsManager() {
     [...(secrets.get(name)?.values() ?? [])].flatMap(({ stages }) => [...stages]).sort();
   const holderOf = (name: string, stage: string) =>
     [...(secrets.get(name) ?? [])].find(([, { stages }]) => stages.has(stage))?.[0] ?? '';
-  return { client, mock, add, addEmpty, scheduleDeletion, labelsOf, holderOf, stagesOf, valueOf, countOf };
+  const currentTextOf = (name: string) => secrets.get(name)?.get(holderOf(name, 'AWSCURRENT'))?.value;
+  return {
+    client,
+    mock,
+    currentTextOf,
+    add,
+    addEmpty,
+    scheduleDeletion,
+    labelsOf,
+    holderOf,
+    stagesOf,
+    valueOf,
+    countOf,
+  };
 }
 
 function moveStage(versions: Versions, stage: string, to: string): void {

@@ -111,10 +111,19 @@ describe('OAuth client credentials', () => {
     expect(server.asked).toHaveLength(2);
   });
 
-  test('an OAuth token without an expiry time is fetched anew each time', async () => {
-    await using server = await tokenServer(token('one'), token('two'));
-    const bearer = createTokenProvider(server.auth, API, server.http, () => new Date());
-    expect([await bearer(), await bearer()]).toEqual(['one', 'two']);
+  const jwt = `e30.${Buffer.from('{"iat":100,"exp":700}').toString('base64url')}.c2ln`;
+  test.each([
+    ['for an hour', 'opaque', 3600],
+    ['as long as its claims say', jwt, 600],
+  ])('an OAuth token without an expiry time is kept %s', async (_, first, seconds) => {
+    await using server = await tokenServer(token(first), token('two'));
+    let at = 1_800_000_000_000;
+    const bearer = createTokenProvider(server.auth, API, server.http, () => new Date(at));
+    expect(await bearer()).toBe(first);
+    at += (seconds - 61) * 1000;
+    expect(await bearer()).toBe(first);
+    at += 2_000;
+    expect(await bearer()).toBe('two');
   });
 
   const html = { body: `<html>${SENTINEL}</html>`, type: 'text/html' };

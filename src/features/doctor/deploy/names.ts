@@ -2,6 +2,7 @@ import type { createResourceExistenceChecks } from '../../../aws/account/account
 import { getCaptureSources } from '../../../config/aws/capture-sources.ts';
 import { getRegionIfUsedInNames } from '../../../config/aws/named-region.ts';
 import type { Config } from '../../../config/schema.ts';
+import { getBackupNodes } from '../../../config/sets/backup-nodes.ts';
 import {
   getDashboardName,
   getDeliveryRoleName,
@@ -10,7 +11,9 @@ import {
   getReadBackRoleName,
   getSecondVaultRoleName,
   getSnapshotSharingRoleName,
+  getTokenSecretName,
 } from '../../../core/aws/deployed-names.ts';
+import { listNodesWithTokenSecret } from '../../../core/aws/token-secrets.ts';
 import { type CheckFinding, toFailFinding, toOkFinding } from '../../../core/checks/results.ts';
 import { getComponentSecretName } from '../../../core/sets/identities-secret.ts';
 import { catchAccessDeniedAsWarning, type DeployCheck } from './check.ts';
@@ -67,13 +70,17 @@ export function listFixedRoleNames(config: Config): string[] {
 /** The secrets that a new stack creates. */
 export function listNewSecretNames(config: Config): string[] {
   const retained = config.aws?.retained?.secrets ?? [];
-  const names = Object.entries(getCaptureSources(config)).flatMap(([node, components]) =>
+  const captures = getCaptureSources(config);
+  const tokens = listNodesWithTokenSecret(getBackupNodes(config), captures).map((node) =>
+    getTokenSecretName(config.network, node),
+  );
+  const names = Object.entries(captures).flatMap(([node, components]) =>
     Object.entries(components).flatMap(([component, source]) => {
       if ('identities' in source) return [getIdentitiesSecretName(config.network, node)];
       return 'fetched' in source ? [getComponentSecretName(config.network, node, component)] : [];
     }),
   );
-  return names.filter((name) => !retained.some((arn) => arn.includes(`:secret:${name}-`)));
+  return [...names, ...tokens].filter((name) => !retained.some((arn) => arn.includes(`:secret:${name}-`)));
 }
 
 const toNameTakenFinding = (resourceType: string, name: string): CheckFinding =>

@@ -1,6 +1,5 @@
 import { isOlderVersion } from '../../../core/parsing/versions.ts';
-import type { Http } from '../../../io/http/http.ts';
-import { type Auth, createTokenProvider } from '../../../io/http/oauth.ts';
+import type { Auth } from '../../../io/http/oauth.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { toAuthWithLazySecret } from '../../shared/login.ts';
 import type { SpliceNode } from '../schema.ts';
@@ -25,12 +24,6 @@ export function requireValidatorApiConfig(
   const origins = 'unsafe' in auth ? [url] : [url, auth.tokenUrl];
   return { url: url.replace(/\/+$/, ''), auth: toAuthWithLazySecret(auth, secret), origins };
 }
-
-export const fetchAccessToken = (
-  { auth, url }: ValidatorApi,
-  http: Http,
-  { now, signal }: NodePorts,
-): Promise<string> => createTokenProvider(auth, url, http, now)(signal);
 
 /** The first version that recovers a network by rolling it forward, and not by data snapshots. */
 const MIN_ROLL_FORWARD_VERSION = '0.6.2';

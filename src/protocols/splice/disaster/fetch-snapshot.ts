@@ -1,10 +1,11 @@
 import { withRetry } from '../../../io/async/retry.ts';
 import type { Http, HttpResponse } from '../../../io/http/http.ts';
+import { createTokenProvider, sendWithToken } from '../../../io/http/oauth.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import { createJitteredPause, type RetryTiming, systemRetryTiming } from '../../shared/retry.ts';
 import { fetchAppVersion } from '../app-status.ts';
 import { NotAnAdministrator, ValidatorFailed } from '../identities-errors.ts';
-import { fetchAccessToken, supportsRollForwardRecovery, type ValidatorApi } from './api.ts';
+import { supportsRollForwardRecovery, type ValidatorApi } from './api.ts';
 import { type DumpFacts, extractMigrationDump } from './dump.ts';
 import {
   NotASnapshot,
@@ -51,16 +52,19 @@ export async function saveDataSnapshot<T>(
 ): Promise<{ readonly stored: T; readonly facts: DumpFacts }> {
   const endpoint = `${api.url}/v0/admin/domain/data-snapshot`;
   const http = ports.http(api.origins, LIMITS);
+  const provider = createTokenProvider(api.auth, api.url, http, ports.now, ports.tokens);
   let transientError: Error | undefined;
   const attemptSnapshotDownload = async () => {
     let result: { readonly stored: T; readonly facts: DumpFacts } | undefined;
-    const response = await http(`${endpoint}?${buildSnapshotQuery(request).toString()}`, {
-      headers: { authorization: `Bearer ${await fetchAccessToken(api, http, ports)}` },
-      signal: ports.signal,
-      consumeBody: async (body) => {
-        result = await storeMigrationDump(body, endpoint, handlers);
-      },
-    });
+    const { response } = await sendWithToken(provider, ports.signal, (headers) =>
+      http(`${endpoint}?${buildSnapshotQuery(request).toString()}`, {
+        headers,
+        signal: ports.signal,
+        consumeBody: async (body) => {
+          result = await storeMigrationDump(body, endpoint, handlers);
+        },
+      }),
+    );
     if (result !== undefined) return result;
     const error = await diagnoseSnapshotFailure(api, endpoint, request, response, http, ports);
     if (isRetryable(response)) transientError = error;

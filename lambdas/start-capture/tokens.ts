@@ -1,0 +1,21 @@
+import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createTokenSecret } from '../../src/aws/secrets/token-secret.ts';
+import { getTokenSecretName } from '../../src/core/aws/deployed-names.ts';
+import type { CaptureOrder } from '../../src/core/ports.ts';
+import { createTokenCache, type TokenCache } from '../../src/io/http/token-cache.ts';
+
+/** Gives each node a cache for the life of this Lambda. Those in `nodesWithSecret` also keep their token beyond it. */
+export function createNodeTokenCaches(
+  secrets: SecretsManagerClient,
+  nodesWithSecret: readonly string[],
+): (order: Pick<CaptureOrder, 'network' | 'node'>) => TokenCache {
+  const caches = new Map<string, TokenCache>();
+
+  return ({ network, node }) => {
+    const hasSecret = nodesWithSecret.includes(node);
+    const store = hasSecret ? createTokenSecret(secrets, getTokenSecretName(network, node)) : undefined;
+    const cache = caches.get(node) ?? createTokenCache({ store, isUnattended: true });
+    caches.set(node, cache);
+    return cache;
+  };
+}
