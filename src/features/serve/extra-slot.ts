@@ -137,7 +137,8 @@ async function selectReadyNeeds(ctx: ServeContext, prepared: PreparedNode, needs
 async function listOwnChanges(ctx: ServeContext, node: SetNode, newest: Manifest): Promise<string[]> {
   if (![...mapInventories(newest).values()].some(isKnown)) return [];
   const prepared = await prepareSetNode(ctx, node);
-  return listChanges(newest, (await queryLiveInventories(ctx, newest, prepared)).inventories);
+  const { inventories } = await queryLiveInventories(ctx, newest, prepared, { findsStrangers: false });
+  return listChanges(newest, inventories);
 }
 
 /** What the readers' backups have gained since a time in milliseconds, or else since their first one. */

@@ -15,11 +15,12 @@ export interface LiveInventories {
   readonly strangers: ReadonlyMap<string, string>;
 }
 
-/** Reads the inventories of those databases that can be compared with `backup`. */
+/** Reads the inventories of those databases that can be compared with `backup`. `strangers` costs a second login each. */
 export async function queryLiveInventories(
   ctx: ReaderContext,
   backup: Pick<Manifest, 'facts'>,
   prepared: PreparedNode,
+  { findsStrangers = true } = {},
 ): Promise<LiveInventories> {
   const comparable = [...openLiveDatabases(ctx, prepared)].filter(([component]) =>
     isKnown(getBackupInventory(backup.facts, component)),
@@ -27,7 +28,8 @@ export async function queryLiveInventories(
   const strangers = new Map<string, string>();
   const answers = await mapConcurrent(comparable, async ([component, database]) => {
     const query = async () => {
-      const other = await queryOtherIdentity(database.readPositions, backup.facts[`${component}.identity`]);
+      const identity = findsStrangers ? backup.facts[`${component}.identity`] : undefined;
+      const other = await queryOtherIdentity(database.readPositions, identity);
       if (other !== undefined) strangers.set(component, other);
       return database.readInventory();
     };
