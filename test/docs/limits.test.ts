@@ -5,9 +5,10 @@ import * as limits from '../../src/core/parsing/input-limits.ts';
 import { MAX_WINDOW_BYTES } from '../../src/io/compression/zstd-frames.ts';
 import { MAX_BLOCK_BYTES } from '../../src/protocols/ethereum/blocks/splitter.ts';
 import { MAX_ERA_BLOCKS } from '../../src/protocols/ethereum/files/accumulator.ts';
+import { MAX_BLOCK_RESPONSE_BYTES } from '../../src/protocols/ethereum/nodes/chain-http.ts';
 import { RPC_BODY_BYTES } from '../../src/protocols/ethereum/nodes/chain-node.ts';
 
-const CONSTANTS = { ...limits, MAX_WINDOW_BYTES, MAX_BLOCK_BYTES, MAX_ERA_BLOCKS, RPC_BODY_BYTES };
+const CONSTANTS = { ...limits, MAX_WINDOW_BYTES, MAX_BLOCK_BYTES, MAX_ERA_BLOCKS, RPC_BODY_BYTES, MAX_BLOCK_RESPONSE_BYTES };
 
 /** How each constant's row begins. The type demands a row for every new limit. */
 const ROWS: Record<keyof typeof CONSTANTS, string> = {
@@ -21,6 +22,7 @@ const ROWS: Record<keyof typeof CONSTANTS, string> = {
   MAX_TEXT_FILE_BYTES: 'public keys',
   MAX_VAULT_DOCUMENT_BYTES: 'document in a vault',
   RPC_BODY_BYTES: 'answer of an Ethereum node',
+  MAX_BLOCK_RESPONSE_BYTES: 'answer with a single block',
   MAX_NODE_RESPONSE_BYTES: 'answer of MultiChain',
   MAX_HTTP_RESPONSE_BYTES: 'other answers',
   MAX_DUMP_STATEMENT_BYTES: 'dump: one statement',

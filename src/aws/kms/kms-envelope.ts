@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
+import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
 import type { ByteFilter, Encryption } from '../../core/ports.ts';
 import {
   CHUNK_BYTES,
@@ -15,7 +16,11 @@ import {
 import { splitOffHead } from '../../io/streams/chunks.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
-const MAX_HEADER_BYTES = 16_384;
+const HEADER_LIMIT: SizeLimit = {
+  name: 'a KMS envelope’s header',
+  maxBytes: 16_384,
+  remedy: 'Report this as a bug.',
+};
 
 type KmsEncryptionContext = Readonly<Record<string, string>>;
 
@@ -54,6 +59,7 @@ export function createKmsEncryption(client: KMSClient, keyArn: string): Encrypti
         cipher: 'AES-256-GCM',
         chunkBytes: CHUNK_BYTES,
       });
+      assertStorable('the encryption header', head.length, HEADER_LIMIT);
       yield head;
       yield* encryptStream(source, buildStreamKey(dataKey, head));
     } finally {
@@ -69,7 +75,7 @@ export function createKmsEncryption(client: KMSClient, keyArn: string): Encrypti
  */
 export function createEnvelopeDecryption(unwrap: UnwrapKey, expectedContext: KmsEncryptionContext = {}): ByteFilter {
   return async function* (source) {
-    const { head, rest } = await splitOffHead(source, findHeaderLength, MAX_HEADER_BYTES);
+    const { head, rest } = await splitOffHead(source, findHeaderLength, HEADER_LIMIT.maxBytes);
     let dataKey: Uint8Array | undefined;
     try {
       if (head === undefined) throw new EnvelopeDamaged('its header is incomplete');

@@ -28,7 +28,7 @@ export const MAX_NODE_RESPONSE_BYTES = 64 * MIB;
 export const MAX_DUMP_STATEMENT_BYTES = 64 * MIB;
 export const MAX_DUMP_STATEMENT_LINES = 500_000;
 
-/** A full block of the smallest signed transactions has a quarter of this. */
+/** A full block of the smallest signed transactions has less than half of this. */
 export const MAX_BLOCK_LIST_ITEMS = 500_000;
 /** Each seal costs a key recovery. BFT networks stall long before they have this many validators. */
 export const MAX_BLOCK_SEALS = 1000;

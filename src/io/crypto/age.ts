@@ -8,6 +8,7 @@ import {
   type Recipient,
 } from 'age-encryption';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
+import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
 import type { ByteFilter, Encryption } from '../../core/ports.ts';
 import { splitOffHead } from '../streams/chunks.ts';
 import { decryptStream, encryptStream, isKmsEnvelope, KMS_ENVELOPE_MAGIC, type StreamKey } from './sealed-stream.ts';
@@ -20,7 +21,11 @@ const NONCE_BYTES = 16;
 /** Size of the payload that the library writes after the header for empty input: a nonce and one tag. */
 const EMPTY_PAYLOAD_BYTES = NONCE_BYTES + 16;
 /** Enough for about forty post-quantum recipients. */
-const MAX_HEADER_BYTES = 65_536;
+const HEADER_LIMIT: SizeLimit = {
+  name: 'an age header',
+  maxBytes: 65_536,
+  remedy: 'Name fewer `encryption.recipients`: about 650 fit, or 40 post-quantum ones.',
+};
 
 /**
  * Encrypts for all recipients (`age1…`). Any one of their identities can decrypt. Throws `InvalidRecipient` at once,
@@ -71,6 +76,7 @@ export async function* encryptToRecipients(
   const nonce = randomBytes(NONCE_BYTES);
   const stream = consumeFileKey(fileKey, nonce);
   try {
+    assertStorable('the encryption header', header.length + NONCE_BYTES, HEADER_LIMIT);
     yield Buffer.concat([header, nonce]);
     yield* encryptStream(source, stream);
   } finally {
@@ -82,7 +88,7 @@ async function* decrypt(
   source: AsyncIterable<Uint8Array>,
   identities: readonly (string | Identity)[],
 ): AsyncIterable<Uint8Array> {
-  const { head, rest } = await splitOffHead(source, findPayloadOffset, MAX_HEADER_BYTES);
+  const { head, rest } = await splitOffHead(source, findPayloadOffset, HEADER_LIMIT.maxBytes);
   let stream: StreamKey | undefined;
   try {
     if (head === undefined) throw new AgeDamaged('its encryption header is incomplete');

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError, getErrorCode, getErrorMessage, LedgerholdError } from '../../core/errors.ts';
+import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
 import { Seen } from '../../core/verify/seen.ts';
 import { ignoreMissingFile } from '../../io/system/file-errors.ts';
 import { syncFolder } from '../../io/system/replace-file.ts';
@@ -17,6 +18,11 @@ export const SeenNotKept = defineError('SeenNotKept', 'external');
 
 /** Size limit of the file: enough for 100 chains with 100 manifests each. */
 const MAX_FILE_BYTES = 2 ** 20;
+const FILE_LIMIT: SizeLimit = {
+  name: 'the file of `--remember`',
+  maxBytes: MAX_FILE_BYTES,
+  remedy: 'The file has not changed. Verify fewer chains at a time, each with a file of its own.',
+};
 /** Generous, since the lock is normally held for milliseconds. */
 const LOCK_TIMEOUT_MS = 10_000;
 const POLL_MS = 20;
@@ -49,7 +55,8 @@ async function readRegularFileWithSizeLimit(path: string): Promise<Uint8Array> {
 
 /**
  * Replaces the content with the result of `change`; undefined changes nothing. Atomic, also after a crash, and locked: no
- * writer overwrites what another one has added. Rejects with `SeenUnreadable` or `SeenNotKept`.
+ * writer overwrites what another one has added. Rejects with `SeenUnreadable`, `SeenNotKept` or
+ * `StoredLimitExceeded`.
  */
 export async function updateSeenFile(
   path: string,
@@ -64,7 +71,9 @@ export async function updateSeenFile(
   try {
     const changed = change(await readSeenFile(target));
     if (changed === undefined) return;
-    await translateWriteErrors(path, file.writeFile(toCanonicalBytes(changed)));
+    const bytes = toCanonicalBytes(changed);
+    assertStorable(path, bytes.length, FILE_LIMIT);
+    await translateWriteErrors(path, file.writeFile(bytes));
     await translateWriteErrors(path, file.sync());
     await translateWriteErrors(path, rename(lock, target));
     isRenamed = true;

@@ -1,7 +1,9 @@
 import type { ValidatorState } from '../../core/chain/validator-state.ts';
 import type { LedgerholdError } from '../../core/errors.ts';
+import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
 import type { HashRule } from './blocks/hash-rules.ts';
 import type { Keccak } from './blocks/keccak.ts';
+import { MAX_BLOCK_BYTES } from './blocks/splitter.ts';
 import { type BlockFindings, createBlockVerifier, type OnHeader } from './blocks/verify-blocks.ts';
 import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
 import type { ChainProblem, FirstBlock } from './report.ts';
@@ -27,7 +29,7 @@ export interface VerifiedRange {
 
 /** A stream of blocks that are verified as they are read. */
 export interface VerifiedBlockStream {
-  /** Fails with `BlockDamaged`, `ChainBroken` or `HashRuleUnclear`, at its end at the latest. */
+  /** Fails with `BlockDamaged`, `ChainBroken`, `StoredLimitExceeded` or `HashRuleUnclear`, at its end at the latest. */
   readonly bytes: AsyncIterable<Uint8Array>;
   /** Valid only after `bytes` has been read to its end. */
   getVerifiedRange(): VerifiedRange;
@@ -53,6 +55,13 @@ export interface SealRules {
   createCheck(earlier: ValidatorState | undefined): SealCheck;
 }
 
+const BLOCK_LIMIT: SizeLimit = {
+  name: 'a block',
+  maxBytes: MAX_BLOCK_BYTES,
+  remedy:
+    'The files before this block can still be restored. Keep a copy of the node’s data directory, and lower the network’s gas limit: nodes cannot send each other such a block.',
+};
+
 /** Large enough that the per-chunk overhead is negligible. */
 const CHUNK_BYTES = 256 * 1024;
 
@@ -72,7 +81,10 @@ export function verifyBlockStream(
     let chunk = Buffer.allocUnsafe(CHUNK_BYTES);
     let filled = 0;
     let offset = 0;
+    let number = expected.start;
     for await (const block of source) {
+      assertStorable(`block ${number}`, block.length, BLOCK_LIMIT);
+      number += 1;
       verifier.block(block, 0, block.length, offset);
       const failed = verifier.getFirstProblem();
       if (failed !== undefined) throw toProblemError(failed);

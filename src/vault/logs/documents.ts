@@ -2,7 +2,9 @@ import type * as z from 'zod';
 import { serializeCanonicalJson, toCanonicalBytes } from '../../core/canonical.ts';
 import { defineError, ignoreError } from '../../core/errors.ts';
 import type { Sha256 } from '../../core/names.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../../core/parsing/input-limits.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
+import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
 import { parseKnownFields } from '../../core/parsing/unknown-fields.ts';
 import type { Signer } from '../../core/ports.ts';
 import { ObjectTooLarge, type Vault } from '../../core/vault.ts';
@@ -121,6 +123,20 @@ function assertNotOtherFormatVersion(key: string, json: unknown, schema: z.ZodTy
   throw new UnknownFormat(`${key} has the format ${format}, but this version reads ${ours}`);
 }
 
+const DOCUMENT_LIMIT: SizeLimit = {
+  name: 'a document in a vault',
+  maxBytes: MAX_VAULT_DOCUMENT_BYTES,
+  remedy:
+    'Earlier backups are not affected. If it is a config or a plan, divide the nodes among several configs. Otherwise report this as a bug.',
+};
+
+/** The canonical bytes of the document for this key. Throws `StoredLimitExceeded` if `Vault.get` would refuse them. */
+function encodeDocument(key: string, value: unknown): Uint8Array {
+  const bytes = toCanonicalBytes(value);
+  assertStorable(key, bytes.length, DOCUMENT_LIMIT);
+  return bytes;
+}
+
 /**
  * Writes a document once. If the key is taken, `won` is false. With a `signer`, the signature comes first, so a document
  * is never seen without it. Its name has the document's digest, so one that a crash left behind does no harm.
@@ -131,7 +147,7 @@ export async function putDocumentIfAbsent<T>(
   value: T,
   signer?: Signer,
 ): Promise<Document<T> & { readonly won: boolean }> {
-  const bytes = toCanonicalBytes(value);
+  const bytes = encodeDocument(key, value);
   const digest = sha256(bytes);
   if (signer !== undefined) await vault.putOnce(getSignatureKey(key, digest), await signer.sign(bytes));
   return { key, value, bytes, sha256: digest, won: await vault.putOnce(key, bytes) };

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { defineError, LedgerholdError } from '../../core/errors.ts';
 import { DAMAGE_ERRORS } from '../../core/evidence/record.ts';
+import { type SizeLimit } from '../../core/parsing/stored-limits.ts';
 import type { ByteFilter, Decryption, Encryption } from '../../core/ports.ts';
 import { ChunkList, isChunked } from '../../core/sets/chunks.ts';
 import type { Artifact, Encoding } from '../../core/sets/receipts.ts';
@@ -164,7 +165,12 @@ async function* streamDecodedChunks(
 }
 
 /** Enough for a list of 100,000 chunks. */
-const MAX_LIST_BYTES = 64 * 2 ** 20;
+export const CHUNK_LIST_LIMIT: SizeLimit = {
+  name: 'a list of chunks',
+  maxBytes: 64 * 2 ** 20,
+  remedy:
+    'Earlier backups are not affected. Move files that are not the node’s out of its folder, or back up its volume instead.',
+};
 
 /** Returns an artifact's chunks in order; none if it is stored as one object. Rejects with `ArtifactDamaged`. */
 export async function readChunkList(
@@ -172,7 +178,7 @@ export async function readChunkList(
   { key, sha256: sealed }: Pick<Artifact, 'key' | 'sha256'>,
 ): Promise<ChunkList['pieces']> {
   if (!isChunked({ key })) return [];
-  const bytes = await vault.get(key, MAX_LIST_BYTES);
+  const bytes = await vault.get(key, CHUNK_LIST_LIMIT.maxBytes);
   if (bytes === undefined) throw new ArtifactDamaged(key, 'it is missing');
   if (sha256(bytes) !== sealed) throw new ArtifactDamaged(key, 'its SHA-256 is different');
   return parseCanonicalDocument(key, bytes, ChunkList).pieces;

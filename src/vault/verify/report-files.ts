@@ -1,4 +1,5 @@
 import { toCanonicalBytes } from '../../core/canonical.ts';
+import { assertStorable, type SizeLimit } from '../../core/parsing/stored-limits.ts';
 import type { Signer } from '../../core/ports.ts';
 import { formatReportHtml } from '../../core/reports/html.ts';
 import { type Report, ReportDocument } from '../../core/reports/report.ts';
@@ -23,6 +24,12 @@ export type ReportFiles = Readonly<Record<(typeof REPORT_EXTENSIONS)[number], Ui
 /** Enough for 10,000 members and 1,000 nodes. */
 export const MAX_REPORT_BYTES = 64 * 2 ** 20;
 
+const REPORT_LIMIT: SizeLimit = {
+  name: 'a file of a report',
+  maxBytes: MAX_REPORT_BYTES,
+  remedy: 'Write reports for shorter periods.',
+};
+
 /**
  * The same key signs manifests and other documents, which are JSON, and public keys, which are PEM. With this first line
  * the signed bytes are neither, so no signature of one kind is valid for another.
@@ -42,6 +49,7 @@ export async function sealReport(
   const html = Buffer.from(formatReportHtml(report, key && { name, fingerprint: key.fingerprint }));
   const document: ReportDocument = { ...report, html: sha256(html), signer: key ?? null };
   const json = toCanonicalBytes(document);
+  assertStorable(name, Math.max(html.length, json.length), REPORT_LIMIT);
   return { name, document, files: { html, json, sig: await signer?.sign(toSignedBytes(json)) } };
 }
 

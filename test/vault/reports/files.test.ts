@@ -6,6 +6,7 @@ import type { Report } from '../../../src/core/reports/report.ts';
 import { verifySignature } from '../../../src/io/crypto/signatures.ts';
 import { isVaultKey } from '../../../src/vault/files/uncited.ts';
 import {
+  MAX_REPORT_BYTES,
   type ReportFiles,
   sealReport,
   storeReport,
@@ -118,4 +119,9 @@ test('the compliance report escapes HTML and truncates very long text', async ()
     expect(page.match(/<\/(style|title)>/g)).toHaveLength(2);
     expect(page.split('&#60;script&#62;').length).toBeGreaterThan(3);
   }
+});
+
+test('a report that could not be verified for its size is not written', async () => {
+  const padded = { ...report, padding: 'x'.repeat(MAX_REPORT_BYTES) };
+  await expect(sealReport(padded, undefined)).rejects.toThrow('the limit for a file of a report is 64 MiB');
 });

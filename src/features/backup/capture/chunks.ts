@@ -1,5 +1,6 @@
 import { toCanonicalBytes } from '../../../core/canonical.ts';
 import type { Sha256 } from '../../../core/names.ts';
+import { assertStorable } from '../../../core/parsing/stored-limits.ts';
 import { CHUNK_LIST_SUFFIX, ChunkList, type ChunkSizes } from '../../../core/sets/chunks.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import { KeyTaken, type Vault } from '../../../core/vault.ts';
@@ -13,7 +14,7 @@ import { readTombstone } from '../../../vault/logs/manifests.ts';
 import { readOrAddFinding } from '../../../vault/logs/verify-log.ts';
 import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
-import { storeArtifact } from '../../../vault/transfer/artifact.ts';
+import { CHUNK_LIST_LIMIT, storeArtifact } from '../../../vault/transfer/artifact.ts';
 import { type ArtifactFormat, type CapturePorts, getStoreOptions, type StorageOrder } from './database-capture.ts';
 
 type StoredChunk = ChunkList['pieces'][number];
@@ -110,6 +111,7 @@ export async function storeChunks(
   onStored?.({ bytesStored: stored.reduce((sum, chunk) => sum + chunk.size, 0), bytesAdded });
   const list = toCanonicalBytes(ChunkList.parse({ format: 'ledgerhold/pieces/1', recipients, pieces: stored }));
   const key = `${order.prefix}${order.component}${form.name}${CHUNK_LIST_SUFFIX}`;
+  assertStorable(key, list.length, CHUNK_LIST_LIMIT);
   if (!(await ports.vault.putOnce(key, list))) throw new KeyTaken(key);
   const written = { key, size: list.length, sha256: sha256(list) };
   return { ...written, content: form.content, encodings: [], plain: { size: read } };

@@ -1,4 +1,5 @@
 import { toInstant } from '../../../core/names.ts';
+import { assertStorable, type SizeLimit } from '../../../core/parsing/stored-limits.ts';
 import type { ByteFilter, Clock, Encryption, Signer } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { toByteStream } from '../../../io/streams/chunks.ts';
@@ -16,6 +17,12 @@ import {
 
 /** The largest write, plus headroom. */
 export const MAX_ENTRY_BYTES = 512 * 1024 * 1024;
+
+const ENTRY_LIMIT: SizeLimit = {
+  name: 'an entry of a Lightning log',
+  maxBytes: MAX_ENTRY_BYTES,
+  remedy: 'Stop the node, run `ledgerhold lightning snapshot`, and start it again.',
+};
 
 /** Payloads up to this size, such as most single writes, are compressed in one call instead of streamed. */
 const SMALL_PAYLOAD_BYTES = 64 * 1024;
@@ -90,8 +97,14 @@ export async function buildNextEncryptedEntry(
  * Resolves to true when the entry is on stable storage, and to false if its number is taken: nothing in a vault is ever
  * replaced, so that versions cannot go back.
  */
-export const putEntryIfAbsent = ({ vault }: Pick<LogLocation, 'vault'>, { header, bytes }: Entry): Promise<boolean> =>
-  vault.putOnce(getLightningKey(header.node, header.n), bytes);
+export async function putEntryIfAbsent(
+  { vault }: Pick<LogLocation, 'vault'>,
+  { header, bytes }: Entry,
+): Promise<boolean> {
+  const key = getLightningKey(header.node, header.n);
+  assertStorable(key, bytes.length, ENTRY_LIMIT);
+  return await vault.putOnce(key, bytes);
+}
 
 /** Returns the original payload that was passed to `buildNextEncryptedEntry`. Rejects as `decrypt` does. */
 export async function openPayload({ header, payload }: Entry, decrypt: ByteFilter): Promise<Buffer> {

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { defineError } from '../../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../../core/parsing/input-limits.ts';
 import { describeJsonError, tryParseJson } from '../../../core/parsing/json.ts';
+import { assertStorable, type SizeLimit } from '../../../core/parsing/stored-limits.ts';
 import { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../../core/restore/network-plan.ts';
@@ -16,8 +17,17 @@ export const PlanUnreadable = defineError('PlanUnreadable', 'usage');
 
 export type AnyPlan = RestorePlan | ChainRestorePlan;
 
-export const writePlan = (path: string, plan: AnyPlan | NetworkPlan | FailoverPlan): Promise<void> =>
-  writeNewFile(path, `${JSON.stringify(plan, undefined, 2)}\n`);
+const PLAN_LIMIT: SizeLimit = {
+  name: 'a restore plan',
+  maxBytes: MAX_JSON_FILE_BYTES,
+  remedy: 'Run `ledgerhold restore run`, which needs no plan file.',
+};
+
+export async function writePlan(path: string, plan: AnyPlan | NetworkPlan | FailoverPlan): Promise<void> {
+  const text = `${JSON.stringify(plan, undefined, 2)}\n`;
+  assertStorable(path, Buffer.byteLength(text), PLAN_LIMIT);
+  await writeNewFile(path, text);
+}
 
 const AnyPlan = z.discriminatedUnion('format', [RestorePlan, ChainRestorePlan]);
 

@@ -10,8 +10,8 @@ export interface BlockSplitter {
   end(): void;
 }
 
-/** Ethereum clients reject messages above 10 MiB, so a longer block is reported as damage and not buffered. */
-export const MAX_BLOCK_BYTES = 10 * 1024 * 1024;
+/** No message between Ethereum nodes can be longer, so a longer block in a file is damage, and is not buffered. */
+export const MAX_BLOCK_BYTES = 16 * 1024 * 1024;
 
 export function createBlockSplitter(onBlock: OnBlock): BlockSplitter {
   /** Buffers a block whose remaining bytes have not arrived yet. */

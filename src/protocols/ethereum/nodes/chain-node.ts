@@ -57,7 +57,7 @@ export interface ChainNodeSettings extends Endpoint, RetryTiming {
   readonly warn?: (text: string) => void;
 }
 
-/** Enough for the largest block (`MAX_BLOCK_BYTES`) in hexadecimal, and for a usual batch. */
+/** Enough for a usual batch. `createChainHttp` allows more for a single block. */
 export const RPC_BODY_BYTES = 24 << 20;
 
 type DetectedSource = BlockSource & { readonly version: string | undefined };

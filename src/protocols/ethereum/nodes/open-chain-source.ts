@@ -3,7 +3,6 @@ import { type FileCompression, NodeUnavailable } from '../../../core/chain/chain
 import { LedgerholdError } from '../../../core/errors.ts';
 import { normalizeServerUrl } from '../../../core/parsing/normalize-url.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { createGuardedHttp } from '../../../io/http/http.ts';
 import { HostUnreachable } from '../../../io/http/http-errors.ts';
 import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http/http-guard.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
@@ -15,7 +14,8 @@ import {
   fetchHeadsOfRespondingNodes,
   findHighestAgreedBlock,
 } from './agreement.ts';
-import { type ChainNode, openChainNode, RPC_BODY_BYTES } from './chain-node.ts';
+import { createChainHttp } from './chain-http.ts';
+import { type ChainNode, openChainNode } from './chain-node.ts';
 import type { ChainSource, NodeHead } from './chain-source.ts';
 
 export interface ChainAddresses {
@@ -39,7 +39,7 @@ export async function openChainNodes(
 ) {
   const distinct = await deduplicateValidators(validators, warn, resolve);
   const outbound = createOriginAllowlist([monitor, ...distinct].map((address) => toRpcEndpoint(address).url));
-  const http = createGuardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
+  const http = createChainHttp(outbound);
   const shared = { ...systemRetryTiming, client, http, warn };
   const openNode = (at: RpcAddress) => withUnavailableErrors(openChainNode({ ...toRpcEndpoint(at), ...shared }), at);
   return { monitor: openNode(monitor), validators: distinct.map(openNode) };

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
+import { MAX_JSON_FILE_BYTES } from '../../../../core/parsing/input-limits.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
 import { isOlderVersion } from '../../../../core/parsing/versions.ts';
 import { readTextFile } from '../../../../io/system/text-file.ts';
@@ -91,7 +92,7 @@ function listClientHazards(
 
 /** Restore tests use the vault's genesis, so none has tried a file that was edited since the last backup. */
 async function listGenesisHazards({ genesis }: ClientSettings, stored: string | undefined): Promise<string[]> {
-  const text = genesis === undefined ? '' : await readTextFile(genesis).catch(() => '');
+  const text = genesis === undefined ? '' : await readTextFile(genesis, MAX_JSON_FILE_BYTES).catch(() => '');
   if (stored === undefined || tryParseJson(text) === undefined) return [];
   if (isDeepStrictEqual(JSON.parse(toPublicGenesis(text)), tryParseJson(stored))) return [];
   return [

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { MASK } from '../../../../config/yaml/without-secrets.ts';
 import { toPublicGenesis } from '../../../../core/chain/public-genesis.ts';
+import { MAX_JSON_FILE_BYTES } from '../../../../core/parsing/input-limits.ts';
 import type { Decryption } from '../../../../core/ports.ts';
 import { cannotTell, notDone } from '../../../../core/restore/steps.ts';
 import { succeeds } from '../../../../io/async/succeeds.ts';
@@ -62,7 +63,7 @@ export const requireStoredGenesis = (file: string, isExpected: boolean): RunCond
   title: GENESIS_NEED,
   remedy: 'Take a backup.',
   read: async () =>
-    isExpected && isGenesisStorable(toPublicGenesis(await readTextFile(file)))
+    isExpected && isGenesisStorable(toPublicGenesis(await readTextFile(file, MAX_JSON_FILE_BYTES)))
       ? notDone(`only ${file} has it`)
       : cannotTell(),
 });

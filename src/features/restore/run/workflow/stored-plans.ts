@@ -6,6 +6,7 @@ import { RestorePlan } from '../../../../core/restore/plan.ts';
 import { RecoveryOptions, type RunRecord } from '../../../../core/restore/run-record.ts';
 import { RecoveryInputInvalid } from '../../../../core/restore/workflow.ts';
 import { sha256 } from '../../../../io/crypto/digest.ts';
+import { putDocumentIfAbsent } from '../../../../vault/logs/documents.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
 import { CheckablePlan } from '../../shared/plan-file.ts';
@@ -42,7 +43,7 @@ export async function storePlan(
     choice,
     plans: listPlans(loaded),
   };
-  await (await openWritableVault(ctx.config.vault, ctx)).putOnce(getKey(loaded.digest), toCanonicalBytes(stored));
+  await putDocumentIfAbsent(await openWritableVault(ctx.config.vault, ctx), getKey(loaded.digest), stored);
 }
 
 /** Rejects with `RecoveryInputInvalid` unless the vault has plans with this digest. */
