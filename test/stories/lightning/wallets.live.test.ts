@@ -1,5 +1,6 @@
 import { appendFileSync, copyFileSync, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
@@ -12,6 +13,7 @@ import { createRealNetwork } from './real-network.ts';
 const program = process.env['LEDGERHOLD_LIGHTNINGD'];
 const PAYMENT_SAT = 30_000;
 const MAX_FEE_SAT = 10_000;
+const PEER_AWAY_MS = 20_000;
 
 /** A database that outlives the node's machine. Its methods need a stopped node. */
 interface Wallet extends AsyncDisposable {
@@ -109,6 +111,32 @@ async function createPostgresWallet(): Promise<Wallet> {
     await operator.recover('new', { database: () => {}, 'start-shop': start }, '--set-aside');
     expect(await restored.hearPeer()).toEqual({ balanceSat: PUSHED_SAT + 3 * PAYMENT_SAT, hasLostState: false });
     expect(await pay(restored)).toBe(true);
+  });
+
+  test.each([1, 2, 3, 4, 5])('a recovery does not end the node while it commits without a pause (run %i)', async () => {
+    let isRecovering = true;
+    let load: Promise<number> | undefined;
+    const commitUntilRecovered = async (): Promise<number> => {
+      let commits = 0;
+      for (; isRecovering; commits += 1) await restored.createInvoice(1);
+      return commits;
+    };
+    // The run checks the databases again and again while it waits for the peer.
+    await network.peer.stop();
+    const startUnderLoad: Steps[string] = async (step) => {
+      await start(step);
+      const peer = sleep(PEER_AWAY_MS).then(() => network.peer.start());
+      load = Promise.all([commitUntilRecovered(), peer]).then(([commits]) => commits);
+      load.catch(() => {});
+    };
+
+    await operator.recover('new', { database: () => {}, 'start-shop': startUnderLoad }).finally(() => {
+      isRecovering = false;
+    });
+
+    expect(await load).toBeGreaterThan(100);
+    expect(restored.log).not.toContain('database is locked');
+    expect(await restored.hearPeer()).toEqual({ balanceSat: PUSHED_SAT + 3 * PAYMENT_SAT, hasLostState: false });
   });
 
   test('the channel is closed without the old database, and its funds arrive', async () => {
