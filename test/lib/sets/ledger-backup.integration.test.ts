@@ -11,6 +11,7 @@ import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { type StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
+import { RunRequest } from '../../../src/core/sets/run.ts';
 import type { AnyStep } from '../../../src/core/step.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -190,6 +191,36 @@ describe('the secret of a node', () => {
     expect(statements('PromoteIdentities')).toContainEqual(
       expect.objectContaining({ Action: 'secretsmanager:UpdateSecretVersionStage', Resource: arn() }),
     );
+  });
+
+  test('a node with hourly backups gets a secret for its token, which only `start-capture` may use', () => {
+    const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Hourly');
+    const network = NetworkName.parse('acme');
+    const components = ['identities', 'participant'].map((component) => ({ component, role: component }));
+    const run = {
+      network,
+      node: 'validator-1',
+      protocol: 'splice',
+      components,
+      pollSeconds: 30,
+      maxSpreadSeconds: 3600,
+    };
+    const nodes = [
+      { run: RunRequest.omit({ slot: true, reason: true }).parse(run), everySeconds: 3600, enabled: true },
+    ];
+    new LedgerBackup(stack, 'LedgerBackup', { network, captures, nodes });
+    const hourly = Template.fromStack(stack);
+
+    const secret = { DeletionPolicy: 'Delete', Properties: { Name: 'ledgerhold/acme/validator-1/token' } };
+    const [id] = Object.keys(hourly.findResources('AWS::SecretsManager::Secret', secret));
+    const rights = Object.entries(hourly.findResources('AWS::IAM::Policy')).flatMap(([policy, { Properties }]) =>
+      (Properties.PolicyDocument.Statement as Statement[])
+        .filter(({ Resource }) => JSON.stringify(Resource).includes(`"${id}"`))
+        .map(({ Action }) => [policy, Action]),
+    );
+    expect(rights).toEqual([
+      [expect.stringContaining('StartCapture'), ['secretsmanager:GetSecretValue', 'secretsmanager:PutSecretValue']],
+    ]);
   });
 
   test('a stack that backs up no node keys creates no Secrets Manager secret', () => {

@@ -52,14 +52,15 @@ test('the largest block is stored, verified, delivered, and restored from a memb
   const head = JSON.stringify({ number: '0x5', hash: hashes[5], stateRoot: `0x${'00'.repeat(32)}` });
   const env = { ...process.env, ...client.environment, TOY_HEAD: head };
   const key = ['--public-key', 'public-key.pem'];
+  const copy = 'member/ledgerhold/acme/bank-a';
 
   for (const command of [
     ['backup'],
     ['verify', '--all'],
-    ['members', 'add', 'bank-a'],
+    ['members', 'add', 'bank-a', '--deliver'],
     ['deliver'],
-    ['verify', '--all', '--vault', 'member', ...key],
-    ['restore', 'plan', '--vault', 'member', ...key, '--client', 'geth', '--out', 'plan.json'],
+    ['verify', '--all', '--vault', copy, ...key],
+    ['restore', 'plan', '--vault', copy, ...key, '--client', 'geth', '--out', 'plan.json'],
     ['restore', 'apply', 'plan.json', '--to', 'new', ...key, '--genesis', 'genesis.json', '--binary', client.binary],
   ]) {
     const { exit, stdout } = await runCli([...command, '--json'], { cwd, env });
