@@ -8,7 +8,14 @@ import { MAX_ERA_BLOCKS } from '../../src/protocols/ethereum/files/accumulator.t
 import { MAX_BLOCK_RESPONSE_BYTES } from '../../src/protocols/ethereum/nodes/chain-http.ts';
 import { RPC_BODY_BYTES } from '../../src/protocols/ethereum/nodes/chain-node.ts';
 
-const CONSTANTS = { ...limits, MAX_WINDOW_BYTES, MAX_BLOCK_BYTES, MAX_ERA_BLOCKS, RPC_BODY_BYTES, MAX_BLOCK_RESPONSE_BYTES };
+const CONSTANTS = {
+  ...limits,
+  MAX_WINDOW_BYTES,
+  MAX_BLOCK_BYTES,
+  MAX_ERA_BLOCKS,
+  RPC_BODY_BYTES,
+  MAX_BLOCK_RESPONSE_BYTES,
+};
 
 /** How each constant's row begins. The type demands a row for every new limit. */
 const ROWS: Record<keyof typeof CONSTANTS, string> = {
