@@ -25,6 +25,12 @@ export interface ByteRange {
 export interface ReadOptions {
   /** The reader retains no chunk, so the vault may overwrite each one when the next is requested. Saves CPU time. */
   readonly reuseBuffer?: boolean;
+  /** The size of the ranges in which a bucket's object is downloaded. Default: `RANGE_BYTES`. */
+  readonly rangeBytes?: number;
+  /** The most that is downloaded before the reader asks for it. Default: as much as the shared memory allows. */
+  readonly maxBytesAhead?: number;
+  /** Called at the end of a read for which the store has sent the whole object, because it refuses or ignores ranges. */
+  readonly onOneStream?: () => void;
 }
 
 /**
@@ -81,6 +87,9 @@ export interface Vault {
 
   /** Only an S3 bucket has them. */
   readonly versions?: VaultVersions;
+
+  /** A warning with its remedy, if the credentials will expire and nothing renews them. Makes no request to the store. */
+  readonly describeExpiringCredentials?: () => Promise<string | undefined>;
 
   /** Readers that compare a file with its digest, or decrypt it, report here. No store implements this. */
   readonly onFileCheck?: (check: FileCheck) => void;

@@ -4,6 +4,7 @@ import type { RenewLocks } from '../core/storage/object-lock.ts';
 import { parseExactTime } from '../core/time/parse-time.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
 import type { Secret } from '../protocols/schema/values.ts';
+import type { TestedUpload } from '../vault/transfer/test-part.ts';
 
 /** A kind of vault: its settings and its address. Loads no SDK, so that the config and the stacks can use it. */
 export interface VaultKind<Settings> {
@@ -36,6 +37,11 @@ export interface Store {
    * before is tested again. Rejects with `FolderTaken`, `VaultUnfit` or `VaultUnavailable`.
    */
   probe(retest: boolean): Promise<boolean>;
+  /**
+   * Uploads one part as large as those of a file of `fileBytes`, and aborts the upload. Needs only the permissions of a
+   * backup. Rejects with `VaultUnavailable` or `VaultUnfit`.
+   */
+  testUpload(fileBytes: number): Promise<TestedUpload>;
   /** Whether deleted backups stay as versions that never expire. False if that cannot be seen. */
   hasEndlessVersions?(): Promise<boolean>;
   /** Present if the settings ask for it. */

@@ -17,9 +17,11 @@ import { hashStream } from '../io/crypto/hash-stream.ts';
 import { readSmallObject } from '../vault/access/get-small.ts';
 import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/layout/keys.ts';
 import { withAbortSignal } from '../vault/transfer/blocks.ts';
+import { createRangeFallback } from '../vault/transfer/range-fallback.ts';
 import type { RangeRequest, RangeResponse, RangeSource } from '../vault/transfer/range-source.ts';
 import { readInRanges } from '../vault/transfer/read-ranges.ts';
 import { startStallTimer } from '../vault/transfer/stall-timer.ts';
+import { PASSED_KEY, TEST_PART_KEY } from '../vault/transfer/test-part.ts';
 import type { BucketSettings } from './address.ts';
 import type { Store } from './kind.ts';
 import { withResumedListings } from './resumed-reads.ts';
@@ -35,7 +37,9 @@ export interface ObjectClient {
   /** Creates an object with `writeId` in its metadata. Rejects if the key is taken. A body that throws leaves nothing. */
   create(key: string, body: Uint8Array | AsyncIterable<Uint8Array>, writeId: string, upload: Upload): Promise<void>;
   readWriteId(key: string): Promise<string | undefined>;
-  /** Requests bytes that exist. */
+  /** Like `Store.testUpload`. Resolves to the size of the part. The cloud drops it after a week if the abort fails. */
+  testUpload(key: string, fileBytes: number, upload: Upload): Promise<number>;
+  /** Requests bytes that exist, or the whole object without a Range header. */
   read(key: string, request: RangeRequest): Promise<RangeResponse>;
   /** In byte order. May leave out the keys before `from`. */
   list(prefix: string, from: string, pageSize: number): AsyncIterable<StoredObject>;
@@ -69,6 +73,7 @@ export function createObjectStore(
   const folder = prefix.replace(/(?<=[^/])$/, '/');
   const url = `${bucketUrl}/${folder}`;
   const server = normalizeServerUrl(endpoint ?? '');
+  const fallback = createRangeFallback();
   let client: ObjectClient | undefined;
   const getClient = async () => (client ??= await connect());
   const translate = (cause: unknown): unknown => {
@@ -179,7 +184,8 @@ export function createObjectStore(
       if (object === undefined) throw new NoSuchKey(key);
       if (object.thaw !== undefined) throw new ColdObject(url, key, object.thaw);
 
-      yield* readInRanges({ url, key, size: object.size, open: (request) => openRange(key, request) }, range, options);
+      const open: RangeSource['open'] = (request) => openRange(key, request);
+      yield* readInRanges({ url, key, size: object.size, fallback, open }, range, options);
     },
     stat,
     // Azure cannot start after a key, and would need many small pages to get there.
@@ -195,6 +201,11 @@ export function createObjectStore(
     // Both clouds drop unfinished uploads after a week.
     janitor: { remove, sweepUnfinished: async () => 0 },
     probe: (retest) => probeVault(vault, retest),
+    testUpload: async (fileBytes) => {
+      const upload = createUpload(url, AbortSignal.any([]));
+      const sending = getClient().then((sdk) => sdk.testUpload(folder + TEST_PART_KEY, fileBytes, upload));
+      return { bytes: await sending.catch(rejectTranslated) };
+    },
     // The vault's role may lack the right.
     hasEndlessVersions: () => call((sdk) => sdk.hasEndlessVersions(`${folder}sets/`)).catch(() => false),
   };
@@ -237,7 +248,6 @@ function isConflict(sdkError: unknown): boolean {
 
 const TEST_FOLDER = 'canary/vault';
 const TEST_KEY = `${TEST_FOLDER}/upload.txt`;
-const PASSED_KEY = `${TEST_FOLDER}/fit.txt`;
 
 /** Tests that the upload of backups works, that neither kind of write overwrites, and that listings have only files. */
 async function probeVault(vault: Vault, retest: boolean): Promise<boolean> {

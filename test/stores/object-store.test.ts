@@ -1,21 +1,24 @@
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { withOutageWaits } from '../../src/io/async/outages.ts';
+import { toByteStream } from '../../src/io/streams/chunks.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../../src/stores/object-store.ts';
 import type { RangeRequest } from '../../src/vault/transfer/range-source.ts';
 
 /** A bucket in which every key exists. */
+const FULL_BUCKET: ObjectClient = {
+  create: async (_key, body) => void (body instanceof Uint8Array || (await Array.fromAsync(body))),
+  readWriteId: async () => 'another write',
+  async *list(key) {
+    yield { key, size: 1, modifiedAt: new Date() };
+  },
+  read: () => Promise.reject(new Error('not used')),
+  testUpload: () => Promise.reject(new Error('not used')),
+  remove: async () => {},
+  hasEndlessVersions: async () => false,
+};
+
 const openFullBucket = (client: Partial<ObjectClient>) =>
-  createObjectStore('gs://backups', {}, 'Check the role.', async () => ({
-    create: async (_key, body) => void (body instanceof Uint8Array || (await Array.fromAsync(body))),
-    readWriteId: async () => 'another write',
-    async *list(key) {
-      yield { key, size: 1, modifiedAt: new Date() };
-    },
-    read: () => Promise.reject(new Error('not used')),
-    remove: async () => {},
-    hasEndlessVersions: async () => false,
-    ...client,
-  }));
+  createObjectStore('gs://backups', {}, 'Check the role.', async () => ({ ...FULL_BUCKET, ...client }));
 
 const refuse = (status: number) => Promise.reject(Object.assign(new Error('refused'), { status }));
 
@@ -51,6 +54,27 @@ test('a retried upload succeeds if its first try already stored the object', asy
   const { vault } = openFullBucket({ create, readWriteId: async () => stored });
   expect(await vault.putOnce('a', new Uint8Array())).toBe(true);
   expect(await vault.putOnce('a', new Uint8Array())).toBe(false);
+});
+
+test('a download outlives a token that expires between its ranges', async () => {
+  const size = 30 * 2 ** 20;
+  const tokens = { issued: 0, uses: 0 };
+  const { vault } = createObjectStore('gs://backups', {}, 'Check the role.', async () => {
+    const token = (tokens.issued += 1);
+    return {
+      ...FULL_BUCKET,
+      async *list(key) {
+        yield { key, size, modifiedAt: new Date() };
+      },
+      read: async (_key, { from, to }) =>
+        token === 1 && (tokens.uses += 1) > 3
+          ? refuse(401)
+          : { status: 206, body: toByteStream(new Uint8Array(to - from)) },
+    };
+  });
+
+  expect((await vault.get('a', Infinity))?.length).toBe(size);
+  expect(tokens.issued).toBeGreaterThan(1);
 });
 
 describe('time limits', () => {

@@ -1,6 +1,7 @@
 import type { ObjectLockMode, S3Client } from '@aws-sdk/client-s3';
 import type { ServerSideEncryption } from '../../core/storage/server-side-encryption.ts';
 import { assertValidKey, assertValidPrefix } from '../../vault/layout/keys.ts';
+import { createRangeFallback, type RangeFallback } from '../../vault/transfer/range-fallback.ts';
 import { getUploadPartSize, type PartRange } from './part-sizes.ts';
 
 /** How long an object is locked against deletion and change. */
@@ -28,6 +29,8 @@ export interface S3VaultOptions {
   readonly lockFor?: (key: string) => ObjectLock | undefined | Promise<ObjectLock | undefined>;
   /** Size in bytes of part `index` (from 0) of a large object; S3 wants 5 MiB at least and 10,000 parts at most. */
   readonly partSize?: (index: number) => number;
+  /** Whether the client's credentials may expire at any moment, and cannot be renewed. */
+  readonly mayCredentialsExpire?: () => boolean;
 }
 
 /** A vault's bucket, with the settings that all calls to it share. */
@@ -35,6 +38,7 @@ export interface S3Bucket extends S3VaultOptions {
   readonly prefix: string;
   readonly partSize: (index: number) => number;
   readonly url: string;
+  readonly rangeFallback: RangeFallback;
   /** The bucket name and expected owner, which every S3 request includes. */
   readonly at: { readonly Bucket: string; readonly ExpectedBucketOwner?: string };
 }
@@ -47,6 +51,7 @@ export function createS3BucketContext(options: S3VaultOptions): S3Bucket {
     prefix: folder,
     partSize,
     url: `s3://${bucket}/${folder}`,
+    rangeFallback: createRangeFallback(),
     at: { Bucket: bucket, ...(account === undefined ? {} : { ExpectedBucketOwner: account }) },
   };
 }

@@ -8,6 +8,7 @@ import {
 } from '@aws-sdk/client-s3';
 import { VaultUnfit } from '../../core/vault.ts';
 import { succeeds } from '../../io/async/succeeds.ts';
+import { PASSED_KEY } from '../../vault/transfer/test-part.ts';
 import { createS3BucketContext, getListPrefix, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
 import { awaitS3AndTranslateErrors, getHttpStatus, isS3OrNetworkError } from './errors.ts';
@@ -26,8 +27,6 @@ const CANARY_FOLDER = 'canary/vault/';
 /** The test keys contain the same special characters as the keys of backup runs. */
 const FIRST_TEST_KEY = `${CANARY_FOLDER}2026-11-21T08:00:00Z+1.txt`;
 const SECOND_TEST_KEY = `${CANARY_FOLDER}2026-11-21T08:00:00Z+2.txt`;
-/** Written after all tests have passed, so that later runs need only one listing to skip them. */
-const PASSED_KEY = `${CANARY_FOLDER}fit.txt`;
 
 const buildCanaryBody = (testPurpose: string): Uint8Array =>
   Buffer.from(`Written by Ledgerhold to see ${testPurpose}.\n`);

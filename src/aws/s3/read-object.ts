@@ -1,9 +1,15 @@
+import type { Readable } from 'node:stream';
 import { types } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { GetObjectCommand, HeadObjectCommand } from '@aws-sdk/client-s3';
 import { type ByteRange, NoSuchKey, type ReadOptions } from '../../core/vault.ts';
 import { createIncompleteReadError } from '../../vault/transfer/object-reader.ts';
-import { destroyOnAbort, type RangeRequest, type RangeSource } from '../../vault/transfer/range-source.ts';
+import {
+  destroyOnAbort,
+  isWholeObject,
+  type RangeRequest,
+  type RangeSource,
+} from '../../vault/transfer/range-source.ts';
 import { readInOneRequest, readInRanges } from '../../vault/transfer/read-ranges.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { createColdError, isColdRefusal } from './cold.ts';
@@ -25,11 +31,14 @@ export async function* readObject(
   const source = createRangeSource(bucket, key, { id, etag });
   if (range !== undefined) return yield* readInRanges(source, range, options);
 
-  // Only the requests after the first one name a version.
-  let etagOfRanges: string | undefined;
-  const open: RangeSource['open'] = (request) => {
-    etagOfRanges = request.version;
-    return source.open(request);
+  const seen: { responses: number; etag?: string | undefined } = { responses: 0 };
+  const open: RangeSource['open'] = async (request) => {
+    const response = await source.open(request);
+    if (typeof response === 'string') return response;
+
+    seen.responses += 1;
+    seen.etag ??= response.version;
+    return response;
   };
 
   let crc = 0;
@@ -38,7 +47,8 @@ export async function* readObject(
     yield chunk;
   }
 
-  if (etagOfRanges !== undefined) await assertStoredCrc32(bucket, key, { id, etag: etagOfRanges }, crc);
+  const isAssembled = seen.responses > 1 && seen.etag !== undefined;
+  if (isAssembled) await assertStoredCrc32(bucket, key, { id, etag: seen.etag }, crc);
 }
 
 /** Asks for no range, because some servers send their checksum only then. */
@@ -48,6 +58,8 @@ export const readDocument = (bucket: S3Bucket, key: string): AsyncIterable<Uint8
 const createRangeSource = (bucket: S3Bucket, key: string, selector: VersionSelector): RangeSource => ({
   url: bucket.url,
   key,
+  fallback: bucket.rangeFallback,
+  mayCredentialsExpire: bucket.mayCredentialsExpire,
   open: (request) => openRange(bucket, key, selector, request),
   // The SDK reports a wrong checksum as a plain error.
   isCorruption: (error) => !(types.isNativeError(error) && ('code' in error || error.name !== 'Error')),
@@ -64,24 +76,38 @@ function getVersionParams(bucket: S3Bucket, key: string, { id, etag }: VersionSe
   };
 }
 
+/** A proxy may weaken an ETag, and some servers list it without its quotes. */
+function areEtagsDifferent(...etags: readonly (string | undefined)[]): boolean {
+  const values = etags.flatMap((etag) => etag?.replaceAll(/^W\/|"/g, '') ?? []);
+  return new Set(values).size > 1;
+}
+
 async function openRange(
   bucket: S3Bucket,
   key: string,
   { id, etag }: VersionSelector,
   range: RangeRequest,
 ): ReturnType<RangeSource['open']> {
-  const { from, to, version = etag, signal } = range;
-  const isWholeObject = from === 0 && to === Infinity;
+  const { from, to, signal } = range;
+  // A request for the whole object must pass a proxy that removes If-Match, so its ETag is compared afterwards.
+  const isWhole = isWholeObject(range);
+  const version = range.version ?? (isWhole ? undefined : etag);
   const request = new GetObjectCommand({
     ...getVersionParams(bucket, key, { id, etag: version }),
-    ...(!isWholeObject && { Range: `bytes=${from}-${to === Infinity ? '' : to - 1}` }),
+    ...(!isWhole && { Range: `bytes=${from}-${to === Infinity ? '' : to - 1}` }),
   });
 
   try {
     const response = await bucket.client.send(request, { abortSignal: signal });
+    // In Node the SDK's body is a stream of buffers; its type also covers browsers.
+    const body = response.Body as Readable;
+    if (isWhole && areEtagsDifferent(etag, response.ETag)) {
+      body.destroy();
+      return 'replaced';
+    }
+
     return {
-      // In Node the SDK's body is a stream of buffers; its type also covers browsers.
-      body: destroyOnAbort(response.Body as unknown as AsyncIterable<Uint8Array>, signal),
+      body: destroyOnAbort(body, signal),
       status: getHttpStatus(response),
       contentRange: response.ContentRange,
       contentLength: response.ContentLength,
@@ -90,14 +116,12 @@ async function openRange(
   } catch (error) {
     if (hasErrorName(error, 'NoSuchKey', 'NoSuchVersion')) throw new NoSuchKey(key, { cause: error });
     if (isColdRefusal(error)) throw await createColdError(bucket, { key, id }, error);
-    if (hasErrorName(error, 'InvalidRange') || getHttpStatus(error) === 416) return 'past-end';
+    // The status 416 alone may come from a proxy that refuses all ranges.
+    if (hasErrorName(error, 'InvalidRange')) return 'past-end';
 
-    // Some servers lack If-Match, and a proxy may rewrite ETags. The reader still compares the ETags of the responses.
-    const isConditionRefused = getHttpStatus(error) === 412 || getHttpStatus(error) === 501;
-    if (isConditionRefused && range.version !== undefined)
-      return openRange(bucket, key, { id }, { ...range, version: undefined });
-
-    if (getHttpStatus(error) === 412) return 'replaced';
+    // A proxy may rewrite the ETag of a response, but not that in a listing.
+    const isListedVersion = range.version === undefined && version !== undefined;
+    if (isListedVersion && getHttpStatus(error) === 412) return 'replaced';
     throw translateS3Error(bucket, error, id === undefined ? undefined : 's3:GetObjectVersion');
   }
 }

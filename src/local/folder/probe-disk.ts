@@ -1,6 +1,8 @@
-import { randomUUID } from 'node:crypto';
-import { link, lstat, open, readlink, stat, unlink } from 'node:fs/promises';
+import { randomBytes, randomUUID } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { link, lstat, open, readlink, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { VaultUnfit } from '../../core/vault.ts';
 import { succeeds } from '../../io/async/succeeds.ts';
 import { UNFINISHED } from '../../vault/layout/keys.ts';
@@ -17,9 +19,7 @@ const MAX_NAME_LENGTH = 145;
  */
 export async function assertFileSystemSupportsVault(path: string): Promise<void> {
   await assertFolderOrMissing(resolve(path));
-  const unfinished = join(path, UNFINISHED);
-  const found = await ignoreMissing(path, lstat(unfinished));
-  const folder = found?.isDirectory() === true ? unfinished : await findNearestExistingPath(path);
+  const folder = await findProbeFolder(path);
   const getProbePath = (name: string) => join(folder, `${PROBE_PREFIX}${name}-${randomUUID()}`);
   await translateDiskErrors(folder, createAndRemoveFile(getProbePath('try')));
   const timed = getProbePath('2026-11-21T08:00:00Z');
@@ -27,6 +27,36 @@ export async function assertFileSystemSupportsVault(path: string): Promise<void>
   const long = getProbePath('long').padEnd(folder.length + 1 + MAX_NAME_LENGTH, 'x');
   if (!(await succeeds(createAndRemoveFile(long)))) throw createShortNamesError(folder);
   await assertHardLinksWork(folder, getProbePath('one'), getProbePath('other'));
+}
+
+async function findProbeFolder(path: string): Promise<string> {
+  const unfinished = join(path, UNFINISHED);
+  const found = await ignoreMissing(path, lstat(unfinished));
+  return found?.isDirectory() === true ? unfinished : findNearestExistingPath(path);
+}
+
+/** The size of a part in a bucket. A mount may have a bucket or a gateway behind it. */
+const LARGE_FILE_BYTES = 16 * 2 ** 20;
+
+/** Writes a large file, reads its second half, and removes it. Resolves to its size. Rejects like a vault's write. */
+export async function testLargeFile(path: string): Promise<number> {
+  const folder = await findProbeFolder(path);
+  const probePath = join(folder, `${PROBE_PREFIX}large-${randomUUID()}`);
+  const written = randomBytes(LARGE_FILE_BYTES);
+  const start = LARGE_FILE_BYTES / 2;
+
+  try {
+    await translateDiskErrors(folder, writeFile(probePath, written, { flag: 'wx', mode: 0o600, flush: true }));
+    const read = await translateDiskErrors(folder, buffer(createReadStream(probePath, { start })));
+    if (read.equals(written.subarray(start))) return LARGE_FILE_BYTES;
+
+    throw new VaultUnfit(
+      `the file system at ${folder} returns other bytes than were written`,
+      `Name ${OTHER_FILE_SYSTEM}.`,
+    );
+  } finally {
+    await ignoreOrTranslateDiskErrors(folder, ['ENOENT'], unlink(probePath));
+  }
 }
 
 /** Rejects if a part of the path exists and is not a folder. */

@@ -1,8 +1,10 @@
+import { randomBytes } from 'node:crypto';
 import type * as Identity from '@azure/identity';
 import type * as Sdk from '@azure/storage-blob';
 import type { Thaw } from '../../core/storage/thaw.ts';
 import { quoteShellArg } from '../../core/text/shell-quote.ts';
 import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
+import { findTestPartSize } from '../../vault/transfer/test-part.ts';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
@@ -89,8 +91,19 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
       await send((blob, abortSignal) => blob.commitBlockList(ids, { ...options, abortSignal }));
     },
     readWriteId: async (key) => (await container.getBlobClient(key).getProperties()).metadata?.['writeid'],
+    async testUpload(key, fileBytes, { send }) {
+      const blob = container.getBlockBlobClient(key);
+      const block = randomBytes(findTestPartSize(getBlockSize, fileBytes));
+      // Each test uses the same id, so blocks that cannot be deleted replace each other.
+      await send((abortSignal) => blob.stageBlock(btoa('test'), block, block.length, { abortSignal }));
+
+      // Deleting a blob that was never committed discards its blocks.
+      await send((abortSignal) => blob.deleteIfExists({ abortSignal })).catch(() => {});
+      return block.length;
+    },
     async read(key, { from, to, version, signal }) {
-      const response = await container.getBlobClient(key).download(from, to - from, {
+      const count = to === Infinity ? undefined : to - from;
+      const response = await container.getBlobClient(key).download(from, count, {
         abortSignal: signal,
         conditions: version === undefined ? {} : { ifMatch: version },
         // The SDK would resume a body without checking which range it gets.

@@ -1,7 +1,7 @@
 import { createFolderJanitor, createFolderVault } from '../../local/folder/folder-vault.ts';
 import { assertOnlyVaultFiles, FolderTaken } from '../../local/folder/foreign-files.ts';
 import { assertRecordedDiskStillMounted, recordMountPoint } from '../../local/folder/mounted.ts';
-import { assertFileSystemSupportsVault } from '../../local/folder/probe-disk.ts';
+import { assertFileSystemSupportsVault, testLargeFile } from '../../local/folder/probe-disk.ts';
 import { findStateFolders } from '../../local/state/state-folder.ts';
 import { FORMAT_KEY } from '../../vault/layout/layout.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
@@ -24,6 +24,7 @@ export const openStore: StoreOpener<string> = (folder, { path: toAbsolutePath, c
     vault: withResumedReads(createFolderVault(path, seenNames, convertFileTime)),
     janitor: createFolderJanitor(path, convertFileTime),
     probe: () => probeFolder(folder, toAbsolutePath),
+    testUpload: async () => ({ bytes: await testLargeFile(path) }),
   };
 };
 

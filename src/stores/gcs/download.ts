@@ -1,6 +1,11 @@
 import type { Readable } from 'node:stream';
 import type * as Sdk from '@google-cloud/storage';
-import { destroyOnAbort, type RangeRequest, type RangeResponse } from '../../vault/transfer/range-source.ts';
+import {
+  destroyOnAbort,
+  isWholeObject,
+  type RangeRequest,
+  type RangeResponse,
+} from '../../vault/transfer/range-source.ts';
 
 /** Five pauses for a busy server take 13 s in all. */
 const RETRIES = 5;
@@ -14,10 +19,11 @@ export async function downloadRange(
   key: string,
   { from, to, version, signal }: RangeRequest,
 ): Promise<RangeResponse> {
+  const range = isWholeObject({ from, to }) ? {} : { Range: `bytes=${from}-${to - 1}` };
   const { data, status, headers } = await storage.storageTransport.authClient.request<Readable>({
     url: new URL(`/storage/v1/b/${name}/o/${encodeURIComponent(key)}`, storage.apiEndpoint),
     params: { alt: 'media', ...(version !== undefined && { generation: version }) },
-    headers: { Range: `bytes=${from}-${to - 1}`, 'Cache-Control': 'no-store' },
+    headers: { ...range, 'Cache-Control': 'no-store' },
     responseType: 'stream',
     retryConfig: { retry: RETRIES },
     signal,

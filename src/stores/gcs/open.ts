@@ -4,7 +4,7 @@ import type { StoreOpener, StoreSources } from '../kind.ts';
 import { createObjectStore, importSdk, type ObjectClient } from '../object-store.ts';
 import { downloadRange } from './download.ts';
 import type { GcsSettings } from './kind.ts';
-import { uploadChunks } from './upload.ts';
+import { testChunkUpload, uploadChunks } from './upload.ts';
 
 const REMEDY =
   'Check the network, the name of the bucket, and that the credentials have the role Storage Object User on it.';
@@ -35,6 +35,11 @@ async function connect(
         return upload.send(() => file.save(Buffer.from(body), { ...options, resumable: false }));
       const [url] = await upload.send(() => file.createResumableUpload(options));
       await uploadChunks(bucket.storage, url, body, upload);
+    },
+    async testUpload(key, _fileBytes, upload) {
+      const options = { preconditionOpts: { ifGenerationMatch: 0 } };
+      const [url] = await upload.send(() => bucket.file(key).createResumableUpload(options));
+      return testChunkUpload(bucket.storage, url, upload);
     },
     readWriteId: async (key) => (await bucket.file(key).getMetadata())[0].metadata?.['writeId']?.toString(),
     read: (key, request) => downloadRange(bucket, key, request),

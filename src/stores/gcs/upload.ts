@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import type * as Sdk from '@google-cloud/storage';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import type { Upload } from '../object-store.ts';
@@ -60,4 +61,20 @@ export async function uploadChunks(
 
   await uploadParts(body, { partSize: () => CHUNK_BYTES, sendPart, signal, partsAtOnce: 2 });
   await putWhole(last, true);
+}
+
+/** Sends one full chunk to the session of a resumable upload, and cancels the session. Resolves to the chunk's size. */
+export async function testChunkUpload(storage: Sdk.Storage, url: string, { send }: Upload): Promise<number> {
+  const { authClient } = storage.storageTransport;
+  const headers = { 'Content-Range': `bytes 0-${CHUNK_BYTES - 1}/*`, 'Content-Type': 'application/octet-stream' };
+  const validateStatus = (status: number): boolean => status === RESUME_INCOMPLETE;
+  const request = { url, method: 'PUT', headers, body: randomBytes(CHUNK_BYTES), validateStatus } as const;
+
+  try {
+    await send((signal) => authClient.request({ ...request, signal }).catch(hideSession));
+    return CHUNK_BYTES;
+  } finally {
+    // Google confirms the cancellation with the status 499.
+    await send((signal) => authClient.request({ url, method: 'DELETE', signal })).catch(() => {});
+  }
 }

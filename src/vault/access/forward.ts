@@ -12,5 +12,6 @@ export const forwardVault = (vault: Vault): Vault => ({
   list: (...args) => vault.list(...args),
   ...(vault.guessFolders && { guessFolders: vault.guessFolders }),
   ...(vault.versions && { versions: vault.versions }),
+  ...(vault.describeExpiringCredentials && { describeExpiringCredentials: vault.describeExpiringCredentials }),
   ...(vault.onFileCheck && { onFileCheck: vault.onFileCheck }),
 });

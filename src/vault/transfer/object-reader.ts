@@ -1,7 +1,15 @@
 import { getErrorMessage } from '../../core/errors.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { awaitEachAnswer, trackOutage } from '../../io/async/outages.ts';
-import { type BodyPosition, locateBody, type RangeSource, type Span } from './range-source.ts';
+import { mayBeRefusedForm, REQUEST_FORMS, type RequestForm } from './range-fallback.ts';
+import {
+  type BodyPosition,
+  isWholeObject,
+  locateBody,
+  type RangeSource,
+  type Span,
+  WHOLE_OBJECT,
+} from './range-source.ts';
 import { startStallTimer } from './stall-timer.ts';
 
 /** A connection that sends no byte for this long counts as broken. */
@@ -15,11 +23,11 @@ export interface ObjectReader {
   getSize(): number;
   /** Whether the store has answered a request with the whole object. */
   ignoresRanges(): boolean;
-  /** Makes one request. May end before the span does, and yields nothing if the store ignores the range. */
+  /** Does not resume. May end before the span does, and yields nothing if the store ignores the range. */
   readOnce(span: Span, signal: AbortSignal): AsyncIterable<Uint8Array>;
   /**
-   * Yields all existing bytes of a span, and resumes where a connection broke. If the store sends the whole object,
-   * continues up to `limit`, because each further request would download the object's start again.
+   * Yields all existing bytes of a span, and resumes where a connection broke. If the store refuses or ignores the
+   * range, continues up to `limit`, because each further request would download the object's start again.
    */
   readFully(span: Span, limit: number): AsyncIterable<Uint8Array>;
 }
@@ -30,6 +38,7 @@ interface ObjectState {
   size: number;
   version: string | undefined;
   ignoresRanges: boolean;
+  form: RequestForm;
 }
 
 interface OpenBody extends BodyPosition {
@@ -38,13 +47,20 @@ interface OpenBody extends BodyPosition {
 }
 
 export function createObjectReader(source: RangeSource): ObjectReader {
-  const object: ObjectState = { source, size: source.size ?? Infinity, version: undefined, ignoresRanges: false };
+  const object: ObjectState = {
+    source,
+    size: source.size ?? Infinity,
+    version: undefined,
+    ignoresRanges: false,
+    form: source.fallback?.getForm() ?? 'range of a version',
+  };
 
   return {
     getSize: () => object.size,
     ignoresRanges: () => object.ignoresRanges,
     async *readOnce(span, signal) {
-      const opened = await openBody(object, span, signal);
+      const forms = listDistinctForms(object, span).filter((form) => form !== 'whole object');
+      const opened = await openBodyInAnyForm(object, span, forms, signal);
       if (opened === undefined) return;
 
       if (opened.isWholeObject) opened.abort();
@@ -63,7 +79,7 @@ async function* readFully(object: ObjectState, span: Span, limit: number): Async
   for (let stalledAttempts = 0; from < Math.min(to, object.size); stalledAttempts += 1) {
     if (stalledAttempts >= MAX_STALLED_ATTEMPTS) await outage.waitOrThrow(createIncompleteReadError(source, cause));
 
-    const opened = await openBody(object, { from, to });
+    const opened = await openBodyInAnyForm(object, { from, to }, listDistinctForms(object, { from, to }));
     if (opened === undefined) return;
     if (opened.isWholeObject) to = limit;
 
@@ -82,14 +98,57 @@ async function* readFully(object: ObjectState, span: Span, limit: number): Async
   }
 }
 
+/** Like `openBody`, with ever simpler requests. If the store refuses them all, rejects with the first refusal. */
+async function openBodyInAnyForm(
+  object: ObjectState,
+  span: Span,
+  forms: readonly RequestForm[],
+  stop?: AbortSignal,
+): Promise<OpenBody | undefined> {
+  let refusal: unknown;
+
+  for (const form of forms) {
+    try {
+      const opened = await openBody(object, span, form, stop);
+      if (refusal !== undefined) keepForm(object, form);
+      return opened;
+    } catch (error) {
+      if (!(error instanceof WrongRange || mayBeRefusedForm(error))) throw error;
+      refusal ??= error;
+    }
+  }
+  if (refusal !== undefined) throw refusal;
+  return undefined;
+}
+
+function keepForm(object: ObjectState, form: RequestForm): void {
+  // A range that was read ahead may arrive after the fallback to the whole object.
+  if (object.form === 'whole object') return;
+
+  object.form = form;
+  object.source.fallback?.remember(form);
+}
+
+function listDistinctForms({ form, version }: ObjectState, span: Span): readonly RequestForm[] {
+  if (version !== undefined) return REQUEST_FORMS.slice(REQUEST_FORMS.indexOf(form));
+  return form === 'whole object' || isWholeObject(span) ? [form] : [form, 'whole object'];
+}
+
 /** Resolves to undefined if the object ends before the span starts. */
-async function openBody(object: ObjectState, span: Span, stop?: AbortSignal): Promise<OpenBody | undefined> {
+async function openBody(
+  object: ObjectState,
+  span: Span,
+  form: RequestForm,
+  stop?: AbortSignal,
+): Promise<OpenBody | undefined> {
   const { source, size, version } = object;
   const request = new AbortController();
   const abort = (): void => request.abort();
   stop?.addEventListener('abort', abort, { once: true });
 
-  const response = await source.open({ ...span, version, signal: request.signal });
+  const asked = form === 'whole object' ? WHOLE_OBJECT : span;
+  const condition = form === 'range of a version' ? version : undefined;
+  const response = await source.open({ ...asked, version: condition, signal: request.signal });
   if (response === 'past-end' && size === Infinity) {
     object.size = span.from;
     return undefined;
@@ -97,13 +156,14 @@ async function openBody(object: ObjectState, span: Span, stop?: AbortSignal): Pr
   if (typeof response === 'string') throw createReplacedError(source);
 
   // A store may ignore the condition on the version, too.
-  const position = locateBody(response, span);
+  const position = locateBody(response, asked);
   const hasOtherVersion = version !== undefined && (response.version ?? version) !== version;
   const hasOtherSize = size !== Infinity && (position.objectSize ?? size) !== size;
   const isReplaced = hasOtherVersion || hasOtherSize;
-  if (isReplaced || position.start > span.from) {
+  const isWrongRange = position.start > asked.from || position.end <= span.from;
+  if (isReplaced || isWrongRange) {
     abort();
-    throw isReplaced ? createReplacedError(source) : createWrongRangeError(source, span.from, position.start);
+    throw isReplaced ? createReplacedError(source) : new WrongRange(source, span.from, position.start);
   }
 
   object.version ??= response.version;
@@ -148,8 +208,11 @@ const createReplacedError = ({ url, key }: ObjectName): VaultUnavailable =>
     'Find out who else writes to this bucket, and check the backups with `ledgerhold verify --all`; then run again.',
   );
 
-const createWrongRangeError = ({ url, key }: ObjectName, asked: number, sent: number): VaultUnavailable =>
-  new VaultUnavailable(
-    `${url}${key} was requested from byte ${asked}, but the server sent it from byte ${sent}`,
-    'Check how the server, and any proxy in front of it, handle the Range header; then run again.',
-  );
+class WrongRange extends VaultUnavailable {
+  constructor({ url, key }: ObjectName, asked: number, sent: number) {
+    super(
+      `${url}${key} was requested from byte ${asked}, but the server sent it from byte ${sent}`,
+      'Check how the server, and any proxy in front of it, handle the Range header; then run again.',
+    );
+  }
+}

@@ -28,10 +28,16 @@ interface BufferedRange extends Span {
   onChange?: () => void;
 }
 
-export function createReadAhead(reader: ObjectReader, rangeBytes: number, memory: TransferMemory): ReadAhead {
+export function createReadAhead(
+  reader: ObjectReader,
+  rangeBytes: number,
+  memory: TransferMemory,
+  maxBytes: number,
+): ReadAhead {
+  const maxRanges = Math.min(MAX_RANGES_AHEAD, Math.floor(maxBytes / rangeBytes));
   const ranges: BufferedRange[] = [];
   let account: BufferAccount | undefined;
-  let window = MAX_RANGES_AHEAD;
+  let window = maxRanges;
 
   function extend(span: Span): void {
     for (let from = ranges.at(-1)?.to ?? span.from; from < span.to && ranges.length + 1 <= window; from += rangeBytes) {
@@ -56,7 +62,7 @@ export function createReadAhead(reader: ObjectReader, rangeBytes: number, memory
 
     const isComplete = range.received === range.to - range.from;
     if (isComplete) {
-      window = Math.min(MAX_RANGES_AHEAD, window + 1 / window);
+      window = Math.min(maxRanges, window + 1 / window);
       return;
     }
 

@@ -3,11 +3,10 @@ import type { ByteRange, ReadOptions } from '../../core/vault.ts';
 import { clampToHalfOpenRange } from '../access/get-small.ts';
 import { TRANSFER_MEMORY, type TransferMemory } from './memory.ts';
 import { createObjectReader } from './object-reader.ts';
-import type { RangeSource } from './range-source.ts';
+import { type RangeSource, WHOLE_OBJECT } from './range-source.ts';
 import { createReadAhead } from './read-ahead.ts';
 
 export interface RangedReadOptions extends ReadOptions {
-  readonly rangeBytes?: number;
   readonly memory?: TransferMemory;
 }
 
@@ -18,16 +17,18 @@ export interface RangedReadOptions extends ReadOptions {
 export async function* readInRanges(
   source: RangeSource,
   range?: ByteRange,
-  { reuseBuffer = false, rangeBytes = RANGE_BYTES, memory = TRANSFER_MEMORY }: RangedReadOptions = {},
+  options: RangedReadOptions = {},
 ): AsyncGenerator<Uint8Array> {
+  const { reuseBuffer = false, rangeBytes = RANGE_BYTES, maxBytesAhead = Infinity, memory = TRANSFER_MEMORY } = options;
   const wanted = clampToHalfOpenRange(Infinity, range);
   const reader = createObjectReader(source);
-  const ahead = createReadAhead(reader, rangeBytes, memory);
+  const ahead = createReadAhead(reader, rangeBytes, memory, maxBytesAhead);
   const getEnd = (): number => Math.min(wanted.to, reader.getSize());
+  const isLastRequest = (): boolean => source.mayCredentialsExpire?.() === true;
   let at = wanted.from;
 
   async function* readBuffered(): AsyncGenerator<Uint8Array> {
-    if (!reader.ignoresRanges()) ahead.extend({ from: at, to: getEnd() });
+    if (!reader.ignoresRanges() && !isLastRequest()) ahead.extend({ from: at, to: getEnd() });
 
     for await (const chunk of ahead.readNext()) {
       at += chunk.length;
@@ -37,7 +38,8 @@ export async function* readInRanges(
 
   async function* readDirectly(): AsyncGenerator<Uint8Array> {
     // An object of up to two ranges takes one request.
-    const to = ahead.getNextStart() ?? Math.min(at + 2 * rangeBytes, getEnd());
+    const maxBytes = isLastRequest() ? Infinity : 2 * rangeBytes;
+    const to = ahead.getNextStart() ?? Math.min(at + maxBytes, getEnd());
 
     for await (const chunk of reader.readFully({ from: at, to }, wanted.to)) {
       at += chunk.length;
@@ -47,12 +49,13 @@ export async function* readInRanges(
       const isPastHeader = at - wanted.from >= rangeBytes / 8;
       const isSizeKnown = reader.getSize() !== Infinity;
       if (reader.ignoresRanges()) ahead.close();
-      else if (isPastHeader && isSizeKnown) ahead.extend({ from: to, to: getEnd() });
+      else if (isPastHeader && isSizeKnown && !isLastRequest()) ahead.extend({ from: to, to: getEnd() });
     }
   }
 
   try {
     while (at < getEnd()) yield* ahead.getNextStart() === at ? readBuffered() : readDirectly();
+    if (reader.ignoresRanges()) options.onOneStream?.();
   } finally {
     ahead.close();
   }
@@ -60,4 +63,4 @@ export async function* readInRanges(
 
 /** Reads a whole object on one connection, and asks for a range only to resume. */
 export const readInOneRequest = (source: RangeSource): AsyncIterable<Uint8Array> =>
-  createObjectReader(source).readFully({ from: 0, to: Infinity }, Infinity);
+  createObjectReader(source).readFully(WHOLE_OBJECT, Infinity);

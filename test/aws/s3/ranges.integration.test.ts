@@ -4,9 +4,11 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createS3Client } from '../../../src/aws/s3/client.ts';
 import { encodeCrc32AsBase64 } from '../../../src/aws/s3/multipart.ts';
 import { createS3Vault } from '../../../src/aws/s3/vault.ts';
-import type { Vault } from '../../../src/core/vault.ts';
+import { createS3Versions } from '../../../src/aws/s3/versions.ts';
+import type { Vault, VaultVersions } from '../../../src/core/vault.ts';
 import { readAllBytes } from '../../../src/io/streams/chunks.ts';
 import { type FaultyS3, startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+import { buildS3Error } from '../../fakes/aws/s3-memory.ts';
 
 const MIB = 2 ** 20;
 const body = randomBytes(6 * MIB + 1000);
@@ -14,12 +16,14 @@ const storedCrc32 = encodeCrc32AsBase64(crc32(body));
 
 let fake: FaultyS3;
 let vault: Vault;
+let versions: VaultVersions;
 
 beforeEach(async () => {
   fake = await startFaultyS3();
   const credentials = { accessKeyId: 'a', secretAccessKey: 'b' };
   const client = createS3Client({ region: 'us-east-1', endpoint: fake.endpoint, credentials });
   vault = createS3Vault({ client, bucket: 'vault' });
+  versions = createS3Versions({ client, bucket: 'vault' });
   fake.memory.objects.set('dump', { body, crc32: storedCrc32, metadata: {}, modified: new Date() });
 });
 
@@ -62,6 +66,50 @@ test('a server that ignores Range gives the right bytes, also after a broken con
   expect(await readsRightBytes()).toBe(true);
   expect(await readAllBytes(vault.read('dump', { start: MIB, end: MIB + 9 }))).toEqual(body.subarray(MIB, MIB + 10));
   expect(listDownloads()).toHaveLength(3);
+});
+
+function refuseHeaders(status: number, code: string, ...names: string[]): void {
+  const { answer } = fake.memory;
+  fake.memory.answer = (request) =>
+    names.some((name) => name in request.headers) ? buildS3Error(status, code) : answer(request);
+}
+
+test.each([
+  [403, 'SignatureDoesNotMatch'],
+  [400, 'AccessDenied'],
+  [416, 'Unknown'],
+  [501, 'NotImplemented'],
+])('a server that answers ranges with %i is read in one request, and is not asked again', async (status, code) => {
+  refuseHeaders(status, code, 'range');
+
+  expect(await readsRightBytes()).toBe(true);
+  expect(await readAllBytes(vault.read('dump', { start: MIB, end: MIB + 9 }))).toEqual(body.subarray(MIB, MIB + 10));
+  expect(listDownloads().map(({ headers }) => 'range' in headers)).toEqual([true, false, false]);
+});
+
+test('a listed version is read behind a proxy that removes If-Match, unless it was replaced', async () => {
+  await readsRightBytes();
+  const etag = listDownloads().at(-1)?.headers['if-match'];
+  const listed = {
+    key: 'dump',
+    size: body.length,
+    modifiedAt: new Date(),
+    id: 'null',
+    isCurrent: true,
+    isDeleteMarker: false,
+  };
+  refuseHeaders(403, 'SignatureDoesNotMatch', 'range', 'if-match');
+
+  expect(body.equals(await readAllBytes(versions.read({ ...listed, etag })))).toBe(true);
+  await expect(readAllBytes(versions.read({ ...listed, etag: '"older"' }))).rejects.toThrow('was replaced');
+});
+
+test('a file that is denied in every form is reported, and later files are still read in ranges', async () => {
+  fake.plan('GetObject', { status: 403, code: 'AccessDenied' }, 2);
+
+  await expect(readsRightBytes()).rejects.toThrow('AccessDenied');
+  expect(await readsRightBytes()).toBe(true);
+  expect(listDownloads().map(({ headers }) => 'range' in headers)).toEqual([true, false, true, true]);
 });
 
 test('a range that was corrupted in transit is a transfer error, not damage in the vault', async () => {

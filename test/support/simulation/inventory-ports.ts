@@ -35,7 +35,7 @@ export function installInventoryPorts(sim: InventorySimulation): () => void {
   const undo = [
     replaceFunction(openStore, () => async ({ folder, s3 }) => {
       const vault = openSimulatedVault(sim, (folder ?? s3?.bucket)?.endsWith('second') ? sim.second : sim.vault);
-      return { vault, janitor: vault, probe: async () => true };
+      return { vault, janitor: vault, probe: async () => true, testUpload: async () => ({ bytes: 0 }) };
     }),
     replaceFunction(openVaultToFill, () => openVault),
     replaceFunction(

@@ -2,11 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { getUploadPartSize } from '../../../src/aws/s3/part-sizes.ts';
 import type { ByteRange } from '../../../src/core/vault.ts';
 import { readAllBytes, toByteStream } from '../../../src/io/streams/chunks.ts';
 import { createTransferMemory, type TransferMemory } from '../../../src/vault/transfer/memory.ts';
+import { createRangeFallback } from '../../../src/vault/transfer/range-fallback.ts';
 import type { RangeRequest, RangeSource } from '../../../src/vault/transfer/range-source.ts';
 import { readInRanges } from '../../../src/vault/transfer/read-ranges.ts';
+import { findTestPartSize } from '../../../src/vault/transfer/test-part.ts';
 import { uploadParts } from '../../../src/vault/transfer/upload-parts.ts';
 
 const RANGE = 100;
@@ -52,7 +55,7 @@ function serveObject(size: number, getFault: (index: number, open: number) => Fa
 
   const read = (range?: ByteRange, memory = createTransferMemory(() => Infinity), reuseBuffer = false) =>
     readInRanges({ url: 's3://backups/', key: 'dump', open }, range, { rangeBytes: RANGE, memory, reuseBuffer });
-  return { bytes, seen, read };
+  return { bytes, seen, read, source: { url: 's3://backups/', key: 'dump', open } };
 }
 
 describe('a download', () => {
@@ -99,6 +102,44 @@ describe('a download', () => {
     expect(seen.requests).toHaveLength(1);
   });
 
+  test('a cache that answers each range with the first one is read on one connection', async () => {
+    const { bytes, source } = serveObject(10 * RANGE);
+    const open: RangeSource['open'] = (request) =>
+      source.open(request.to === Infinity ? request : { ...request, from: 0, to: 2 * RANGE });
+
+    expect(await readAllBytes(readInRanges({ ...source, open }, undefined, { rangeBytes: RANGE }))).toEqual(bytes);
+  });
+
+  test('a store is asked for ranges again ten minutes after it has refused one', () => {
+    let now = 0;
+    const fallback = createRangeFallback(() => now);
+
+    fallback.remember('whole object');
+    expect(fallback.getForm()).toBe('whole object');
+    now += 10 * 60_000;
+    expect(fallback.getForm()).toBe('range of a version');
+  });
+
+  test('when the credentials are about to expire, one request asks for all the rest', async () => {
+    const { bytes, seen, source } = serveObject(100 * RANGE);
+    const mayCredentialsExpire = (): boolean => seen.requests.length > 20;
+    const stream = readInRanges({ ...source, mayCredentialsExpire }, undefined, { rangeBytes: RANGE });
+
+    expect(await readAllBytes(stream)).toEqual(bytes);
+    expect(seen.sent).toBe(bytes.length);
+    expect(seen.requests.slice(21)).toMatchObject([{ to: bytes.length }]);
+  });
+
+  test.each([
+    [RANGE - 1, 1],
+    [3 * RANGE, 4],
+  ])('with at most %i bytes ahead, %i requests run at once', async (maxBytesAhead, mostOpen) => {
+    const { bytes, seen, source } = serveObject(20 * RANGE);
+
+    expect(await readAllBytes(readInRanges(source, undefined, { rangeBytes: RANGE, maxBytesAhead }))).toEqual(bytes);
+    expect(seen.mostOpen).toBe(mostOpen);
+  });
+
   test.each([1, 3])('a store that allows %i requests at once delivers the object', async (allowed) => {
     const { bytes, seen, read } = serveObject(60 * RANGE, (_, open) => (open >= allowed ? 'throttled' : undefined));
 
@@ -133,6 +174,16 @@ describe('a download', () => {
     expect(seen.requests.map(({ signal }) => signal.aborted)).toEqual(Array(requests).fill(true));
     expect(memory.openAccount('upload').hasRoomFor(LIMIT)).toBe(true);
   });
+});
+
+test.each([
+  [0, 16],
+  [16e9, 16],
+  [20e9, 32],
+  [200e9, 192],
+  [5e12, 192],
+])('for a file of %d bytes, `doctor` tests a part of %i MiB', (fileBytes, mebibytes) => {
+  expect(findTestPartSize(getUploadPartSize, fileBytes)).toBe(mebibytes * 2 ** 20);
 });
 
 describe('the shared memory', () => {
