@@ -200,7 +200,8 @@ export const ALARMS = {
   },
   READ_BACK_OVERDUE: {
     level: 'notify',
-    means: 'a kept backup has not been read back for 35 days, or retention has waited a week for a read',
+    means:
+      'a backup cannot be read, a kept one has not been read back for 35 days, or retention has waited a week for a read',
     serve: true,
     aws: { ...eventCountRule, metric: createGaugeMetric('ReadBackWaits'), each: 'network', periodSeconds: 3600 },
   },

@@ -57,6 +57,9 @@ export type TaskFailure = z.infer<typeof TaskFailure>;
 /** Names the failure of a retention that has finished, but missed snapshots. */
 export const SNAPSHOT_MISSING = 'SnapshotMissing';
 
+/** Names the failure of a read-back that cannot read a backup which was never read. */
+export const BACKUP_UNREADABLE = 'BackupUnreadable';
+
 /** All that is known about a node's backups from reading, decrypting and restoring them. */
 export const Evidence = z.strictObject({
   /** Ascending, without overlap. */

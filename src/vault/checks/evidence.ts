@@ -3,7 +3,13 @@ import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { findLastGoodRestore } from '../../core/evidence/queries.ts';
-import { type Damage, type Evidence, SNAPSHOT_MISSING, type TaskFailure } from '../../core/evidence/record.ts';
+import {
+  BACKUP_UNREADABLE,
+  type Damage,
+  type Evidence,
+  SNAPSHOT_MISSING,
+  type TaskFailure,
+} from '../../core/evidence/record.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import { formatSetId } from '../../core/names.ts';
 import { isLossAccepted } from '../../core/sets/accepted-loss.ts';
@@ -185,6 +191,8 @@ export const tasksCheck: VaultCheck = {
     (await inspector.readEvidence(node)).failures
       // Tests that could not run may have been turned off since.
       .filter(({ task }) => task !== 'restore-test' || node.testsSetting === undefined)
+      // The check `read-back` reports it.
+      .filter(({ name }) => name !== BACKUP_UNREADABLE)
       .map(({ task, name, message, remedy = 'See the log of `serve`.' }) =>
         name === SNAPSHOT_MISSING
           ? {

@@ -1,8 +1,9 @@
 import { advise, DEPLOY, type Remedy, setting } from '../../core/checks/remedy.ts';
-import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { BACKUP_UNREADABLE, type Evidence } from '../../core/evidence/record.ts';
 import { adviseBudget, toBudgetSetting } from '../../core/read-back/advice.ts';
 import { describeOverdue, type VaultReads } from '../../core/read-back/figures.ts';
-import type { ReadRegister } from '../../core/read-back/register.ts';
+import { isReadable, type ReadRegister } from '../../core/read-back/register.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
 import { isUnvisited } from '../read-back/coverage.ts';
 import type { VaultCheck } from './inspect.ts';
@@ -15,6 +16,9 @@ export const overdueReadsCheck: VaultCheck = {
   run: async (node, inspector) => {
     const { register, vaults } = await inspector.readCoverage(node);
     if (register === null) return [];
+
+    const unreadable = checkUnreadable(await inspector.readEvidence(node), vaults);
+    if (unreadable !== undefined) return [unreadable];
 
     return vaults
       .filter(({ overdue }) => overdue.length > 0)
@@ -29,6 +33,17 @@ export const overdueReadsCheck: VaultCheck = {
       });
   },
 };
+
+/** The failure stays recorded until the next read-back, but `verify` may have read the backups meanwhile. */
+function checkUnreadable({ failures }: Evidence, vaults: readonly VaultReads[]): CheckFinding | undefined {
+  const failure = failures.find(({ name }) => name === BACKUP_UNREADABLE);
+  const { backups = [] } = vaults.find(({ role }) => role === 'first') ?? {};
+  const hasUnread = backups.some((backup) => isReadable(backup) && backup.readMs === undefined);
+  if (failure === undefined || !hasUnread) return undefined;
+
+  const remedy = `${failure.remedy ?? ''} \`ledgerhold doctor\` tests the store. When the cause is corrected, run \`ledgerhold verify --all\`.`;
+  return { ...toFailFinding(failure.message, remedy.trim()), alarm: 'READ_BACK_OVERDUE', code: BACKUP_UNREADABLE };
+}
 
 function adviseCheckingReader({ schedule }: CheckedNode): string {
   const reader = schedule?.isOnAws === true ? 'the function `ReadBack`' : '`ledgerhold serve`';

@@ -2,6 +2,7 @@ import { LedgerholdError } from '../../core/errors.ts';
 import type { RepositoryContents } from '../../core/evidence/due.ts';
 import type { Result, VaultRole } from '../../core/evidence/record.ts';
 import type { Lane } from '../../core/read-back/queue.ts';
+import type { TrackedBackup } from '../../core/read-back/register.ts';
 import type { EvidenceWriter } from '../records/evidence.ts';
 import type { ProgressLog } from './large.ts';
 import type { NodeOutlook } from './load.ts';
@@ -38,6 +39,13 @@ export interface ReadBackRequest extends NodeOutlook {
   readonly capacityPerDay?: number;
 }
 
+interface FailedRead {
+  readonly lane: Lane;
+  readonly role: VaultRole;
+  readonly backup: TrackedBackup;
+  readonly error: LedgerholdError;
+}
+
 /** The state of one pass over a node. */
 export interface Pass {
   readonly ports: ReadBackPorts;
@@ -51,8 +59,7 @@ export interface Pass {
   readonly tried: Set<ReadUnit>;
   /** The units that were read to a result, whole or damaged. */
   readonly finished: Set<ReadUnit>;
-  /** The lane of each read that has ended with an error. */
-  readonly failed: Lane[];
+  readonly failed: FailedRead[];
   readonly progress: ProgressLog;
   /** The most that this pass can read. */
   readonly maxBytes: number;

@@ -17,6 +17,7 @@ import { attempt, type Pass, type ReadBackPorts, type ReadBackRequest } from './
 import { readUnit } from './read-unit.ts';
 import { isListingDue, type SurveySource } from './survey.ts';
 import type { UnitSource } from './units.ts';
+import { findUnreadableBackup } from './unreadable.ts';
 
 export type { ReadBackPorts, ReadBackRequest, RepositoryRead, RepositoryReader } from './pass.ts';
 
@@ -76,7 +77,7 @@ export async function readBackNode(ports: ReadBackPorts, request: ReadBackReques
   } finally {
     // A pass that could not try anything does not end an earlier failure.
     const hasWorked = budget > 0 || pass.tried.size + pass.results.length > 0;
-    if (hasWorked) await attempt(pass, 'first', () => recordPass(pass));
+    if (hasWorked) await attempt(pass, 'first', () => recordPass(pass, source));
 
     const next = await buildRegister(pass, source, due, queue.getTurns());
     await attempt(pass, 'first', () => log.update(() => next));
@@ -165,7 +166,7 @@ async function readFromQueue(reading: Reading, isDone: () => boolean = () => fal
 
 async function tryUnit({ pass, queue, now }: Reading, unit: DueUnit): Promise<void> {
   const lane = chooseLane(unit, now);
-  const hasLaneFailed = pass.failed.filter((each) => each === lane).length >= MAX_ERRORS;
+  const hasLaneFailed = pass.failed.filter((each) => each.lane === lane).length >= MAX_ERRORS;
   if (isPassOver(pass) || hasLaneFailed || pass.tried.has(unit)) return;
 
   const before = { bytes: pass.bytes, errors: pass.errors.length };
@@ -173,7 +174,8 @@ async function tryUnit({ pass, queue, now }: Reading, unit: DueUnit): Promise<vo
   await attempt(pass, unit.role, () => readUnit(pass, unit));
 
   queue.charge(unit, pass.bytes - before.bytes);
-  if (pass.errors.length > before.errors) pass.failed.push(lane);
+  const failure = pass.errors[before.errors];
+  if (failure !== undefined) pass.failed.push({ ...failure, lane, backup: unit.backup });
 }
 
 /** The newest backup, unless a new one was read today. The needs of retention must not keep all new backups unread. */
@@ -208,9 +210,12 @@ const isOwnVault = async ({ vault, network, signer }: ReadBackPorts): Promise<bo
   (await readVaultFormat(vault))?.network === network &&
   (await vault.stat(getPublicKeyObjectKey(await signer.fingerprint()))) !== undefined;
 
-function recordPass({ ports, node, results, errors, bytes }: Pass): Promise<unknown> {
+function recordPass(pass: Pass, { evidence, now }: Pick<UnitSource, 'evidence' | 'now'>): Promise<unknown> {
+  const { ports, node, results, errors, bytes } = pass;
   const error = errors[0]?.error;
-  const failure = error && { name: error.name, message: error.message, remedy: error.remedy };
+  const ofError = error && { name: error.name, message: error.message, remedy: error.remedy };
+  const failure = findUnreadableBackup(pass, evidence, now) ?? ofError;
+
   const task = { kind: 'task', task: 'read-back', ...(failure && { failure }) } as const;
   return recordResults({ ...ports, by: 'read-back' }, node, [...results, { kind: 'bytes-read-back', bytes }, task]);
 }
