@@ -1,6 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import type { VaultLocation } from '../../config/schema.ts';
 import { AUDITS_PREFIX } from '../../core/audit/audit.ts';
 import { advise, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../core/checks/results.ts';
@@ -14,9 +15,10 @@ import { mapNodes } from '../../vault/access/concurrency.ts';
 import { FORMAT_KEY } from '../../vault/layout/layout.ts';
 import { readFormatBytes, readVaultFormat } from '../../vault/logs/format.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
-import { openStore } from '../shared/vaults.ts';
+import { isReadOnly, openStore } from '../shared/vaults.ts';
 import { toEndlessVersionsFinding } from './aws/bucket.ts';
 import type { Check, CheckContext } from './check.ts';
+import { checkTransfers } from './store-transfers.ts';
 
 export const networkCheck: Check = {
   id: 'vault-network',
@@ -38,15 +40,20 @@ export const vaultCheck: Check = {
   title: 'vault',
   run: async (ctx) => {
     const { vault, config } = ctx;
-    if (config.vault.readOnly === true) return [toOkFinding(`${vault.url} is only read`)];
     const store = await openStore(config.vault, ctx);
+    if (config.vault.readOnly === true)
+      return [toOkFinding(`${vault.url} is only read`), ...(await checkTransfers(ctx, store, false))];
     const isProbed = await store.probe(true);
     const versions = (await store.hasEndlessVersions?.()) === true ? [toEndlessVersionsFinding(vault.url)] : [];
-    const risks = [...versions, ...checkOutlivesNamespace(ctx)];
     const format = await readVaultFormat(vault);
-    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...risks];
     // `networkCheck` reports it.
-    if (format.network !== config.network) return [];
+    if (format !== undefined && format.network !== config.network) return [];
+
+    // A deployment uploads with its own roles.
+    const transfers = await checkTransfers(ctx, store, mayUpload(ctx, config.vault) && config.aws === undefined);
+    const risks = [...transfers, ...versions, ...checkOutlivesNamespace(ctx)];
+    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...risks];
+
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await readFormatBytes(vault)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
@@ -58,6 +65,9 @@ export const vaultCheck: Check = {
         ];
   },
 };
+
+const mayUpload = ({ isRehearsal }: CheckContext, location: VaultLocation): boolean =>
+  isRehearsal !== true && !isReadOnly(location);
 
 /** No audit has this role or number, so readers ignore it. */
 const AUDIT_PROBE_KEY = `${AUDITS_PREFIX}probe/00000000.audit.json`;
@@ -102,8 +112,10 @@ export const secondStoreCheck: Check = {
     const { secondVault } = ctx.config;
     if (secondVault === undefined || isSecondVaultCopiedOnAws(ctx.config)) return [];
     if (getBucketSettings(secondVault)?.asOf !== undefined) return [];
-    const { vault, probe } = await openStore(secondVault, ctx);
-    return (await probe(true)) ? [toOkFinding(`${vault.url} can be written to, and refuses to overwrite`)] : [];
+    const store = await openStore(secondVault, ctx);
+    const isProbed = await store.probe(true);
+    const writable = isProbed ? [toOkFinding(`${store.vault.url} can be written to, and refuses to overwrite`)] : [];
+    return [...writable, ...(await checkTransfers(ctx, store, mayUpload(ctx, secondVault)))];
   },
 };
 
