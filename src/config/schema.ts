@@ -8,7 +8,15 @@ import { RegionNameMap } from '../core/restore/other-region.ts';
 import { listOwnFiles } from '../protocols/schema/chain-node.ts';
 import { Objectives } from '../protocols/schema/objectives.ts';
 import { Retention } from '../protocols/schema/retention.ts';
-import { Bytes, defineExactlyOneSchema, Seconds, Secret, ServiceUrl, TimeZone } from '../protocols/schema/values.ts';
+import {
+  Bytes,
+  BytesPerSecond,
+  defineExactlyOneSchema,
+  Seconds,
+  Secret,
+  ServiceUrl,
+  TimeZone,
+} from '../protocols/schema/values.ts';
 import { LOCATION_SCHEMAS } from '../stores/kinds.ts';
 import { AwsAccount, Days, EncryptionSetting, ObjectLockSettings, S3Settings } from '../stores/s3/kind.ts';
 import { Node } from './nodes.ts';
@@ -294,6 +302,9 @@ const Parts = z.strictObject({
   readBack: z
     .strictObject({ perDay: Bytes.describe('The most that is read back of each node a day. Default: 100 GB') })
     .optional(),
+  backgroundRateLimit: BytesPerSecond.optional().describe(
+    'Highest speed of all copies, read-backs and deliveries on this machine together, such as 20 MB/s. A recovery ignores it',
+  ),
   restoreTests: z
     .strictObject({
       every: Seconds.describe('Time between two tests of a node, such as 7 days'),

@@ -20,7 +20,7 @@ import { getNodeOutlook } from '../backup/outlook.ts';
 import { openRepositoryReader } from '../shared/evidence/repository-reads.ts';
 import type { Check, CheckContext } from './check.ts';
 
-interface MeasuredNode {
+export interface MeasuredNode {
   readonly node: AnyNode;
   readonly load: ReadLoad;
 }
@@ -53,7 +53,7 @@ export const readBackBudgetCheck: Check = {
 const getNewestBytes = ({ backups }: ReadLoad): number => backups.first.at(-1)?.bytes ?? 0;
 
 /** The checked nodes and their archives, if they have backups that can be read. */
-async function measureNodes(ctx: CheckContext): Promise<MeasuredNode[]> {
+export async function measureNodes(ctx: CheckContext): Promise<MeasuredNode[]> {
   const names = new Set<string | undefined>([...ctx.setNodes, ...ctx.chains].map(({ name }) => name));
   const nodes = ctx.config.nodes.filter(
     (node) => names.has(node.name) || ('archiveOf' in node && names.has(node.archiveOf)),

@@ -54,6 +54,7 @@ import { readBackBudgetCheck } from './read-back-budget.ts';
 import { recoveryTimeCheck } from './recovery-time.ts';
 import { replicasCheck } from './replicas.ts';
 import { replicationCheck } from './replication.ts';
+import { backgroundRateCheck } from './schedule-fit/background-rate.ts';
 import { scheduleFitCheck } from './schedule-fit/check.ts';
 import { validatorsCheck } from './validators.ts';
 import { diskCheck, networkCheck, secondStoreCheck, vaultCheck } from './vault.ts';
@@ -148,6 +149,7 @@ export const CHECKS: readonly ListedCheck[] = [
   },
   { ...scheduleFitCheck, needs: 'probe' },
   { ...readBackBudgetCheck, needs: 'probe' },
+  { ...backgroundRateCheck, needs: 'probe', appliesTo: ({ backgroundRateLimit }) => backgroundRateLimit !== undefined },
   { ...oldNodesCheck, needs: 'config', forEach: () => true },
   ...ledgerChecks,
   { ...replicasCheck, needs: 'node', alarm: 'REPLICA_FAILING', forEach: hasLightningReplica },

@@ -19,8 +19,11 @@ import {
 } from '../../vault/members/deliver.ts';
 import { isDamageError } from '../../vault/members/deliverables.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
+import { limitDeliveredFiles } from '../../vault/members/rate-limit.ts';
+import { limitReadAhead } from '../../vault/transfer/rate-limit.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { openVaultSigner } from '../shared/signing-keys.ts';
+import { findBackgroundRateLimit } from '../shared/transfer/background-rate.ts';
 import { openVault } from '../shared/vaults.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
 import { isMemberDisabled } from './disabled.ts';
@@ -51,9 +54,13 @@ export async function deliverLocally(
   if (behind !== undefined) return { results: [], unreadable, damages: [behind] };
 
   const hasCommonDownloads = selected.length > 1 && !registry.vault.url.startsWith('file:');
-  await using shared = hasCommonDownloads ? await openSharedDownloads(registry.vault, report) : undefined;
+  const limit = findBackgroundRateLimit(registry.ctx);
+  const source = limit === undefined ? registry.vault : limitReadAhead(registry.vault, limit);
+  await using shared = hasCommonDownloads ? await openSharedDownloads(source, report) : undefined;
   const ports = { ...registry, ...shared, signer, signal, onObject: createProgressReporter(report), ...callbacks };
-  const { results, failures } = await deliverToMembers(ports, selected, { now });
+  const limited = limit === undefined ? ports : { ...ports, readFile: limitDeliveredFiles(ports, limit) };
+
+  const { results, failures } = await deliverToMembers(limited, selected, { now });
   const others = failures.filter((error) => !isDamageError(error));
   if (others.length > 0) throw others[0];
   return { results, unreadable, damages: failures.filter(isDamageError) };

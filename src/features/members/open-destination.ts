@@ -36,7 +36,9 @@ export async function createDestinationOpener(
   const { toCredentialsReader } = await import('../../stores/s3/open.ts');
   const { openS3Destination } = await import('../../aws/open.ts');
   const { s3, folder } = config.vault;
-  const files = folder === undefined ? undefined : new SealedFiles(path(folder));
+  // A copy by the operating system cannot be slowed down.
+  const isLimited = config.backgroundRateLimit !== undefined;
+  const files = folder === undefined || isLimited ? undefined : new SealedFiles(path(folder));
   return ({ network, member, destination, wasSound }) => {
     if (destination === null) throw new UsageError(`${member} has no destination`, 'Register one: `members add`.');
     if (destination.kind === 'folder')

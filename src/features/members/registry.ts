@@ -4,7 +4,9 @@ import type { Vault } from '../../core/vault.ts';
 import { initOrAssertVaultNetwork } from '../../vault/logs/format.ts';
 import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
+import { limitDestination } from '../../vault/members/rate-limit.ts';
 import type { Context } from '../shared/context.ts';
+import { findBackgroundRateLimit } from '../shared/transfer/background-rate.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
 import { createDestinationOpener } from './open-destination.ts';
@@ -20,13 +22,16 @@ export async function openOrInitializeMemberRegistry(ctx: Context): Promise<Open
   const { actor, clock, signal, config } = ctx;
   const vault = await openWritableVault(config.vault, ctx);
   await initOrAssertVaultNetwork(vault, config.network);
+
+  const open = await createDestinationOpener(ctx, clock);
+  const limit = findBackgroundRateLimit(ctx);
   return {
     ctx,
     vault,
     clock,
     signal,
     network: config.network,
-    openDestination: await createDestinationOpener(ctx, clock),
+    openDestination: limit === undefined ? open : (member) => limitDestination(open(member), limit),
     by: `${actor}@${hostname()}`,
   };
 }

@@ -18,6 +18,7 @@ import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import { openRepositoryReader } from '../shared/evidence/repository-reads.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
+import { withBackgroundRateLimit } from '../shared/transfer/background-rate.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import type { ServeContext } from './context.ts';
 import type { FailureRecorder } from './failures.ts';
@@ -70,10 +71,11 @@ async function readBothVaults(
   const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx, signer));
   const janitor = await openJanitor(config.vault, ctx);
   const repositories = openRepositoryReader({ ...ctx, signal }, config, vault, request.node, true);
-  const ports = { vault, janitor, repositories, network: config.network, trust, signer, clock, signal };
+  const limited = withBackgroundRateLimit(ctx, vault, signal);
+  const ports = { vault: limited, janitor, repositories, network: config.network, trust, signer, clock, signal };
   const { secondVault } = config;
   if (secondVault === undefined) return readBackNode(ports, request);
-  const second = { vault: await openVault(secondVault, ctx) };
+  const second = { vault: withBackgroundRateLimit(ctx, await openVault(secondVault, ctx), signal) };
   // This machine should not have permission to delete from a second bucket.
   if (secondVault.folder === undefined) return readBackNode({ ...ports, second }, request);
   const folder = { ...second, janitor: await openJanitor(secondVault, ctx) };

@@ -15,21 +15,31 @@ const REAL_TIME: ThrottleClock = {
 /** After a pause of the source, this many seconds' worth of bytes may follow at once. */
 const BURST_SECONDS = 0.25;
 
-/** Limits the speed of a stream with a token bucket. */
+/** Waits until `bytes` may pass at this rate. Callers that wait at the same time share the rate, in their order. */
+type TokenBucket = (bytes: number, bytesPerSecond: number, signal?: AbortSignal) => Promise<void>;
+
+export function createTokenBucket(timer: ThrottleClock = REAL_TIME): TokenBucket {
+  // The time at which all bytes so far are paid for.
+  let paidAt = -Infinity;
+
+  return async (bytes, bytesPerSecond, signal) => {
+    const now = timer.now();
+    paidAt = Math.max(paidAt, now - BURST_SECONDS * 1000) + (bytes / bytesPerSecond) * 1000;
+    if (paidAt > now) await timer.wait(paidAt - now, signal);
+  };
+}
+
+/** Limits the speed of one stream. */
 export async function* throttleStream(
   source: AsyncIterable<Uint8Array>,
   bytesPerSecond: number,
   signal?: AbortSignal,
   timer: ThrottleClock = REAL_TIME,
 ): AsyncGenerator<Uint8Array, void> {
-  const full = bytesPerSecond * BURST_SECONDS;
-  let level = full;
-  let filledAt = timer.now();
+  const takeTokens = createTokenBucket(timer);
+
   for await (const bytes of source) {
-    const at = timer.now();
-    level = Math.min(full, level + ((at - filledAt) / 1000) * bytesPerSecond) - bytes.length;
-    filledAt = at;
-    if (level < 0) await timer.wait((-level / bytesPerSecond) * 1000, signal);
+    await takeTokens(bytes.length, bytesPerSecond, signal);
     yield bytes;
   }
 }
