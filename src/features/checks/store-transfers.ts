@@ -81,7 +81,7 @@ const PASS_RANGES_ON =
 /** Reads a small file in tiny ranges, which takes every kind of request that the download of a large one does. */
 async function checkRangedRead(vault: Vault): Promise<CheckFinding[]> {
   const key = (await vault.stat(FORMAT_KEY)) === undefined ? PASSED_KEY : FORMAT_KEY;
-  const expected = await vault.get(key);
+  const expected = await vault.get(key).catch(ignoreError(ColdObject));
   if (expected === undefined || expected.length < 2) return [];
 
   const seen = { isOneStream: false };
