@@ -7,9 +7,6 @@ import {
   type RangeResponse,
 } from '../../vault/transfer/range-source.ts';
 
-/** Five pauses for a busy server take 13 s in all. */
-const RETRIES = 5;
-
 /**
  * Resolves when the headers have arrived. Reading a generation needs no further permission. The SDK's own stream is not
  * used, because it cannot be aborted, and repeats a failed request without a limit.
@@ -25,7 +22,6 @@ export async function downloadRange(
     params: { alt: 'media', ...(version !== undefined && { generation: version }) },
     headers: { ...range, 'Cache-Control': 'no-store' },
     responseType: 'stream',
-    retryConfig: { retry: RETRIES },
     signal,
   });
 
