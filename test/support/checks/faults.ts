@@ -787,6 +787,15 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     cause: afterUsers((site) => site.configure({ readBack: '{ perDay: 1 kB }' })),
     message: /users: a read-back of 1.0 kB a day cannot keep up/,
   },
+  'background-rate': {
+    cause: async (site, { server }) => {
+      const { bank } = await createCantonDatabases(site, server);
+      await bank.query('CREATE TABLE bulk AS SELECT sha512(n::text::bytea) FROM generate_series(1, 200000) n');
+      await site.configure({ backgroundRateLimit: '1 kB/s' });
+      await site.backUpNodes(bank.toNode());
+    },
+    message: /deliveries take .* at 1.0 kB\/s, so they may fall behind/,
+  },
   'history-gap': {
     cause: async (site, { server }) => {
       const { bank } = await createCantonDatabases(site, server);
