@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import pLimit from 'p-limit';
 import { defineError, getErrorMessage, ignoreError, LedgerholdError } from '../core/errors.ts';
 import { normalizeServerUrl } from '../core/parsing/normalize-url.ts';
+import { PASSED_KEY, TEST_PART_KEY } from '../core/storage/test-part.ts';
 import {
   ColdObject,
   KeyTaken,
@@ -21,7 +22,6 @@ import { createRangeFallback } from '../vault/transfer/range-fallback.ts';
 import type { RangeRequest, RangeResponse, RangeSource } from '../vault/transfer/range-source.ts';
 import { readInRanges } from '../vault/transfer/read-ranges.ts';
 import { startStallTimer } from '../vault/transfer/stall-timer.ts';
-import { PASSED_KEY, TEST_PART_KEY } from '../vault/transfer/test-part.ts';
 import type { BucketSettings } from './address.ts';
 import type { Store } from './kind.ts';
 import { withResumedListings } from './resumed-reads.ts';

@@ -8,6 +8,7 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { catchLedgerholdError, ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { PASSED_KEY } from '../../core/storage/test-part.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
 import { ColdObject, NoSuchKey, type StoredObject, type Vault } from '../../core/vault.ts';
 import { listErrorCodes } from '../../io/async/outages.ts';
@@ -17,7 +18,6 @@ import type { Store } from '../../stores/kind.ts';
 import { mapNodes } from '../../vault/access/concurrency.ts';
 import { FORMAT_KEY, getChainFileKey } from '../../vault/layout/layout.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
-import { PASSED_KEY } from '../../vault/transfer/test-part.ts';
 import type { CheckContext } from './check.ts';
 
 type BackupFile = Pick<StoredObject, 'key' | 'size'>;

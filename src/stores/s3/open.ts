@@ -3,6 +3,14 @@ import { createS3BucketContext, type S3VaultOptions } from '../../aws/s3/bucket.
 import { findBucketKey } from '../../aws/s3/bucket-key.ts';
 import { testCompatibilityIfNotAws } from '../../aws/s3/compatibility.ts';
 import { withCrc64Fallback } from '../../aws/s3/crc64.ts';
+import {
+  describeEnvironmentSession,
+  describeProfileSession,
+  explainExpiredSession,
+  findEnvironmentSession,
+  mayExpireSoon,
+  waitForRenewals,
+} from '../../aws/s3/credentials.ts';
 import { createLockClock, createLockRenewer } from '../../aws/s3/locks.ts';
 import { createObjectLockResolver } from '../../aws/s3/object-lock.ts';
 import { testPartUpload } from '../../aws/s3/test-upload.ts';
@@ -13,14 +21,6 @@ import { toLockPolicy } from '../../core/storage/object-lock.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoizeSuccesses } from '../../io/async/memoize.ts';
 import type { StoreOpener, StoreSources } from '../kind.ts';
-import {
-  describeEnvironmentSession,
-  describeProfileSession,
-  explainExpiredSession,
-  findEnvironmentSession,
-  mayExpireSoon,
-  waitForRenewals,
-} from './credentials.ts';
 import type { S3Settings } from './kind.ts';
 
 export const openStore: StoreOpener<S3Settings> = (settings, sources) => {

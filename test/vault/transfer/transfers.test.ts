@@ -3,13 +3,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { getUploadPartSize } from '../../../src/aws/s3/part-sizes.ts';
+import { findTestPartSize } from '../../../src/core/storage/test-part.ts';
 import type { ByteRange } from '../../../src/core/vault.ts';
 import { readAllBytes, toByteStream } from '../../../src/io/streams/chunks.ts';
 import { createTransferMemory, type TransferMemory } from '../../../src/vault/transfer/memory.ts';
 import { createRangeFallback } from '../../../src/vault/transfer/range-fallback.ts';
 import type { RangeRequest, RangeSource } from '../../../src/vault/transfer/range-source.ts';
 import { readInRanges } from '../../../src/vault/transfer/read-ranges.ts';
-import { findTestPartSize } from '../../../src/vault/transfer/test-part.ts';
 import { uploadParts } from '../../../src/vault/transfer/upload-parts.ts';
 
 const RANGE = 100;

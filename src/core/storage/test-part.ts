@@ -1,4 +1,4 @@
-import type { LedgerholdError } from '../../core/errors.ts';
+import type { LedgerholdError } from '../errors.ts';
 
 /** Written after a bucket has passed all its tests, so that later runs need only one listing to skip them. */
 export const PASSED_KEY = 'canary/vault/fit.txt';
