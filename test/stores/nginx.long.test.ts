@@ -105,7 +105,8 @@ const matchFinding = (level: string, text: RegExp, remedy?: RegExp) =>
 
     test.each([
       ['MinIO', matchFinding('warn', /on one connection/, /proxy_cache off/)],
-      ['fake-gcs-server', matchFinding('warn', /on one connection/, /proxy_cache off/)],
+      // Google signs no header, so nothing is refused.
+      ['fake-gcs-server', matchFinding('ok', /can be read in ranges/)],
       // Azure's own header for ranges passes the cache.
       ['Azurite', matchFinding('ok', /can be read in ranges/)],
     ] as const)('with the cache, a backup in %s is verified and restored', async (name, findings) => {
