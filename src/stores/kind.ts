@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { ConvertFileTime } from '../core/ports.ts';
 import type { RenewLocks } from '../core/storage/object-lock.ts';
+import type { TestedUpload } from '../core/storage/test-part.ts';
 import { parseExactTime } from '../core/time/parse-time.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
 import type { Secret } from '../protocols/schema/values.ts';
@@ -36,6 +37,11 @@ export interface Store {
    * before is tested again. Rejects with `FolderTaken`, `VaultUnfit` or `VaultUnavailable`.
    */
   probe(retest: boolean): Promise<boolean>;
+  /**
+   * Uploads one part as large as those of a file of `fileBytes`, and aborts the upload. Needs only the permissions of a
+   * backup. Rejects with `VaultUnavailable` or `VaultUnfit`.
+   */
+  testUpload(fileBytes: number): Promise<TestedUpload>;
   /** Whether deleted backups stay as versions that never expire. False if that cannot be seen. */
   hasEndlessVersions?(): Promise<boolean>;
   /** Present if the settings ask for it. */

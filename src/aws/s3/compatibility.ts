@@ -6,6 +6,7 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
+import { PASSED_KEY } from '../../core/storage/test-part.ts';
 import { VaultUnfit } from '../../core/vault.ts';
 import { succeeds } from '../../io/async/succeeds.ts';
 import { createS3BucketContext, getListPrefix, type S3Bucket, type S3VaultOptions } from './bucket.ts';
@@ -26,8 +27,6 @@ const CANARY_FOLDER = 'canary/vault/';
 /** The test keys contain the same special characters as the keys of backup runs. */
 const FIRST_TEST_KEY = `${CANARY_FOLDER}2026-11-21T08:00:00Z+1.txt`;
 const SECOND_TEST_KEY = `${CANARY_FOLDER}2026-11-21T08:00:00Z+2.txt`;
-/** Written after all tests have passed, so that later runs need only one listing to skip them. */
-const PASSED_KEY = `${CANARY_FOLDER}fit.txt`;
 
 const buildCanaryBody = (testPurpose: string): Uint8Array =>
   Buffer.from(`Written by Ledgerhold to see ${testPurpose}.\n`);
