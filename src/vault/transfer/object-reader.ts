@@ -105,7 +105,7 @@ async function openBodyInAnyForm(
   forms: readonly RequestForm[],
   stop?: AbortSignal,
 ): Promise<OpenBody | undefined> {
-  let refusal: unknown;
+  let refusal: Error | undefined;
 
   for (const form of forms) {
     try {
@@ -114,7 +114,7 @@ async function openBodyInAnyForm(
       return opened;
     } catch (error) {
       if (!(error instanceof WrongRange || mayBeRefusedForm(error))) throw error;
-      refusal ??= error;
+      refusal ??= error as Error;
     }
   }
   if (refusal !== undefined) throw refusal;
