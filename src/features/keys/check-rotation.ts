@@ -14,6 +14,7 @@ import { readSeenKeysIfTrusted } from '../../vault/rotation/seen-keys.ts';
 import { verifyVault } from '../../vault/verify/verify.ts';
 import type { Context } from '../shared/context.ts';
 import { withRecording } from '../shared/evidence/recording.ts';
+import { withBackgroundRateLimit } from '../shared/transfer/background-rate.ts';
 import { openJanitor, openVault, openWritableVault } from '../shared/vaults.ts';
 import type { Blocker } from './blocker.ts';
 import {
@@ -151,7 +152,8 @@ async function openUpdatedSecondVault(ctx: Context, node: SetNode, vault: Vault)
   const second = await openVault(location, ctx);
   try {
     const janitor = location.folder === undefined ? undefined : await openJanitor(location, ctx);
-    await copyMissingVaultObjects(vault, await openWritableVault(location, ctx), { signal: ctx.signal, janitor });
+    const source = withBackgroundRateLimit(ctx, vault, ctx.signal);
+    await copyMissingVaultObjects(source, await openWritableVault(location, ctx), { signal: ctx.signal, janitor });
     return { vault: second };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -15,6 +15,7 @@ import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
 import { VaultOutdated } from '../../vault/members/compare-logs.ts';
 import { expireBackupsInSecondVault, type SecondVaultScope } from '../prune/retention.ts';
 import { findOpenFill } from '../restore/records/fills.ts';
+import { withBackgroundRateLimit } from '../shared/transfer/background-rate.ts';
 import { createCopyProgress } from '../shared/transfer/copy-progress.ts';
 import { runAsTransfer } from '../shared/transfer/outages.ts';
 import { openJanitor, openWritableVault } from '../shared/vaults.ts';
@@ -52,7 +53,7 @@ export async function syncSecondVault(
   if (location === undefined) return { lines: [], failures: new Map() };
 
   const run = (stop: AbortSignal) => {
-    const ctx = { ...base, signal: stop };
+    const ctx = { ...base, signal: stop, vault: withBackgroundRateLimit(base, base.vault, stop) };
     return runAsTransfer(ctx, () => runSync(ctx, location, request));
   };
   return location.folder === undefined ? run(signal) : withHangingDiskGuard(base.path(location.folder), signal, run);
@@ -62,7 +63,7 @@ async function runSync(ctx: ServeContext, location: VaultLocation, request: Sync
   if ((await findOpenFill(ctx)) !== undefined)
     return { lines: ['nothing is copied until the first vault is filled'], failures: new Map() };
 
-  const second = await openWritableVault(location, ctx);
+  const second = withBackgroundRateLimit(ctx, await openWritableVault(location, ctx), ctx.signal);
   const total = { objects: 0, bytes: 0 };
   const sync: Sync = { ...request, ctx, location, second, total, lines: [], failures: new Map() };
 

@@ -3,7 +3,11 @@ import { ConfigMissing } from '../../../config/missing.ts';
 import { Sha256 } from '../../../core/names.ts';
 import { CHAIN_HAZARDS } from '../../../core/restore/chain-plan.ts';
 import { OTHER_DATABASES } from '../../../core/restore/neighbors.ts';
-import { applyRestore, assertChoiceMatchesPlan, readPlanToApply } from '../../../features/restore/apply/apply.ts';
+import {
+  applyRestoreByItself,
+  assertChoiceMatchesPlan,
+  readPlanToApply,
+} from '../../../features/restore/apply/apply.ts';
 import { ApplyJson, toApplyJson } from '../../../features/restore/apply/json.ts';
 import type { ApplyResult } from '../../../features/restore/contracts/results.ts';
 import type { ApplyRequest } from '../../../features/restore/contracts/target.ts';
@@ -89,7 +93,7 @@ export async function runApply(
   const plan = await readPlanToApply(createBaseContext(cli), request);
   assertChoiceMatchesPlan(plan, { only, set, node });
   const ctx = isOwnPlan(plan) ? await loadContextWithOptionalConfig(cli, flags) : await loadRestoreContext(cli, flags);
-  const result = await applyRestore(ctx, { ...request, plan });
+  const result = await applyRestoreByItself(ctx, { ...request, plan });
   return {
     ...OUTCOMES[result.status],
     data: toApplyJson(result),

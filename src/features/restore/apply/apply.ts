@@ -7,7 +7,9 @@ import { listPlacedComponents } from '../../../core/restore/targets.ts';
 import { OrderViolated } from '../../../core/sets/positions.ts';
 import { type BaseContext, type Context, createContext, type VaultContext } from '../../shared/context.ts';
 import { type Recording, withRecording } from '../../shared/evidence/recording.ts';
+import { warnOfExpiringCredentials } from '../../shared/transfer/expiring-credentials.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/usage-error.ts';
+import { openPlanVault } from '../../shared/vaults.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import type { ApplyRequest, Operation, RestoreTarget, SetJob } from '../contracts/target.ts';
 import { listKindsOfPlan, RESTORE_KINDS } from '../kinds/kinds.ts';
@@ -36,6 +38,12 @@ export async function applyRestore(base: VaultContext, request: ApplyRequest): P
     else request.onProven();
     return result;
   });
+}
+
+/** Like `applyRestore`, with the warning that a recovery gives before it stops the node. */
+export async function applyRestoreByItself(ctx: VaultContext, request: ApplyRequest): Promise<ApplyResult> {
+  if (request.undo !== true) await warnOfExpiringCredentials(ctx, [await openPlanVault(ctx, request.plan)]);
+  return applyRestore(ctx, request);
 }
 
 /** Only a fork is recorded as the backup's failure: any other cause may be in the server or the config. */

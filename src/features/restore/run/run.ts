@@ -10,6 +10,7 @@ import type { Context } from '../../shared/context.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { createDatabaseAccess } from '../../shared/logins/database-access.ts';
 import { Yielded } from '../../shared/system/invocation.ts';
+import { warnOfExpiringCredentials } from '../../shared/transfer/expiring-credentials.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { Inspection, Recovery, Run } from '../contracts/recovery.ts';
 import type { ApplyResult } from '../contracts/results.ts';
@@ -26,7 +27,7 @@ import { choosePlan, findOpenRun } from './choose-plan.ts';
 import { listClosingItems, recordProvenSets, withRecoveryHold } from './conclusion.ts';
 import { checkWithoutChange } from './dry-run.ts';
 import { type OpenedRun, type OpenRequest, openRun } from './open-run.ts';
-import { type LoadedPlan, loadPlan, packPlan, withScratchFolder } from './plans.ts';
+import { type LoadedPlan, loadPlan, openVaultOfPlan, packPlan, withScratchFolder } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
 import { replacePlan } from './replan.ts';
 
@@ -81,6 +82,9 @@ async function carryOutPlan(
   request: RunRequest,
   given?: FenceConfirmation,
 ): Promise<RunResult> {
+  if (given === undefined)
+    await warnOfExpiringCredentials(ctx, [await openVaultOfPlan(ctx, loaded.plan), await ctx.openVault()]);
+
   const opened = { ...(await openRun(ctx, loaded, request)), ctx, request };
   const [job, inspections] = await inspectAccess(opened, given !== undefined);
   if (request.dryRun === true) return previewRun(job, inspections);

@@ -1,4 +1,4 @@
-import { mkdir, readdir, stat } from 'node:fs/promises';
+import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { findBackgroundRateLimit } from '../../../../src/features/shared/transfer/background-rate.ts';
@@ -46,6 +46,15 @@ async function countLimitedPasses(...args: string[]): Promise<number> {
 test('the read-back is limited, and `verify` is not', async () => {
   expect(await countLimitedPasses('serve', '--once')).toBe(1);
   expect(await countLimitedPasses('verify', '--all')).toBe(0);
+});
+
+test('a copy to the second vault is limited, and getting the backups back from it is not', async () => {
+  await fixture.configure(`${RATE}readBack: { perDay: 0 GB }\nsecondVault: { folder: ./second }`);
+  expect(await countLimitedPasses('serve', '--once')).toBe(1);
+
+  await rm(join(fixture.cwd, 'vault'), { recursive: true });
+  await mkdir(join(fixture.cwd, 'vault'));
+  expect(await countLimitedPasses('catch-up')).toBe(0);
 });
 
 test('a delivery counts each file once for each member', async () => {
