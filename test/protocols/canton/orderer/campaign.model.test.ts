@@ -22,7 +22,7 @@ function startNetwork(seed: number, network: (typeof NETWORKS)[number]) {
 
 /** The network runs on while a snapshot is taken and read. */
 function openTaker(model: OrdererModel, random: SeededRandom, toTables: (at: Progress) => Tables) {
-  const taker = {
+  const taker: SnapshotTaker & { at: Progress } = {
     at: { ...model.now },
     begin: async () => {
       model.run(random.below(4));
@@ -33,7 +33,7 @@ function openTaker(model: OrdererModel, random: SeededRandom, toTables: (at: Pro
       return toTables(taker.at);
     }),
   };
-  return taker satisfies SnapshotTaker;
+  return taker;
 }
 
 function createClock(onPause: () => void) {
