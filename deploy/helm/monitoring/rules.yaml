@@ -130,7 +130,7 @@ groups:
           alarm: READ_BACK_OVERDUE
         annotations:
           summary: READ_BACK_OVERDUE for {{ $labels.subject }} ({{ $labels.network }})
-          description: a kept backup has not been read back for 35 days, or retention has waited a week for a read
+          description: a backup cannot be read, a kept one has not been read back for 35 days, or retention has waited a week for a read
           runbook: docs/runbooks/read-back-overdue.md
       - alert: LedgerholdLocksNotRenewed
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="LOCKS_NOT_RENEWED"}) == 1

@@ -10,8 +10,9 @@ export const ERROR_NAMES_BY_KIND = {
     NotIdentities NotJsonRpc NotLedgerApi NotMultiChain NotSvIdentities ObjectTooLarge OlderState OrderViolated
     OtherBlock OtherGenesis PgBackRestDamaged PostgresPackageChanged RebuildFailed RecordUntrusted RecoveryWouldFork
     RedirectRefused ReplicaUnusable RestoreIncomplete RestoreTestFailed RestoredChainDiffers RestoredDiffers
-    RetentionRefused RlpInvalid SealsWrong SetNotSound SnapshotGone StaleSet StateNotReached StatePruned TarDamaged
-    UsersDamaged ValidatorsWrong VaultOutdated WalletDamaged WrongDatabase`,
+    RetentionRefused RlpInvalid SealsWrong SequencerHangs SetNotSound SnapshotGone StaleSet StateNotReached
+    StatePruned StoredLimitExceeded TarDamaged UsersDamaged ValidatorsWrong VaultOutdated WalletDamaged
+    WrongDatabase`,
   usage: `
     AddressUnusable ApiUnknown BadPostgresSource Bzip2Missing ClientKeyUnusable ClientMissing ClientTooNew
     ConfigInvalid ConfigMissing ConfigUnverified CredentialsRefused CyclicOrder DatabaseUnusable DeploymentOutdated
@@ -30,22 +31,23 @@ export const ERROR_NAMES_BY_KIND = {
     TarEntryRefused TimeRefused TooOldToRollForward ToolOlderThanServer UnknownComponent UnknownNode UnknownProtocol
     UnsafeAuthRefused UsageError WatchRefused WrongChainName WrongIdentity WrongPassword`,
   unknown: `
-    BlockNotRebuilt DatabaseUnseen DumpTaskUnknown HashRuleUnclear HealthAddressInUse KeptSettingMissing
+    BlockNotRebuilt DatabaseUnseen DumpTaskUnknown HashRuleUnclear HealthAddressInUse KeptSettingMissing NoNewBlock
     NodeNotStarted NotADump PositionUnread RestoreUntested SetNotProven SignerUnknown TestStopped TestUnfinished
     TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
   refused: `
-    ActionNotAllowed AddressRefused AnotherChain ApprovalMissing ArchiveTargetMissing BootVolume ChainNotSealed
-    ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed ContractBroken CopyOnOldBranch DatabaseExists
-    DatabaseNameTaken DatadirBusy DatadirNotEmpty DefinitionRefused DeploymentUnusable DrillRunning DumpTaskRivalled
-    FenceMissing FillUnfinished FolderInUse ForeignSubscription FreshIdentity HistoryExists IdentityChanged
-    IdentityUnread InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused
-    NeedUnusable NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut
-    NodeNotContinued NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive
-    OldServerActive OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken
-    PlanOutdated PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken
-    QuotaReached RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack
-    RestoreConflict RestoreRunning RestoreUnfinished ServerNotVerified ServerVersionMissing SetBlockMissing
-    SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StateTooLarge
-    StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged TooManyActs VaultBehind
-    VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared WriteRefused`,
+    ActionNotAllowed AddressRefused AnotherChain ApprovalMissing ArchiveTargetMissing BootVolume CannotStop
+    ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed ContractBroken CopyOnOldBranch
+    DatabaseExists DatabaseNameTaken DatadirBusy DatadirNotEmpty DefinitionRefused DeploymentUnusable DrillRunning
+    DumpTaskRivalled FenceMissing FillUnfinished FolderInUse ForeignSubscription FreshIdentity HistoryExists
+    IdentityChanged IdentityUnread InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused
+    MemberRefused NeedUnusable NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet
+    NodeLockedOut NodeNotContinued NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused
+    OldNodeActive OldServerActive OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo
+    ParticipantIdTaken PlanOutdated PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused
+    PromotionOvertaken QuotaReached RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded
+    ReplicaSetBack RestoreConflict RestoreRunning RestoreUnfinished ServerNotVerified ServerVersionMissing
+    SetBlockMissing SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep
+    StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged
+    TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared
+    WriteRefused`,
 };
