@@ -50,7 +50,14 @@ export async function run(
   const recheck = clock.now().getUTCHours() === RECHECK_HOUR_UTC ? ({ recheck: 'sizes' } as const) : {};
   const failed = new Map<string, LedgerholdError>();
   const onNodeFailure = (node: string, error: LedgerholdError) => void failed.set(node, error);
-  const options = { signal: controller.signal, onObject, onNodeFailure, large, ...recheck };
+  const options = {
+    signal: controller.signal,
+    onObject,
+    onNodeFailure,
+    large,
+    tracking: 'complete',
+    ...recheck,
+  } as const;
   const timer =
     timeLimitMs === undefined ? undefined : setTimeout(() => controller.abort(BUDGET_EXHAUSTED), timeLimitMs);
   const done = await didCopyFinishWithinBudget(copyAll(vault, second, options).finally(() => clearTimeout(timer)));

@@ -3,18 +3,19 @@ import { formatBackup, type StoredCopy } from '../../src/core/copies/copy-retent
 import { sortNewestFirst } from '../../src/core/decision/clock.ts';
 import { assessBackup, type BackupAnswers } from '../../src/core/decision/condition.ts';
 import type { Backup, NodeFacts } from '../../src/core/decision/facts.ts';
+import type { RetentionSettings } from '../../src/core/decision/settings.ts';
 import { isDamaged, isUsable } from '../../src/core/decision/view.ts';
 import { type Evidence, NO_EVIDENCE, type RestoreTest } from '../../src/core/evidence/record.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import { parseSetSeq, toInstant } from '../../src/core/names.ts';
 import type { Journal } from '../../src/core/ports.ts';
 import { getIfChecked } from '../../src/core/restore/faults.ts';
-import { getDeployedAgeLimitHours } from '../../src/core/retention/standstill.ts';
 import { RELEASE_DELAY_DAYS, RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { listIdentities } from '../../src/core/sets/node-identities.ts';
-import { findPruningWindowHours, type PruningWindows } from '../../src/core/sets/pruning-windows.ts';
-import type { PeriodNames, RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import { findPruningWindowHours } from '../../src/core/sets/pruning-windows.ts';
+import type { PolicyReason } from '../../src/core/sets/retention-policy.ts';
+import { createCalendar } from '../../src/core/time/calendar.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import type { CopiedFiles } from '../../src/vault/copies/copied-files.ts';
@@ -22,8 +23,9 @@ import { readCopyDrillsNewestFirst } from '../../src/vault/copies/copy-drills.ts
 import { listRecoveries, type ReadRecord } from '../../src/vault/history/backups.ts';
 import { readManifest } from '../../src/vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
+import type { GatheredNode } from '../../src/vault/retention/decide.ts';
 import { describeBackup } from '../../src/vault/retention/describe.ts';
-import { findChosenByRestore, HELD_ANYWAY } from '../../src/vault/retention/gather.ts';
+import { findChosenByRestore, HELD_ANYWAY, restateFacts } from '../../src/vault/retention/gather.ts';
 import { readDataTime, readStandstills } from '../../src/vault/retention/receipts.ts';
 import { type Catalogue, openCatalogue } from '../../src/vault/sets/catalogue.ts';
 import { readHoldStatements } from '../../src/vault/sets/hold-statements.ts';
@@ -38,10 +40,9 @@ export interface CopiesRequest {
   readonly vault: Vault;
   readonly now: Date;
   readonly journal: Journal;
-  readonly pruningWindows: PruningWindows | undefined;
-  readonly longestSetAgeHours?: number | undefined;
-  readonly keep: RetentionPolicy;
-  readonly calendar: PeriodNames;
+  readonly settings: RetentionSettings;
+  /** What `selectCopiesByPolicy` says about a backup under some settings, among the copies of all nodes. */
+  findAmongAllCopies(settings: RetentionSettings, backup: string): PolicyReason | undefined;
 }
 
 export interface CopiedBackup extends Backup {
@@ -50,18 +51,14 @@ export interface CopiedBackup extends Backup {
   readonly manifest: Manifest | undefined;
 }
 
-interface GatheredCopies {
-  readonly facts: NodeFacts<CopiedBackup>;
-  readChosenByRestore(): Promise<number | undefined>;
-}
-
 /** Reads the facts of one node in the second account. The first account's evidence and acceptances do not count. */
 export async function gatherCopies(
   node: string,
   copies: readonly Copy[],
   request: CopiesRequest,
-): Promise<GatheredCopies> {
-  const { vault, now, pruningWindows, keep: policy, calendar } = request;
+): Promise<GatheredNode<CopiedBackup>> {
+  const { vault, now, settings } = request;
+  const { policy, pruningWindows, maxSetAgeHours: maxAgeHours } = settings;
   const evidence = await readOwnTests(vault, node);
   const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
 
@@ -72,12 +69,17 @@ export async function gatherCopies(
   const backups = await addRecords(node, described, catalogue, request);
 
   const usable = sortNewestFirst(backups.filter(isUsable)).flatMap(({ manifest }) => manifest ?? []);
-  const maxAgeHours = getDeployedAgeLimitHours(request.longestSetAgeHours);
+  const withSelection = <B extends Backup>(all: readonly B[], under: RetentionSettings): B[] =>
+    all.map((backup) => {
+      const keptAmongAllCopies = request.findAmongAllCopies(under, formatBackup({ node, seq: backup.seq }));
+      return { ...backup, keptAmongAllCopies };
+    });
+
   const facts: NodeFacts<CopiedBackup> = {
     place: 'second-account',
-    backups,
+    backups: withSelection(backups, settings),
     policy,
-    calendar,
+    calendar: createCalendar(settings.timeZone),
     now,
     maxGapHours: findPruningWindowHours(pruningWindows, node, usable[0]),
     maxAgeHours,
@@ -87,7 +89,14 @@ export async function gatherCopies(
     chosenByRestore: 'not-checked',
   };
 
-  return { facts, readChosenByRestore: () => findChosenByRestore(vault, { role: 'second', catalogue }, backups) };
+  const restate = async (other: RetentionSettings): Promise<NodeFacts> => {
+    const restated = await restateFacts({ vault, node, catalogue }, facts, settings, other);
+    const maxGapHours = findPruningWindowHours(other.pruningWindows, node, usable[0]);
+    return { ...restated, backups: withSelection(restated.backups, other), maxGapHours };
+  };
+
+  const readChosenByRestore = () => findChosenByRestore(vault, { role: 'second', catalogue }, backups);
+  return { node, settings, facts, restate, readChosenByRestore };
 }
 
 function describeCopy(
@@ -124,7 +133,8 @@ async function addRecords(
   catalogue: Catalogue,
   request: CopiesRequest,
 ): Promise<CopiedBackup[]> {
-  const { vault, now } = request;
+  const { vault, now, settings } = request;
+  const periods = { vault, keep: settings.policy, calendar: createCalendar(settings.timeZone) };
   const manifests = backups.flatMap(({ manifest }) => manifest ?? []);
   const givenUpIdentities = await readGivenUpIdentities(vault, manifests);
   const removals = backups.some(isDamaged) ? await openOwnRemovalLog(vault, node).read() : undefined;
@@ -140,7 +150,7 @@ async function addRecords(
     if (manifest === undefined) return backup;
 
     const { discarded } = await catalogue.describe(manifest, HELD_ANYWAY);
-    const dataTime = await readDataTime(request, manifest);
+    const dataTime = await readDataTime(periods, manifest);
     return {
       ...backup,
       dataTime,

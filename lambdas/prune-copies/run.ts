@@ -1,22 +1,30 @@
 import { type CopyStore, formatBackup } from '../../src/core/copies/copy-retention.ts';
-import { decideBackups, type KeptSet } from '../../src/core/decision/decide.ts';
+import type { KeptSet } from '../../src/core/decision/decide.ts';
 import { selectCopiesByPolicy } from '../../src/core/decision/periods.ts';
-import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
+import { listHolds } from '../../src/core/decision/rules/needed.ts';
+import type { RetentionSettings } from '../../src/core/decision/settings.ts';
 import type { Clock, Journal } from '../../src/core/ports.ts';
-import { formatRetention, type RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
-import { ALL_NODES, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
+import { getDeployedAgeLimitHours } from '../../src/core/retention/standstill.ts';
+import { formatRetention } from '../../src/core/sets/retention-policy.ts';
+import { HISTORY_GAP_FOUND, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { assertStoreOfNetwork } from '../../src/core/storage/foreign-vault.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
 import type { Vault, VaultJanitor } from '../../src/core/vault.ts';
+import { memoize } from '../../src/io/async/memoize.ts';
 import { mapNodes } from '../../src/vault/access/concurrency.ts';
 import { listFolderNames } from '../../src/vault/access/listing.ts';
 import { withRequestLimit } from '../../src/vault/access/request-limit.ts';
 import { listCopiedFiles } from '../../src/vault/copies/copied-files.ts';
 import { expireCopiedStates } from '../../src/vault/copies/copy-states.ts';
+import { type HeldAttempts, removeObject } from '../../src/vault/files/remove.ts';
+import { recordOwnGaps } from '../../src/vault/history/new-gaps.ts';
 import { readVaultFormat } from '../../src/vault/logs/format.ts';
 import { listVaultSubfolderNames, readTombstone } from '../../src/vault/logs/manifests.ts';
-import { listPolicyWaits, openRetentionLog, recordScheduledPolicy } from '../../src/vault/policy/state.ts';
+import { openAccountSettingsLogs } from '../../src/vault/policy/settings.ts';
+import { listPolicyWaits } from '../../src/vault/policy/state.ts';
+import { decideNode, type NodeDecision, type Waits } from '../../src/vault/retention/decide.ts';
+import { preparePass } from '../../src/vault/retention/pass.ts';
 import { openOwnRemovalLog, recordRemovals } from '../../src/vault/sets/removals.ts';
 import type { CopyRetention, pruneCopies } from './contract.ts';
 import { type CopiedBackup, type CopiesRequest, type Copy, gatherCopies } from './gather.ts';
@@ -49,31 +57,30 @@ export async function run(_: InputOf<typeof pruneCopies>, ports: PruneCopiesPort
   const { snapshots, all, nodes } = await listCopies(ports, attempt);
 
   const now = clock.now();
-  const { pruningWindows, longestSetAgeHours } = policy;
-  const request = {
-    vault,
+  const settings = getSettings(policy);
+  const logs = openAccountSettingsLogs(vault);
+  const pass = await preparePass({
+    trigger: 'schedule',
+    settings,
+    logs,
     now,
-    journal,
-    pruningWindows,
-    longestSetAgeHours,
-    calendar: createCalendar(policy.timeZone),
-  };
-  const decide = (keep: RetentionPolicy) => decideNodes(nodes, all, { ...request, keep }, attempt);
-
-  const log = openRetentionLog(vault, ALL_NODES, COPY_DRILLS_PREFIX);
-  const listGivenUp = async (keep: RetentionPolicy): Promise<string[]> =>
-    [...(await decide(keep))].flatMap(([node, sets]) => listGoing(sets).map(({ seq }) => formatBackup({ node, seq })));
-  const applied = await recordScheduledPolicy(log, { role: 'second', keep: policy.keep, now, listGivenUp });
-  for (const { rules, backups, until } of await listPolicyWaits(log, 'second'))
-    journal.note(POLICY_WAITS, { from: formatRetention(rules), backups, until });
-
-  // The removals are below this log's prefix. Without a record of its own, each reader would list all of them.
-  const decided = await decide(applied);
-  const removesAny = [...decided.values()].some((sets) => listGoing(sets).length > 0);
-  if (removesAny) await log.ensureStored();
+    decide: (waits) => decideNodes(nodes, all, { vault, now, journal, settings, ...waits }, attempt),
+    summarize: (decided) => ({ nodes: decided, isComplete: errors.length === 0 }),
+  });
 
   const count: Count = { removed: 0, removedFiles: 0 };
-  for (const [node, sets] of decided) await attempt(() => removeBackups(node, sets, count, ports));
+  await pass.apply(async (decided) => {
+    // The other records are below this log's prefix. Without a record of its own, each reader would list all of them.
+    if (decided.size > 0) await logs.state.ensureStored();
+    for (const { rules, backups, until } of await listPolicyWaits(logs.state, 'second'))
+      journal.note(POLICY_WAITS, { from: formatRetention(rules), backups, until });
+
+    for (const [node, decision] of decided) {
+      await attempt(() => removeBackups(node, decision.sets, count, ports));
+      await attempt(() => logNewGaps(node, decision, ports));
+    }
+  });
+
   for (const node of policy.hasStates ? await listFolderNames(vault, 'states') : [])
     await attempt(() => expireCopiedStates({ to: vault }, janitor, node));
 
@@ -98,35 +105,58 @@ async function listCopies({ vault, copies, fetchChosenAt }: PruneCopiesPorts, at
   return { snapshots, all, nodes: new Set(all.map(({ node }) => node).filter((node) => !unlisted.includes(node))) };
 }
 
+export const getSettings = ({
+  keep,
+  timeZone,
+  pruningWindows = {},
+  longestSetAgeHours,
+}: CopyRetention): RetentionSettings => ({
+  policy: keep,
+  timeZone,
+  role: 'second',
+  pruningWindows,
+  maxSetAgeHours: getDeployedAgeLimitHours(longestSetAgeHours),
+});
+
 type Decided = readonly KeptSet<CopiedBackup>[];
 
+/** Leaves out the nodes whose facts cannot be read. */
 export async function decideNodes(
   nodes: Iterable<string>,
   all: readonly Copy[],
-  request: CopiesRequest,
+  request: Omit<CopiesRequest, 'findAmongAllCopies'> & Waits,
   attempt: Attempt,
-): Promise<Map<string, Decided>> {
-  const selected = selectCopiesByPolicy(all, request.keep, request.calendar);
-  const reasons = new Map(selected.map(([copy, reason]) => [formatBackup(copy), reason]));
+): Promise<Map<string, NodeDecision<CopiedBackup>>> {
+  const select = memoize((json: string) => {
+    const { policy, timeZone }: RetentionSettings = JSON.parse(json);
+    const selected = selectCopiesByPolicy(all, policy, createCalendar(timeZone));
+    return new Map(selected.map(([copy, reason]) => [formatBackup(copy), reason]));
+  });
+  const findAmongAllCopies: CopiesRequest['findAmongAllCopies'] = (settings, backup) =>
+    select(JSON.stringify(settings)).get(backup);
+
   const byNode = Map.groupBy(all, ({ node }) => node);
-
-  const decideNode = async (node: string): Promise<Decided> => {
-    const { facts, readChosenByRestore } = await gatherCopies(node, byNode.get(node) ?? [], request);
-    const backups = facts.backups.map((backup) => ({
-      ...backup,
-      keptAmongAllCopies: reasons.get(formatBackup({ node, seq: backup.seq })),
-    }));
-
-    const { sets, needs } = decideBackups({ ...facts, backups });
-    if (needs === undefined) return sets;
-
-    return decideBackups({ ...facts, backups, chosenByRestore: await readChosenByRestore() }).sets;
-  };
-
-  const decided = new Map<string, Decided>();
-  for (const node of nodes) decided.set(node, (await attempt(() => decideNode(node))) ?? []);
+  const decided = new Map<string, NodeDecision<CopiedBackup>>();
+  for (const node of nodes) {
+    const decision = await attempt(async () =>
+      decideNode(await gatherCopies(node, byNode.get(node) ?? [], { ...request, findAmongAllCopies }), request),
+    );
+    if (decision !== undefined) decided.set(node, decision);
+  }
 
   return decided;
+}
+
+/** The log's event raises this account's HISTORY_GAP. */
+async function logNewGaps(
+  node: string,
+  { history }: NodeDecision<CopiedBackup>,
+  ports: PruneCopiesPorts,
+): Promise<void> {
+  if (history.cover === undefined) return;
+
+  for (const text of await recordOwnGaps(ports.vault, node, history.facts, ports.clock.now()))
+    ports.journal.note(HISTORY_GAP_FOUND, { node, text });
 }
 
 const listGoing = (sets: Decided): CopiedBackup[] => sets.flatMap(({ set, keep }) => (keep ? [] : set)).toReversed();
@@ -149,19 +179,22 @@ async function removeBackups(node: string, sets: Decided, count: Count, ports: P
   const staying = sets.flatMap(({ set, keep }) => (keep && set.condition === 'whole' ? set.seq : []));
   await recordRemovals(openOwnRemovalLog(ports.vault, node), [...removable.keys()], staying);
 
-  for (const parts of removable.values()) await removeParts(parts, count, ports);
+  const held = sets.flatMap(({ set }) => (set.manifest !== undefined && listHolds(set).length > 0 ? set.manifest : []));
+  for (const parts of removable.values()) await removeParts(parts, held, count, ports);
 }
 
 /** A copy that RDS cannot delete now, for example during a restore from it, is left for the next hour. */
 async function removeParts(
   parts: readonly Copy[],
+  held: HeldAttempts,
   count: Count,
   { copies, janitor, journal }: PruneCopiesPorts,
 ): Promise<void> {
   for (const copy of parts) {
     const backup = formatBackup(copy);
     if (copy.kind === 'files') {
-      for (const key of copy.keys) if (await janitor.remove(key)) count.removedFiles += 1;
+      for (const key of copy.keys)
+        if (await removeObject(janitor, key, { code: 'expired', held })) count.removedFiles += 1;
       journal.note('expired', { backup, files: copy.keys.length });
       continue;
     }

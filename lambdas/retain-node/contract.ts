@@ -15,6 +15,8 @@ export const RetainPolicy = z.strictObject({
   }),
   /** The nodes with a policy of their own, which replaces `keep`. */
   own: z.array(z.strictObject({ nodes: z.array(z.string()), keep: RetentionPolicy })).optional(),
+  /** The `history`, `monthly` and `yearly` of `secondVault.retention`. A backup that they keep waits for its copy. */
+  second: RetentionPolicy.optional(),
   timeZone: z.string(),
   pruningWindows: PruningWindows.optional(),
   /** The longest `maxSetAge` of the config. */

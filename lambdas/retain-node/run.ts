@@ -3,12 +3,9 @@ import { getDeployedAgeLimitHours } from '../../src/core/retention/standstill.ts
 import type { SnapshotJanitor } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
-import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
-import { openRetentionLog, recordScheduledPolicy } from '../../src/vault/policy/state.ts';
 import { recordResults } from '../../src/vault/records/evidence.ts';
-import { toRetentionResults } from '../../src/vault/retention/results.ts';
-import { applyRetention, planRetention } from '../../src/vault/retention/retain.ts';
-import { listUnwantedBackups, recordReadBackWait } from '../../src/vault/retention/waits.ts';
+import { prepareNodePass, type TrustedRequest } from '../../src/vault/retention/node-pass.ts';
+import { planRetention, type RetentionPlan, type RetentionRequest } from '../../src/vault/retention/retain.ts';
 import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 import { addFailedRunsIfQuotaTight } from './failed-runs.ts';
@@ -26,54 +23,64 @@ export async function run(
   { node }: InputOf<typeof retainNode>,
   ports: RetainNodePorts,
 ): Promise<OutputOf<typeof retainNode>> {
-  const { vault, network, signer, clock, snapshots, policy, lookupProtocol } = ports;
-  const { onlyWithSnapshots, ...keep } = policy.keep;
+  const { vault, network, signer, clock } = ports;
+  const pass = await prepareNodePass(
+    await buildRequest(node, ports),
+    {
+      ...ports,
+      plan: (request) => planOnAws(request, ports.snapshots),
+      record: (results, trust) =>
+        recordResults({ vault, network, trust, signer, clock, by: 'retention' }, node, results),
+    },
+    { trigger: 'schedule' },
+  );
+
+  const { expired, bytes, swept, ...removed } = await pass.apply().finally(async () => {
+    // The watchdog reports this too, but for a retired node only once an audit has named it.
+    const waits = await pass.countWaits();
+    if (waits > 0) ports.gauges?.set('PolicyWaits', waits, { network });
+  });
+
+  const damaged = pass.plan.damaged.map(({ set }) => set.stored.id);
+  return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };
+}
+
+async function buildRequest(node: string, ports: RetainNodePorts): Promise<RetentionRequest> {
+  const { vault, network, signer, clock, policy, lookupProtocol } = ports;
+  const { onlyWithSnapshots, ...ofNetwork } = policy.keep;
   const own = policy.own?.find(({ nodes }) => nodes.includes(node))?.keep;
-  const nodeSnapshots = await snapshots.list(node);
-  const publicKeys = [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])];
-  const now = clock.now();
-  const request = {
+  const snapshots = await ports.snapshots.list(node);
+
+  return {
     vault,
     network,
     node,
-    timeZone: policy.timeZone,
+    keep: own ?? (onlyWithSnapshots === true && snapshots.length === 0 ? {} : ofNetwork),
     isOwnPolicy: own !== undefined,
-    now,
-    publicKeys,
-    snapshots: nodeSnapshots,
-    maxGapHours: (protocol: string) => lookupProtocol(protocol).restore.maxAgeDays * 24,
+    timeZone: policy.timeZone,
+    publicKeys: [await signer.publicKeyPem(), ...(policy.earlierKeys ?? [])],
+    now: clock.now(),
+    snapshots,
+    maxGapHours: (protocol) => lookupProtocol(protocol).restore.maxAgeDays * 24,
     maxSetAgeHours: getDeployedAgeLimitHours(policy.longestSetAgeHours),
     pruningWindows: policy.pruningWindows,
+    second: policy.second && { keep: policy.second },
   };
-  const trust = await resolveTrustedKeys(vault, publicKeys);
-  const log = openRetentionLog(vault, node, { network, signer, trust });
-  const applied = await recordScheduledPolicy(log, {
-    role: 'first',
-    keep: own ?? (onlyWithSnapshots === true && nodeSnapshots.length === 0 ? {} : keep),
-    now,
-    listGivenUp: async (each) => listUnwantedBackups(await planRetention({ ...request, keep: each })),
-  });
-  // The watchdog reports this too, but for a retired node only once an audit has named it.
-  const waits = (await log.read()).first.earlier.length;
-  if (waits > 0) ports.gauges?.set('PolicyWaits', waits, { network });
+}
 
-  let plan = await planRetention({ ...request, keep: applied });
+async function planOnAws(request: TrustedRequest, snapshots: SnapshotJanitor): Promise<RetentionPlan> {
+  const { vault, node, trust, now } = request;
+
+  let plan = await planRetention(request);
   // A backup that has finished since the listing would seem to have lost its snapshots.
-  if (plan.damaged.length > 0)
-    plan = await planRetention({ ...request, keep: applied, snapshots: await snapshots.list(node) });
+  if (plan.damaged.length > 0) plan = await planRetention({ ...request, snapshots: await snapshots.list(node) });
 
   const forgotten = await findForgotten(plan, vault, trust, now);
-  const forgetting = forgotten && (await planRetention({ ...request, keep: applied, forgotten }));
+  const forgetting = forgotten && (await planRetention({ ...request, forgotten }));
   // If holds keep all that is left of them, the policy still applies to the other backups.
   if (forgetting?.sets.some((each) => !each.keep) === true) plan = forgetting;
 
-  plan = await addFailedRunsIfQuotaTight(plan, snapshots, now);
-
-  const { expired, bytes, swept, ...removed } = await applyRetention(plan, ports);
-  await recordReadBackWait(log, 'first', plan, now);
-  await recordResults({ vault, network, trust, signer, clock, by: 'retention' }, node, toRetentionResults(plan));
-  const damaged = plan.damaged.map(({ set }) => set.stored.id);
-  return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };
+  return addFailedRunsIfQuotaTight(plan, snapshots, now);
 }
 
 const truncateLists = <Lists extends Readonly<Record<string, readonly string[]>>>(lists: Lists) =>

@@ -10,7 +10,7 @@ import { StepLambda } from '../steps/step-lambda.ts';
 import type { SecondPlace } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';
 
-/** Copies the vault to the second vault. Only this role may read artifacts, and it can write only to that bucket. */
+/** Copies the vault to the second vault. Only this role may read artifacts. In the first vault, it only records its progress. */
 export class CopyVault extends StepLambda<typeof copyVault> {
   constructor(scope: Construct, storage: Storage, location: SecondPlace) {
     super(scope, 'CopyVault', {
@@ -22,7 +22,7 @@ export class CopyVault extends StepLambda<typeof copyVault> {
       memoryMiB: 1769,
       environment: getCopyEnvironment(storage, location),
       grant: (role) => {
-        storage.grantRead(role, ['*']);
+        storage.grant(role, { read: ['*'], writeOnce: ['evidence/*.copied/*'] });
         addRolePermission(role, {
           because: 'It finds the copy of a very large file that an earlier call has begun.',
           actions: ['s3:ListBucketMultipartUploads'],

@@ -8,7 +8,7 @@ import { NAMESPACE } from '../../src/core/alarms/gauges.ts';
 import { getAlarmName, getSnapshotCopyPattern } from '../../src/core/aws/deployed-names.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import { RELEASE_RECEIVED } from '../../src/core/sets/hold.ts';
-import { ALL_NODES, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
+import { ALL_NODES, HISTORY_GAP_FOUND, POLICY_WAITS } from '../../src/core/sets/retention-state.ts';
 import type { AlarmTopics } from '../alarms/topics.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 import { allowDeletingSnapshots } from '../permissions/rds-permissions.ts';
@@ -27,6 +27,8 @@ import {
  * nor change its policy. It spares what is older than its role, so the construct's id must never change.
  */
 export class PruneCopies extends StepLambda<typeof pruneCopies> {
+  readonly #keepsHistory: boolean;
+
   constructor(scope: Construct, vault: OwnVault, policy: CopyRetention) {
     const { network, bucket, prefix } = vault;
     super(scope, 'Retention', {
@@ -65,15 +67,16 @@ export class PruneCopies extends StepLambda<typeof pruneCopies> {
         });
       },
     });
+    this.#keepsHistory = policy.keep.history !== undefined;
     scheduleHourlyCall(this, 'lambda:InvokeFunction', this.lambda.functionArn, {
       description: `Ledgerhold: retention in the second vault of ${network}`,
       because: 'The schedule starts the retention of copies.',
     });
   }
 
-  /** Notifies the account's owner of a release or a shortened policy, while there is time to keep the copies. */
+  /** Notifies the account's owner of a release or a shortened policy, while there is time to keep the copies, and of a gap. */
   notifyBeforeExpiry(network: string, part: readonly string[], topics: AlarmTopics): void {
-    for (const { name, filterId, alarmId, words } of LOGGED_ALARMS) {
+    for (const { name, filterId, alarmId, words } of [...LOGGED_ALARMS, ...(this.#keepsHistory ? [GAP_ALARM] : [])]) {
       const filter = new MetricFilter(this, filterId, {
         logGroup: this.lambda.logGroup,
         filterPattern: FilterPattern.allTerms(words),
@@ -96,3 +99,5 @@ const LOGGED_ALARMS = [
   { name: 'HOLD_RELEASED', filterId: 'Releases', alarmId: 'ReleaseAlarm', words: RELEASE_RECEIVED },
   { name: 'POLICY_SHORTENED', filterId: 'PolicyWaits', alarmId: 'PolicyAlarm', words: POLICY_WAITS },
 ] as const;
+
+const GAP_ALARM = { name: 'HISTORY_GAP', filterId: 'Gaps', alarmId: 'GapAlarm', words: HISTORY_GAP_FOUND } as const;

@@ -11,6 +11,8 @@ import type { CaptureSources } from '../../src/core/aws/capture-sources.ts';
 import { getBackupMachineName, getChainMachineName, getGroupNamePart } from '../../src/core/aws/deployed-names.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../src/core/evidence/due.ts';
 import type { NetworkName } from '../../src/core/names.ts';
+import { keepsAll } from '../../src/core/sets/retention-policy.ts';
+import { pickLongRules } from '../../src/core/sets/retention-state.ts';
 import type { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import type { SharedServers } from '../../src/core/snapshots/turns.ts';
 import type { LockPolicy } from '../../src/core/storage/object-lock.ts';
@@ -184,7 +186,17 @@ export class LedgerBackup extends Construct {
       earlierKeys: props.earlierKeys,
     });
     const { retention: keep = {}, ownRetentions: own, earlierKeys, pruningWindows, longestSetAgeHours } = props;
-    const policy = { keep, own, timeZone, pruningWindows, longestSetAgeHours, ...(earlierKeys && { earlierKeys }) };
+    const secondRules = pickLongRules(props.secondRetention ?? {});
+    const second = props.secondVault === undefined || keepsAll(secondRules) ? undefined : secondRules;
+    const policy = {
+      keep,
+      own,
+      second,
+      timeZone,
+      pruningWindows,
+      longestSetAgeHours,
+      ...(earlierKeys && { earlierKeys }),
+    };
     this.retention = props.storage === undefined ? new Retention(this, 'Retention', this.storage, policy) : undefined;
     const { secondVault: place } = props;
     this.secondVault =

@@ -143,6 +143,38 @@ const noBackupListings: Rule = {
   },
 };
 
+/** A file that has one of these names can get a vault's janitor. */
+const JANITOR_SOURCES = /\b(?:VaultJanitor|openJanitor|ExpirePorts|create(?:S3|Folder)Janitor)\b/;
+
+/** An auditor must find every reason for a deletion in one place. `.oxlintrc.json` names that place. */
+const noVaultDeletion: Rule = {
+  create(context) {
+    const message = 'Delete from a vault with `removeObject` of src/vault/files/remove.ts, which takes a reason.';
+    const mayHaveJanitor = JANITOR_SOURCES.test(context.sourceCode.text);
+    const isDeletion = (method: string, owner: string): boolean => {
+      if (method === 'sweepUnfinished') return true;
+      if (method !== 'remove') return false;
+
+      const ownsSnapshots = /(?:snapshots|volumes|copies)$/.test(owner);
+      return /\bjanitor$/.test(owner) || (mayHaveJanitor && !ownsSnapshots);
+    };
+
+    return {
+      MemberExpression(node) {
+        const method = context.sourceCode.getText(node.property).replaceAll("'", '');
+        if (isDeletion(method, context.sourceCode.getText(node.object))) context.report({ node, message });
+      },
+      VariableDeclarator(node) {
+        if (node.id.type !== 'ObjectPattern' || node.init === null) return;
+
+        const owner = context.sourceCode.getText(node.init);
+        const names = node.id.properties.flatMap((each) => ('key' in each ? context.sourceCode.getText(each.key) : []));
+        if (/janitor/i.test(owner) && names.some((name) => isDeletion(name, owner))) context.report({ node, message });
+      },
+    };
+  },
+};
+
 // oxlint-disable-next-line import/no-default-export -- oxlint loads a plugin's default export
 export default {
   meta: { name: 'ledgerhold' },
@@ -152,5 +184,6 @@ export default {
     'no-folding': noFolding,
     'no-regex-in-match-object': noRegexInMatchObject,
     'no-variant-names': noVariantNames,
+    'no-vault-deletion': noVaultDeletion,
   },
 };

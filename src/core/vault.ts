@@ -40,6 +40,8 @@ export interface Vault {
   readonly url: string;
   /** The server of a bucket, unless it is its cloud's own. Two servers may have buckets with the same `url`. */
   readonly server?: string;
+  /** Set on a `CachedView`, and on each wrapper of one. */
+  readonly isCached?: true;
 
   /**
    * Stores a small body under a free key. If the key is taken, writes nothing and resolves to false. After true, the

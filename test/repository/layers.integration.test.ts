@@ -61,6 +61,13 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ['export const list = (vault: Vault) => [listSetObjects, vault.list("sets/a/runs/")];', 'no-backup-listings'],
     ['export const listHolds = (vault: Vault) => vault.list("holds/a/");'],
   ],
+  'src/vault/checks/deleter.ts': [
+    ["export const a = (ports: ExpirePorts) => ports.janitor.remove('a');", 'no-vault-deletion'],
+    ["export const b = (cleaner: VaultJanitor) => cleaner.remove('a');", 'no-vault-deletion'],
+    ['export const c = (cleaner: VaultJanitor) => cleaner.sweepUnfinished(now);', 'no-vault-deletion'],
+    ['export const { remove } = janitor;', 'no-vault-deletion'],
+    ['export const d = (ports: ExpirePorts) => ports.snapshots.remove(snapshot);'],
+  ],
   'src/core/impure.ts': [
     ['export const time = Date.now();', 'no-restricted-properties'],
     ['export const chance = Math.random();', 'no-restricted-properties'],

@@ -3,11 +3,14 @@ import {
   type GetObjectLockConfigurationCommandOutput,
   PutObjectRetentionCommand,
 } from '@aws-sdk/client-s3';
-import { type LockPolicy, type RenewLocks } from '../../core/storage/object-lock.ts';
+import type { LockPolicy, RenewLocks } from '../../core/storage/object-lock.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import { type KeyHistory, type ObjectVersion, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getLockDays, isLockWatched, isRenewalDue, mayStayUnlocked } from '../../vault/layout/lock-periods.ts';
+import { parseKey } from '../../vault/layout/parse-key.ts';
+import { getAwaitingCopyPrefix, isAwaitingCopy } from '../../vault/policy/awaiting-copy.ts';
+import { type Marker, parseMarker } from '../../vault/records/markers.ts';
 import { createS3BucketContext, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
 import { createObjectLockResolver } from './object-lock.ts';
@@ -125,16 +128,20 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
         failures.push(error);
       }
     };
+    const awaitsCopy = createAwaitingCopyTest(bucket, startAfter !== undefined);
     const batch: [ObjectVersion, boolean][] = [];
     let stoppedAfter: string | undefined;
     for await (const history of listHistories(bucket, '', startAfter)) {
       signal?.throwIfAborted();
       const version = findKeptVersion(history);
       const days = getLockDays(history.key, policy);
-      if (version !== undefined && days !== undefined) {
-        const isDue = isRenewalDue(version, days, last, at);
-        if (isDue || isLockWatched(version.key)) batch.push([version, isDue]);
-      }
+      const isDue = version !== undefined && days !== undefined && isRenewalDue(version, days, last, at);
+
+      // It stays due, in case the backup is kept after all.
+      if (await awaitsCopy(history.key)) found.isWaiting ||= isDue;
+      else if (version !== undefined && days !== undefined && (isDue || isLockWatched(version.key)))
+        batch.push([version, isDue]);
+
       if (batch.length === BATCH_SIZE) await mapConcurrent(batch.splice(0), renew, RENEWAL_CONCURRENCY);
       // One file must not hold up the others, but a store that refuses all is not asked for each.
       if (failures.length >= BATCH_SIZE) break;
@@ -154,4 +161,29 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
 function findKeptVersion({ versions }: KeyHistory): ObjectVersion | undefined {
   const marker = versions.findIndex(({ isDeleteMarker }) => isDeleteMarker);
   return (marker < 0 ? versions : versions.slice(0, marker)).at(-1);
+}
+
+/**
+ * Tells the files of the backups that stay only until they are copied. It must be called with each key of the listing,
+ * in which their markers come first. A renewal that `isContinued` may have passed them, and lists them again.
+ */
+function createAwaitingCopyTest(bucket: S3Bucket, isContinued: boolean): (key: string) => Promise<boolean> {
+  const markers = new Map<string, Marker | undefined>();
+
+  return async (key) => {
+    const { kind, owner = '' } = parseKey(key);
+    if (kind !== 'artifact') {
+      const [node = ''] = owner.split('.');
+      const marker = parseMarker(getAwaitingCopyPrefix(node), key);
+      if (marker !== undefined && !isContinued && !markers.has(node)) markers.set(node, marker);
+      return false;
+    }
+
+    if (isContinued && !markers.has(owner)) {
+      const prefix = getAwaitingCopyPrefix(owner);
+      const { value: newest } = await listHistories(bucket, prefix).next();
+      markers.set(owner, newest ? parseMarker(prefix, newest.key) : undefined);
+    }
+    return isAwaitingCopy(markers.get(owner), key);
+  };
 }

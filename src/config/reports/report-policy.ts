@@ -23,12 +23,18 @@ export const getReportPolicy = (config: Config): ReportPolicy => ({
     };
   }),
   hasSecondVault: config.secondVault !== undefined,
+  ...getSecondHistory(config),
   ...(config.readBack?.perDay === 0 && { isReadBackOff: true }),
   ...(config.aws?.drills && { restoreTestDays: config.aws.drills.every }),
   disabledMembers: (config.members ?? []).flatMap(({ id, enabled }) => (enabled ? [] : [id])),
   ...(hasLongRetention(config) && { assessesRetention: true, pruningWindows: getPruningWindows(config.nodes) }),
   ...getLocks(config),
 });
+
+function getSecondHistory({ secondVault, nodes }: Config): Pick<ReportPolicy, 'secondHistory' | 'pruningWindows'> {
+  const secondHistory = secondVault?.retention?.history;
+  return secondHistory === undefined ? {} : { secondHistory, pruningWindows: getPruningWindows(nodes) };
+}
 
 /** Whether the config has a key for retention that release 0.6.0 lacks, as it lacks the control. */
 function hasLongRetention({ retention = {}, nodes }: Config): boolean {

@@ -146,7 +146,7 @@ export function assumeWhole(view: View, seqs: ReadonlySet<number>): View {
 const MAX_BACKUPS_IN_ALL_ROUNDS = 24_000;
 
 /** The damaged backups that would stay if they were whole, and those of which the history needs a whole component. */
-function findWantedIfWhole(view: View): Set<number> {
+export function findWantedIfWhole(view: View): Set<number> {
   const { damaged, history } = view;
   const wanted = toSeqs([...listCovering(damaged, history.cover), ...listWaiting(damaged, history.cover)]);
   const undecided = toSeqs(damaged);

@@ -32,6 +32,8 @@ export interface Backup {
   /** It continues a restore that was undone or replaced. */
   readonly isOfUndoneRestore?: boolean;
   readonly ledger?: LedgerFacts | undefined;
+  /** The time that the node's own pruning schedule kept when the backup was taken, in hours. */
+  readonly pruningWindowHours?: number | undefined;
 
   // Its condition.
   readonly condition: Condition;

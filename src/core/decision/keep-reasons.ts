@@ -3,6 +3,10 @@ import { getKindOfId } from '../kinds/kinds.ts';
 import { GIVEN_UP_PREFIX, type Reason } from '../sets/manifest.ts';
 import { describePolicyReason, type PolicyReason } from '../sets/retention-policy.ts';
 
+/** A tombstone has only the texts of its reasons, so its readers know these two. */
+export const FORGOTTEN_TEXT = 'removed with `prune --forget`';
+export const UNCOPIED_TEXT = 'it could wait no longer for its copy in the second vault';
+
 /** The text of each reason, by its code. A function's parameter has the reason's fields. */
 const TEXTS = {
   // The policy.
@@ -15,11 +19,16 @@ const TEXTS = {
   standstill: ({ component, since }: { component: string; since: string }) =>
     `${component} has stood still since ${since}: kept until it is too old to restore`,
 
+  // Waits.
+  'earlier-settings': ({ change }: { change: string }) => `for a week after a change of settings: ${change}`,
+  'awaits-copy': () => 'until the second vault has a copy',
+  uncopied: () => UNCOPIED_TEXT,
+
   // Nodes that have left the config.
   'node-retired': ({ node }: { node: string }) =>
     `the node is retired, so only \`ledgerhold prune --node ${node}\` removes it`,
   'node-elsewhere': () => 'another machine backs up this node, and applies its own policy',
-  forgotten: () => 'removed with `prune --forget`',
+  forgotten: () => FORGOTTEN_TEXT,
   'not-named': () => '`prune --forget` does not name it',
 
   // Clocks.

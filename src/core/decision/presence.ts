@@ -9,6 +9,8 @@ export interface PresenceFacts {
   readonly files: FilesLeft | 'not-checked';
   /** It has snapshots or pgBackRest data, which the first vault's retention deletes for both vaults. */
   readonly sharesDataWithFirst?: boolean;
+  /** A user's hold is in force, and the backup was in this vault under that hold or before it. */
+  readonly isHeldHere?: boolean;
   /** Given if this is a second vault. */
   readonly copy?: CopyFacts | undefined;
 }
@@ -38,15 +40,23 @@ export interface CopyFacts {
  * - `if-wanted`: the answer needs `isWanted`. The audit reads that and asks again.
  */
 export type Presence =
-  | { readonly answer: 'yes'; readonly why: 'kept' | 'forged-tombstone' | 'files-remain' | 'emptied' | 'no-record' }
+  | {
+      readonly answer: 'yes';
+      readonly why: 'kept' | 'forged-tombstone' | 'files-remain' | 'held' | 'emptied' | 'no-record';
+    }
   | { readonly answer: 'no'; readonly why: 'expired' | 'removed' | 'never-arrived' | 'lifecycle-rule' | 'not-wanted' }
   | { readonly answer: 'optional'; readonly why: 'given-up' | 'remains' }
   | { readonly answer: 'if-wanted'; readonly why: 'no-record' };
 
-export function decidePresence({ tombstone, files, sharesDataWithFirst, copy }: PresenceFacts): Presence {
+export function decidePresence(facts: PresenceFacts): Presence {
+  const { tombstone, files, sharesDataWithFirst, isHeldHere, copy } = facts;
   if (tombstone === 'none') return { answer: 'yes', why: 'kept' };
   if (tombstone === 'forged') return { answer: 'yes', why: 'forged-tombstone' };
   if (sharesDataWithFirst || files === 'not-checked') return { answer: 'no', why: 'expired' };
+
+  // Neither a policy nor a lifecycle rule excuses the absence of a held backup. Only a person can give it up.
+  const isGivenUp = copy === undefined ? tombstone === 'given-up' : copy.isGivenUp;
+  if (isHeldHere && files !== 'whole' && !isGivenUp) return { answer: 'yes', why: 'held' };
   if (copy !== undefined) return decideCopyPresence(files, copy);
 
   // The tombstone may be that of a lost vault, whose second vault this one was.

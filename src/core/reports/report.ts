@@ -29,6 +29,8 @@ export const ReportPolicy = z.strictObject({
     }),
   ),
   hasSecondVault: z.boolean(),
+  /** `secondVault.retention.history`. */
+  secondHistory: RetentionPolicy.shape.history,
   isReadBackOff: z.literal(true).optional(),
   restoreTestDays: z.int().optional(),
   disabledMembers: z.array(z.string()),

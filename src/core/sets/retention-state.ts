@@ -9,21 +9,24 @@ export const WEEK_MS = 7 * DAY_MS;
 /** The log of the second account's retention has this event while an earlier policy applies, which raises an alarm. */
 export const POLICY_WAITS = 'policy-shortened';
 
+/** Likewise for a new gap in the history of its copies. */
+export const HISTORY_GAP_FOUND = 'history-gap';
+
 /** The second account has one policy for all nodes, so it keeps one state under this name. */
 export const ALL_NODES = 'all';
 
 /** The rules whose backups no later backup replaces. */
 const LongRules = RetentionPolicy.pick({ history: true, monthly: true, yearly: true });
-type LongRules = z.infer<typeof LongRules>;
+export type LongRules = z.infer<typeof LongRules>;
 
-/** Rules that were shortened or removed, and still apply for a week. */
+/** The notification of a change of settings. Release 0.9.0 applies its `rules` for the week. */
 const EarlierRules = z.strictObject({
   rules: LongRules,
   /** The week began when the store received the record with this number. */
   record: z.int().min(1),
   /** The same time, by the writer's clock. */
   at: Instant,
-  /** The number of backups that only these rules kept at that time. */
+  /** The number of backups that only the earlier settings kept at that time. */
   backups: z.int().min(0),
 });
 export type EarlierRules = z.infer<typeof EarlierRules>;
@@ -45,7 +48,7 @@ const VaultState = z.strictObject({
 });
 export type VaultState = z.infer<typeof VaultState>;
 
-/** What retention remembers about a node in each vault. */
+/** What retention remembers about a node in each vault. Release 0.9.0 reads it strictly, so it can get no new field. */
 export const RetentionState = z.strictObject({ first: VaultState, second: VaultState });
 export type RetentionState = z.infer<typeof RetentionState>;
 
@@ -56,11 +59,8 @@ const LONG_RULES = LongRules.keyof().options;
 
 const getLength = (value: number | 'forever' = 0): number => (value === 'forever' ? Infinity : value);
 
-/** Whether a policy has shortened or removed one of these rules. One without any rule keeps every backup. */
-export const isShortenedBy = (rules: LongRules, keep: RetentionPolicy): boolean =>
-  !keepsAll(keep) && LONG_RULES.some((rule) => getLength(rules[rule]) > getLength(keep[rule]));
-
-function pickLongest(policies: readonly LongRules[]): LongRules {
+/** The longest `history`, `monthly` and `yearly` of these policies. */
+export function pickLongRules(...policies: readonly LongRules[]): LongRules {
   const longest = LONG_RULES.flatMap((rule) => {
     const values = policies.flatMap((policy) => policy[rule] ?? []);
     return values.length === 0 ? [] : [[rule, values.reduce((a, b) => (getLength(b) > getLength(a) ? b : a))]];
@@ -68,23 +68,9 @@ function pickLongest(policies: readonly LongRules[]): LongRules {
   return LongRules.parse(Object.fromEntries(longest));
 }
 
-const listRules = ({ rules, earlier }: VaultState): LongRules[] => [rules, ...earlier.map((each) => each.rules)];
-
-/** The policy that scheduled retention applies in this state: `keep`, with the longest of each recorded rule. */
-export const extendPolicy = (keep: RetentionPolicy, state: VaultState): RetentionPolicy =>
-  keepsAll(keep) ? keep : { ...keep, ...pickLongest([keep, ...listRules(state)]) };
-
-/** The state once `keep` is applied. Without `start`, no earlier rules are left. */
-export function changePolicy(
-  state: VaultState,
-  keep: RetentionPolicy,
-  start?: Omit<EarlierRules, 'rules'>,
-): VaultState {
-  // A policy that follows a time without any is compared with the last one.
-  if (keepsAll(keep)) return { ...state, rules: pickLongest(listRules(state)), earlier: [] };
-  const earlier = start === undefined ? [] : [...state.earlier, { ...start, rules: state.rules }];
-  return { ...state, rules: pickLongest([keep]), earlier: earlier.filter(({ rules }) => isShortenedBy(rules, keep)) };
-}
+/** `keep`, with each of `rules` that is longer than its own. A policy without any rule keeps every backup already. */
+export const extendPolicy = (keep: RetentionPolicy, rules: LongRules): RetentionPolicy =>
+  keepsAll(keep) ? keep : { ...keep, ...pickLongRules(keep, rules) };
 
 /** Retention runs at least weekly, so it ends a wait before this. */
 export const LONGEST_WAIT_MS = 2 * WEEK_MS + DAY_MS;

@@ -1,6 +1,7 @@
 import { getSnapshotRetention } from '../../config/aws/snapshots.ts';
 import { findLongestSetAgeHours, getPruningWindows } from '../../config/restore/restore-policy.ts';
 import type { Config } from '../../config/schema.ts';
+import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import { getDeployedAgeLimitHours } from '../../core/retention/standstill.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
@@ -11,9 +12,13 @@ import { openPhysicalBackupJanitor } from '../shared/inventory/janitors.ts';
 import { getMaxRestorableAgeHours, openRdsJanitor } from '../shared/inventory/node-snapshots.ts';
 import { hasRetiredSnapshots, isRetainedOnAws } from '../shared/inventory/retired-nodes.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
+import { openVault } from '../shared/vaults.ts';
 import { findRetentionPolicy, hasOwnRetention } from './snapshot-budget.ts';
 
-export type RetentionSubject = Pick<RetentionRequest, 'vault' | 'firstVault' | 'node' | 'keep' | 'forgotten'>;
+export type RetentionSubject = Pick<
+  RetentionRequest,
+  'vault' | 'firstVault' | 'node' | 'keep' | 'forgotten' | 'maxAwaitingCopy'
+>;
 
 /** The policy of a node's first vault. For a node that has left the config, the stack's default for RDS applies too. */
 export async function readRetentionPolicy(config: Config, vault: Vault, node: string): Promise<RetentionPolicy> {
@@ -41,10 +46,20 @@ export async function buildRetentionRequest(ctx: Context, subject: RetentionSubj
     maxGapHours: getMaxRestorableAgeHours,
     maxSetAgeHours: findStandstillLimitHours(config, node),
     pruningWindows: getPruningWindows(config.nodes),
+    second: isFirst ? describeSecondVault(ctx) : undefined,
     ...(snapshots && { snapshots: await snapshots.list(node) }),
     ...(volumes && { volumes: await volumes.list(node) }),
   };
   return { request, janitors: { ...(snapshots && { snapshots }), ...(volumes && { volumes }) } };
+}
+
+/** Opening a vault makes no request. If even that fails, as without its secret, the first vault's retention goes on. */
+function describeSecondVault(ctx: Context): RetentionRequest['second'] {
+  const { secondVault } = ctx.config;
+  if (secondVault === undefined) return undefined;
+
+  const open = () => openVault(secondVault, ctx).catch(ignoreError(LedgerholdError));
+  return { keep: secondVault.retention ?? {}, open };
 }
 
 /** A preview for a deployed node must use the limit of the deployed function. */

@@ -11,16 +11,20 @@ import {
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import { FILE_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
+import { MAX_AWAITING_COPY } from '../../core/decision/awaited.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { listData } from '../../core/kinds/kinds.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { formatCount } from '../../core/text/format-count.ts';
-import { isSameVault } from '../../core/vault.ts';
+import { isSameVault, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { readCopiedBackups } from '../../vault/copies/copied-backups.ts';
 import type { SecondVaultState } from '../../vault/copies/inspect-copy.ts';
 import { inspectSecondVault } from '../../vault/copies/inspect-copy.ts';
 import { findRunsOnlyAtMember } from '../../vault/members/newer-copy.ts';
+import { countAwaitingCopy } from '../../vault/policy/awaiting-copy.ts';
 import { isMemberDisabled } from '../members/disabled.ts';
 import { createDestinationOpener } from '../members/open-destination.ts';
 import { formatSeconds } from '../shared/format.ts';
@@ -57,10 +61,38 @@ export const secondVaultCheck: Check = {
         if (error instanceof LedgerholdError) return { state: 'unreachable', error };
         throw error;
       });
-      return describeSecondVault(ctx, name, second.url, found);
+
+      const finding = describeSecondVault(ctx, name, second.url, found);
+      if (found.state === 'ok') return (await findSingleCopies(ctx, name, second)) ?? finding;
+
+      return addAwaitingCopy(ctx, name, finding);
     });
   },
 };
+
+/** An older backup may lack its copy although the newest has one. Under `serve`, the copy itself reports its failure. */
+async function findSingleCopies(ctx: CheckContext, node: string, second: Vault): Promise<CheckFinding | undefined> {
+  const copied = ctx.isWatching === true ? undefined : await readCopiedBackups(ctx.vault, node, second);
+  const [oldest] = copied?.lacking[0] ?? [];
+  if (copied === undefined || oldest === undefined) return undefined;
+
+  return toWarnFinding(
+    `${node}: only the first vault has ${formatCount(copied.lackingCount, 'backup')}, beginning with ${formatSetId(node, oldest)}`,
+    'The next copy to the second vault tries again. If this remains, see docs/runbooks/second-vault-behind.md.',
+  );
+}
+
+async function addAwaitingCopy(
+  { vault, config }: CheckContext,
+  node: string,
+  finding: CheckFinding,
+): Promise<CheckFinding> {
+  const count = config.secondVault?.retention === undefined ? 0 : await countAwaitingCopy(vault, node);
+  if (count === 0) return finding;
+
+  const awaiting = `The first vault keeps ${formatCount(count, 'expired backup')} of ${node} for the copy, of at most ${MAX_AWAITING_COPY}`;
+  return { ...finding, text: `${finding.text}. ${awaiting}` };
+}
 
 /** A copy of all files is not complete if the backup's data is kept elsewhere, and nothing copies it. */
 function describeNewestCopy(

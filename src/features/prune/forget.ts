@@ -5,16 +5,20 @@ import { formatBytes } from '../../core/text/format-bytes.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import { formatSuggestion } from '../../core/text/nearest.ts';
 import type { Vault } from '../../core/vault.ts';
-import { withReserveReleaseOnDiskFull } from '../../local/disk/reserve.ts';
 import { createSeqRange, filterConcurrent } from '../../vault/access/concurrency.ts';
 import { listExistingNodes } from '../../vault/audit/nodes.ts';
 import { copyWithSignature } from '../../vault/copies/copy-object.ts';
-import { findNewestSetSeq, readTombstone, requireSetBySelector } from '../../vault/logs/manifests.ts';
-import type { LiveSet } from '../../vault/retention/candidates.ts';
+import {
+  findNewestSetSeq,
+  readManifestIfIntact,
+  readTombstone,
+  requireSetBySelector,
+} from '../../vault/logs/manifests.ts';
 import { toRetentionResults } from '../../vault/retention/results.ts';
 import type { RetentionPlan } from '../../vault/retention/retain.ts';
 import { acceptLoss } from '../../vault/sets/accepted-losses.ts';
 import { FORGET_WAIT_DAYS, requestForget } from '../../vault/sets/forget-requests.ts';
+import { listKeptSeqs } from '../../vault/sets/kept.ts';
 import { openSigner } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { tryRecordResults } from '../shared/evidence/evidence.ts';
@@ -24,18 +28,13 @@ import { readCallerName } from '../shared/requests/caller.ts';
 import { tryRecordSchedules } from '../shared/schedules/schedules.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../shared/vaults.ts';
-import type { PruneContext } from './context.ts';
+import { type PruneContext, withReserve } from './context.ts';
 import { findDamage } from './find-damage.ts';
 import { giveUpDamagedCopies } from './give-up-copies.ts';
-import {
-  catchNodeError,
-  createElsewhereError,
-  openPruneContext,
-  type PrunedNode,
-  type PruneResult,
-  summarizePlan,
-} from './prune.ts';
+import { summarizePlan } from './preview.ts';
+import { catchNodeError, createElsewhereError, openPruneContext, type PrunedNode, type PruneResult } from './prune.ts';
 import { type PreparedRetention, prepareNodeRetention, prepareRetention } from './retention.ts';
+import { mayDeleteCopies } from './second-vault.ts';
 
 export interface ForgetRequest {
   /** Retired nodes, or single backups of them, such as `validator-1/41`. */
@@ -113,7 +112,7 @@ async function resolveTarget(ctx: PruneContext, node: string, names: readonly st
 async function forgetNode(ctx: PruneContext, target: Target, dryRun: boolean): Promise<PrunedNode> {
   const { node, forgotten } = target;
   const isOnAws = isRetainedOnAws(ctx.config, node);
-  const { plan, apply } = await prepareNodeRetention(ctx, node, { forgotten, maxReadBytes: 0 });
+  const { plan, apply } = await prepareNodeRetention(ctx, node, { trigger: 'person', forgotten, maxReadBytes: 0 });
   const named = plan.sets.filter(({ set }) => forgotten.has(set.seq));
   const staying = named.filter(({ keep }) => keep);
   const leaving = named.filter(({ keep }) => !keep).map(({ set }) => set.seq);
@@ -160,7 +159,7 @@ async function repairOrAcceptDamage(ctx: PruneContext, plan: RetentionPlan, isOn
     for (const { key } of files?.damaged ?? []) lost.add(key);
 
     const defects = [...lost].map((about) => ({ about }));
-    if (defects.length > 0) await acceptLoss(signing, { manifest: set.row.manifest, defects }, by);
+    if (defects.length > 0) await acceptLoss(signing, { manifest: set.row.manifest, defects }, 'first', by);
   }
 }
 
@@ -190,8 +189,10 @@ async function forgetCopies(
   const location = config.secondVault;
   if (location === undefined) return [];
 
-  const mayDelete = location.folder !== undefined || location.retention !== undefined;
-  if (!mayDelete || isSecondVaultCopiedOnAws(config)) {
+  if (!mayDeleteCopies(config, location) || isSecondVaultCopiedOnAws(config)) {
+    // Without these, the audit would take the copies that the bucket's owner deletes for a loss.
+    if (!dryRun && !isSecondVaultCopiedOnAws(config)) await copyTombstones(ctx, await openVault(location, ctx), target);
+
     const givenUp = await giveUpDamagedCopies(ctx, node, dryRun, forgotten);
     return [
       ...givenUp,
@@ -200,7 +201,16 @@ async function forgetCopies(
   }
 
   const vault = await (dryRun ? openVault : openWritableVault)(location, ctx);
-  const subject = { vault, firstVault, location, node, forgotten, keep: {}, maxReadBytes: 0 };
+  const subject = {
+    vault,
+    firstVault,
+    location,
+    node,
+    forgotten,
+    keep: {},
+    maxReadBytes: 0,
+    trigger: 'person',
+  } as const;
   const { plan } = await prepareRetention(ctx, subject);
   const named = plan.sets.filter(({ set }) => forgotten.has(set.seq));
 
@@ -215,11 +225,7 @@ async function forgetCopies(
     return [`${formatCount(going.length, 'backup')} would be removed from the second vault`];
   }
 
-  await copyTombstones(
-    ctx,
-    vault,
-    named.map(({ set }) => set),
-  );
+  await copyTombstones(ctx, withReserve(ctx, vault, location), target);
   const final = await prepareRetention(ctx, subject);
   const { bytes } = await final.apply(ctx.signal);
 
@@ -228,15 +234,16 @@ async function forgetCopies(
   return [...givenUp, `${removed} (${formatBytes(bytes)}) removed from the second vault`];
 }
 
-/** The usual copy withholds a node's last tombstone until a newer backup has arrived. */
-async function copyTombstones(ctx: PruneContext, second: Vault, copies: readonly LiveSet[]): Promise<void> {
+/** The next copy would bring them too, but a retired node's may be hours away. */
+async function copyTombstones(ctx: PruneContext, second: Vault, { node, forgotten }: Target): Promise<void> {
   const { vault: from, signal } = ctx;
-  const folder = ctx.config.secondVault?.folder;
-  const to = folder === undefined ? second : withReserveReleaseOnDiskFull(second, ctx.path(folder));
-  const context = { from, to, signal, damaged: new Set<string>(), onObject: () => {}, large: undefined };
+  const context = { from, to: second, signal, damaged: new Set<string>(), onObject: () => {}, large: undefined };
 
-  for (const { seq, stored } of copies.filter((each) => each.stored.tombstone === undefined)) {
-    const tombstone = await readTombstone(from, stored.manifest.value.node, seq);
-    if (tombstone?.value.manifest === stored.manifest.sha256) await copyWithSignature(context, tombstone);
+  const kept = await listKeptSeqs(second, node);
+  for (const seq of kept.filter((each) => forgotten.has(each))) {
+    const tombstone = await readTombstone(from, node, seq);
+    const manifest = await readManifestIfIntact(second, node, seq);
+    if (tombstone !== undefined && tombstone.value.manifest === manifest?.sha256)
+      await copyWithSignature(context, tombstone);
   }
 }

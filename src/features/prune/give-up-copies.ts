@@ -147,5 +147,10 @@ async function recordInspection(
 
 async function accept(pass: GiveUpPass, manifest: Manifest, lost: readonly string[]): Promise<void> {
   const defects = lost.map((about) => ({ about }));
-  await acceptLoss({ ...pass, signer: await openSigner(pass) }, { manifest, defects }, await readCallerName(pass));
+  await acceptLoss(
+    { ...pass, signer: await openSigner(pass) },
+    { manifest, defects },
+    'second',
+    await readCallerName(pass),
+  );
 }

@@ -1,75 +1,82 @@
-import { isDeepStrictEqual } from 'node:util';
+/** `prune` ends the weeks in the vaults from which it does not delete itself. */
+
+import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import { isSameJson } from '../../core/canonical.ts';
+import type { RetentionSettings } from '../../core/decision/settings.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import type { VaultRole } from '../../core/evidence/record.ts';
-import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import { changePolicy, type VaultState } from '../../core/sets/retention-state.ts';
-import { withReserveReleaseOnDiskFull } from '../../local/disk/reserve.ts';
-import { readVaultFormat } from '../../vault/logs/format.ts';
+import type { Vault } from '../../core/vault.ts';
+import { withHangingDiskGuard } from '../../local/disk/hanging-disk.ts';
+import { FORMAT_KEY } from '../../vault/layout/layout.ts';
 import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
-import { openRetentionLog, type RetentionLog, recordScheduledPolicy } from '../../vault/policy/state.ts';
-import type { RetentionPlan } from '../../vault/retention/retain.ts';
-import { listUnwantedBackups, recordReadBackWait } from '../../vault/retention/waits.ts';
+import {
+  endAnnouncedWeeks,
+  NO_CHANGES,
+  openSettingsLogs,
+  recordSettings,
+  type SettingsLogs,
+} from '../../vault/policy/settings.ts';
 import { openSigner } from '../shared/config.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
-import type { PruneContext } from './context.ts';
-
-/** Opens what retention remembers about a node. It can be written on a full disk, because it precedes any deletion. */
-async function openOwnRetentionLog(ctx: PruneContext, node: string): Promise<RetentionLog> {
-  const { network, vault: location } = ctx.config;
-  const signer = await openSigner(ctx);
-  const trust = await resolveTrustedKeys(ctx.vault, await readConfigPublicKeys(ctx, signer));
-  const { folder } = location;
-  const vault = folder === undefined ? ctx.vault : withReserveReleaseOnDiskFull(ctx.vault, ctx.path(folder));
-  return openRetentionLog(vault, node, { network, signer, trust });
-}
-
-interface Prepared {
-  readonly plan: RetentionPlan;
-  apply(signal: AbortSignal): Promise<unknown>;
-}
-
-/** Prepares a scheduled pass, in which a shortened policy waits. Its `apply` also records the waits for a read-back. */
-export async function prepareScheduled<Pass extends Prepared>(
-  ctx: PruneContext,
-  node: string,
-  role: VaultRole,
-  keep: RetentionPolicy,
-  prepare: (keep: RetentionPolicy, maxReadBytes?: number) => Promise<Pass>,
-): Promise<Pass> {
-  // Nothing can expire there, and its disk may not be mounted.
-  if ((await readVaultFormat(ctx.vault)) === undefined) return prepare(keep);
-  const log = await openOwnRetentionLog(ctx, node);
-  const now = ctx.clock.now();
-  const listGivenUp = async (each: RetentionPolicy) => listUnwantedBackups((await prepare(each, 0)).plan);
-  const pass = await prepare(await recordScheduledPolicy(log, { role, keep, now, listGivenUp }));
-  const apply = async (signal: AbortSignal) => {
-    const result = await pass.apply(signal);
-    await recordReadBackWait(log, role, pass.plan, now);
-    return result;
-  };
-  return { ...pass, apply };
-}
+import { openVault } from '../shared/vaults.ts';
+import { type PruneContext, withReserve } from './context.ts';
 
 /**
- * Ends the waits for a shortened policy that were announced. `applied` is the policy that `prune` now applies itself:
- * it gets no wait later, nor in a second vault that follows it. A failure only leaves the wait as it is.
+ * Ends the weeks that were announced. `applied`: the settings that `prune` now applies to the first vault itself, which
+ * get no week in a second vault that follows them either. A failure only leaves the week as it is.
  */
-export async function endPolicyWaits(ctx: PruneContext, node: string, applied?: RetentionPolicy): Promise<void> {
-  const end = (state: VaultState, keep: RetentionPolicy | undefined): VaultState =>
-    keep === undefined ? { ...state, earlier: [] } : changePolicy(state, keep);
-  const { secondVault } = ctx.config;
-  const hasSamePolicy = secondVault?.folder !== undefined && secondVault.retention === undefined;
+export async function endPolicyWaits(ctx: PruneContext, node: string, applied?: RetentionSettings): Promise<void> {
+  const { network, vault: location } = ctx.config;
+
   try {
-    const log = await openOwnRetentionLog(ctx, node);
-    const isWaiting = Object.values(await log.read()).some(({ earlier }) => earlier.length > 0);
-    await log.update(({ first, second }) => {
-      const follows = hasSamePolicy && isDeepStrictEqual(first.rules, second.rules);
-      return { first: end(first, applied), second: end(second, follows ? applied : undefined) };
-    });
+    const signer = await openSigner(ctx);
+    const keys = {
+      network,
+      signer,
+      trust: await resolveTrustedKeys(ctx.vault, await readConfigPublicKeys(ctx, signer)),
+    };
+    const vault = withReserve(ctx, ctx.vault, location);
+    const first = openSettingsLogs(vault, undefined, node, keys);
+    const isWaiting = Object.values(await first.state.read()).some(({ earlier }) => earlier.length > 0);
+
+    if (applied === undefined) await endAnnouncedWeeks(first);
+    await endWaitsInSecondVault(ctx, first, applied, (second) => openSettingsLogs(second, vault, node, keys));
     if (isWaiting) logProgress(ctx, `${node}: the shortened policy no longer waits for its week`);
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     logWarning(ctx, `${node}: the policy was not recorded: ${error.message}. ${error.remedy}`);
   }
+}
+
+async function endWaitsInSecondVault(
+  ctx: PruneContext,
+  first: SettingsLogs,
+  applied: RetentionSettings | undefined,
+  openLogs: (second: Vault) => SettingsLogs,
+): Promise<void> {
+  const { config, signal } = ctx;
+  const location = config.secondVault;
+  if (location === undefined || isSecondVaultCopiedOnAws(config)) return;
+
+  const state = await first.state.read();
+  const { settings: before, earlier } = await first.record.read();
+  const followsFirst = location.folder !== undefined && location.retention === undefined;
+  const hasChanged = applied !== undefined && (earlier.length > 0 || !isSameJson(before ?? {}, applied));
+  if (state.second.earlier.length === 0 && !(followsFirst && hasChanged)) return;
+
+  const end = async (): Promise<void> => {
+    const second = withReserve(ctx, await openVault(location, ctx), location);
+    // Its disk may not be mounted.
+    if ((await second.stat(FORMAT_KEY)) === undefined) return;
+
+    const logs = { ...openLogs(second), state: first.state };
+    const { settings: ofSecond } = await logs.record.read();
+    const hadSameRules = isSameJson(state.first.rules, state.second.rules);
+    const hadSameSettings = before === null || ofSecond === null || isSameJson(before, { ...ofSecond, role: 'first' });
+    if (applied === undefined || !(followsFirst && hadSameRules && hadSameSettings)) return endAnnouncedWeeks(logs);
+
+    const today: RetentionSettings = { ...applied, role: 'second' };
+    await recordSettings(logs, { ...NO_CHANGES, today, awaitingCopy: [] }, ctx.clock.now());
+  };
+  await (location.folder === undefined ? end() : withHangingDiskGuard(ctx.path(location.folder), signal, end));
 }

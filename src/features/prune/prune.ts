@@ -17,7 +17,6 @@ import type { RetentionPlan } from '../../vault/retention/retain.ts';
 import { acceptLoss } from '../../vault/sets/accepted-losses.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
 import { giveUpIdentities } from '../../vault/sets/rollbacks.ts';
-import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
@@ -33,8 +32,17 @@ import type { PruneContext } from './context.ts';
 import { findDamage } from './find-damage.ts';
 import { giveUpDamagedCopies } from './give-up-copies.ts';
 import { describeHistoryOfPlan } from './history.ts';
+import { makeRoomForBackup } from './make-room.ts';
 import { BackupDamaged } from './outcome.ts';
 import { endPolicyWaits } from './policy-wait.ts';
+import {
+  KeptBackupsJson,
+  previewSecondVault,
+  SecondVaultPreviewJson,
+  SettingsChangesJson,
+  summarizeChanges,
+  summarizePlan,
+} from './preview.ts';
 import { prepareNodeRetention, sweepUnfinishedFiles } from './retention.ts';
 
 export interface PruneRequest {
@@ -56,7 +64,7 @@ const PrunedNodeJson = z.object({
   skipped: z.enum(['chain', 'aws']).optional(),
   /** Ids of backups, oldest first. */
   expired: z.array(z.string()),
-  kept: z.array(z.object({ id: z.string(), reasons: z.array(z.string()) })),
+  kept: KeptBackupsJson,
   /** Bytes freed in the vault. A dry run does not count chunks that backups share. */
   bytes: z.number(),
   /** Deleted snapshots, and those that are still in use. Absent in a dry run. */
@@ -64,6 +72,9 @@ const PrunedNodeJson = z.object({
   busySnapshots: z.array(z.string()).optional(),
   /** The pruned transactions that are, or will be, in no backup, and the given-up backups that are not removed now. */
   notes: z.array(z.string()).optional(),
+  /** These two are only in a dry run. `prune` itself does not wait for a change, and deletes nothing in the second vault. */
+  changes: SettingsChangesJson.optional(),
+  secondVault: SecondVaultPreviewJson.optional(),
   error: ErrorJson.optional(),
 });
 
@@ -210,6 +221,7 @@ async function pruneByPlan(
   const inspect = request.damaged === true ? (usual: RetentionPlan) => findDamage(ctx, usual, dryRun) : undefined;
   // Retention on AWS reads no backup either.
   const { plan, damaged, apply } = await prepareNodeRetention(ctx, name, {
+    trigger: 'person',
     inspect,
     ...(isOnAws && { maxReadBytes: 0 }),
   });
@@ -223,7 +235,11 @@ async function pruneByPlan(
     ...summarizePlan(plan),
     ...(damaged.length > 0 && { error: new BackupDamaged(damaged) }),
   };
-  if (dryRun) return planned;
+  if (dryRun) {
+    const secondVault = await previewSecondVault(ctx, plan);
+    return { ...planned, ...summarizeChanges(name, plan), ...(secondVault && { secondVault }) };
+  }
+
   await acceptLosses(
     ctx,
     staying.map(({ set }) => set),
@@ -232,8 +248,9 @@ async function pruneByPlan(
     await tryRecordResults(ctx, 'prune', new Map([[name, toRetentionResults(plan)]]));
     return { ...planned, ...NOTHING };
   }
-  await endPolicyWaits(ctx, name, findRetentionPolicy(ctx.config, name));
+  await endPolicyWaits(ctx, name, plan.settings);
   const { expired, bytes, snapshots, busy } = await apply(ctx.signal);
+  await makeRoomForBackup(ctx, name, ctx.signal);
   return { ...planned, expired, bytes, snapshots, busySnapshots: busy };
 }
 
@@ -247,19 +264,7 @@ function describeGivenUp({ set, keep, reasons }: Decision): string {
 
 async function acceptLosses(ctx: PruneContext, sets: readonly LiveSet[]): Promise<void> {
   for (const { row } of sets.filter((set) => !set.row.isGivenUp))
-    await acceptLoss({ ...ctx, signer: await openSigner(ctx) }, row, await readCallerName(ctx));
-}
-
-export function summarizePlan({ sets }: RetentionPlan): Pick<PrunedNode, 'expired' | 'kept' | 'bytes'> {
-  const oldestFirst = sets.toReversed();
-  const dropped = oldestFirst.filter(({ keep }) => !keep);
-  return {
-    expired: dropped.map(({ set }) => set.stored.id),
-    kept: oldestFirst
-      .filter(({ keep }) => keep)
-      .map(({ set, reasons }) => ({ id: set.stored.id, reasons: reasons.map(describeKeepReason) })),
-    bytes: dropped.reduce((sum, { set }) => sum + set.bytes, 0),
-  };
+    await acceptLoss({ ...ctx, signer: await openSigner(ctx) }, row, 'first', await readCallerName(ctx));
 }
 
 /** `mainError`: the one of the nodes' errors that the caller reports as the failure of the whole call. */

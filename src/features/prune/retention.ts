@@ -1,38 +1,35 @@
 import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { isSetNode } from '../../config/order.ts';
 import type { VaultLocation } from '../../config/schema.ts';
+import { pickLongTermPolicy } from '../../core/decision/settings.ts';
 import { LedgerholdError } from '../../core/errors.ts';
-import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
+import type { Result } from '../../core/evidence/record.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import { assertStoreOfNetwork, ForeignVault } from '../../core/storage/foreign-vault.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import type { Vault } from '../../core/vault.ts';
-import { refillReserveFile, withReserveReleaseOnDiskFull } from '../../local/disk/reserve.ts';
+import { refillReserveFile } from '../../local/disk/reserve.ts';
 import { assertCatchUpFinished } from '../../vault/catch-up/carry-over.ts';
 import { assertVaultFilled } from '../../vault/catch-up/fill-log.ts';
 import type { NodeFailureHandler } from '../../vault/copies/copy-vault.ts';
 import type { Inspections } from '../../vault/files/inspect-files.ts';
+import { removeUnfinishedWrites } from '../../vault/files/remove.ts';
 import { readVaultFormat } from '../../vault/logs/format.ts';
-import { toRetentionFailure, toRetentionResults } from '../../vault/retention/results.ts';
-import {
-  applyRetention,
-  dependsOnRepositoryRead,
-  type RetentionPlan,
-  type RetentionRequest,
-  type RetentionResult,
-} from '../../vault/retention/retain.ts';
+import { getSettings } from '../../vault/retention/gather.ts';
+import { type NodePassOptions, type NodePassPorts, prepareNodePass } from '../../vault/retention/node-pass.ts';
+import { toRetentionFailure } from '../../vault/retention/results.ts';
+import type { RetentionPlan, RetentionRequest, RetentionResult } from '../../vault/retention/retain.ts';
 import { buildRetentionRequest, type RetentionSubject, readRetentionPolicy } from '../backup/retention-request.ts';
-import { findRetentionPolicy } from '../backup/snapshot-budget.ts';
 import { openSigner } from '../shared/config.ts';
 import { tryRecordResults } from '../shared/evidence/evidence.ts';
-import { openRepositoryReader, readBudgetLeft } from '../shared/evidence/repository-reads.ts';
 import { logWarning } from '../shared/log.ts';
 import { openJanitor, openVault } from '../shared/vaults.ts';
 import type { PruneContext } from './context.ts';
-import { planRetentionWithReads } from './history.ts';
+import { withReserve } from './context.ts';
 import type { RetentionOutcome } from './outcome.ts';
-import { prepareScheduled } from './policy-wait.ts';
+import { planAfterReads } from './reads.ts';
+import { findSecondVaultPolicy, mayDeleteCopies, recordSecondVaultWithoutPolicy } from './second-vault.ts';
 
 /** What retention would remove. Nothing is written before `apply`. */
 export interface PreparedRetention {
@@ -44,22 +41,19 @@ export interface PreparedRetention {
 /** The next backup waits for retention. At 100 MB/s this takes 200 s; larger repositories are left to the read-back. */
 const MAX_BYTES_READ_BETWEEN_RUNS = 20e9;
 
-/** Applies retention to a node in the first vault, and to its snapshots. */
+/** Applies scheduled retention to a node in the first vault, and to its snapshots. */
 export async function applyNodeRetention(
   ctx: PruneContext,
   node: string,
   signal: AbortSignal,
+  maxAwaitingCopy?: number,
 ): Promise<RetentionOutcome> {
   try {
-    const prepare = (keep: RetentionPolicy, maxReadBytes = MAX_BYTES_READ_BETWEEN_RUNS) =>
-      prepareNodeRetention({ ...ctx, signal }, node, { keep, maxReadBytes });
-    const { damaged, apply } = await prepareScheduled(
-      ctx,
-      node,
-      'first',
-      findRetentionPolicy(ctx.config, node),
-      prepare,
-    );
+    const { damaged, apply } = await prepareNodeRetention({ ...ctx, signal }, node, {
+      trigger: 'schedule',
+      maxReadBytes: MAX_BYTES_READ_BETWEEN_RUNS,
+      maxAwaitingCopy,
+    });
     return { done: describeRetention(await apply(signal)), damaged };
   } catch (error) {
     if (!signal.aborted && !(error instanceof ForeignVault))
@@ -68,41 +62,26 @@ export async function applyNodeRetention(
   }
 }
 
-interface RetentionOptions {
+interface RetentionOptions extends Pick<RetentionRequest, 'forgotten' | 'maxAwaitingCopy'> {
+  readonly trigger: NodePassOptions['trigger'];
   /** Reads the backups of the usual plan. If given, damaged backups expire too. */
   readonly inspect?: ((plan: RetentionPlan) => Promise<Inspections>) | undefined;
   /** Larger pgBackRest repositories are judged by their recorded reads. Default: no limit. */
   readonly maxReadBytes?: number;
-  /** Default: the config's. */
-  readonly keep?: RetentionPolicy;
-  readonly forgotten?: RetentionRequest['forgotten'];
 }
 
-/** `node` may have left the config. pgBackRest verifies its repositories before a full or damaged backup expires. */
+/** `node` may have left the config. */
 export async function prepareNodeRetention(
   ctx: PruneContext,
   node: string,
-  { inspect, maxReadBytes = Infinity, keep: given, forgotten }: RetentionOptions = {},
+  { maxReadBytes = Infinity, ...options }: RetentionOptions,
 ): Promise<PreparedRetention> {
-  const { config } = ctx;
-  if (config.aws === undefined) await assertVaultFilled(ctx.vault);
-  await assertCatchUpFinished(ctx.vault, node);
+  const { config, vault } = ctx;
+  if (config.aws === undefined) await assertVaultFilled(vault);
+  await assertCatchUpFinished(vault, node);
 
-  const keep = given ?? (await readRetentionPolicy(config, ctx.vault, node));
-  const first = { vault: ctx.vault, location: config.vault, maxReadBytes, node, keep, forgotten };
-  const prepare = (reads?: FreshReads) => prepareRetention(ctx, first, reads);
-  const usual = await prepare();
-  const inspected = inspect && { inspected: await inspect(usual.plan) };
-  const reader =
-    inspected || dependsOnRepositoryRead(usual.plan) ? openRepositoryReader(ctx, config, ctx.vault, node) : undefined;
-  const { bytes = 0 } = (await reader?.list()) ?? {};
-  if (reader === undefined || bytes > maxReadBytes) return inspected ? prepare(inspected) : usual;
-  // While tests fail, nothing expires however often `serve` reads. Without a read-back, only this read frees backups.
-  const mayWait = maxReadBytes < Infinity && config.readBack?.perDay !== 0 && usual.plan.sets.every(({ keep }) => keep);
-  if (mayWait && bytes > (await readBudgetLeft(ctx, config, node))) return usual;
-  const { results, failure } = await reader.read();
-  if (failure !== undefined) logWarning(ctx, `${node}: not read: ${failure.message}. ${failure.remedy}`);
-  return prepare({ ...inspected, repositoryResults: [...results, { kind: 'bytes-read-back', bytes }] });
+  const keep = await readRetentionPolicy(config, vault, node);
+  return prepareRetention(ctx, { ...options, vault, location: config.vault, maxReadBytes, node, keep });
 }
 
 export interface SecondVaultScope {
@@ -126,21 +105,31 @@ export async function expireBackupsInSecondVault(
   { nodes, skipped = [], isFull = false, onNodeFailure }: SecondVaultScope,
 ): Promise<string[]> {
   const { config } = ctx;
-  // Without a retention of its own, this machine should not have permission to delete from a second bucket.
-  if (location.folder === undefined && config.secondVault?.retention === undefined) return [];
   const lines = await sweepUnfinishedFiles(ctx, location);
   for (const { name } of [...config.nodes.filter(isSetNode), ...listChainCompanionNodes(config)]) {
     if (nodes?.includes(name) === false || skipped.includes(name)) continue;
 
-    const usual = findRetentionPolicy(config, name);
+    const usual = findSecondVaultPolicy(config, location, name);
+    const isThinned = isFull && config.secondVault?.retention === undefined;
     // New backups replace recent ones soon, but never those of past months and years.
-    const least = { keepLast: 1, monthly: usual.monthly, yearly: usual.yearly, history: usual.history };
-    const keep = config.secondVault?.retention ?? (isFull ? least : usual);
-    const prepare = (each: RetentionPolicy, maxReadBytes = MAX_BYTES_READ_BETWEEN_RUNS) =>
-      prepareRetention(ctx, { vault: second, firstVault: ctx.vault, location, maxReadBytes, node: name, keep: each });
+    const keep = isThinned ? pickLongTermPolicy(usual) : usual;
 
     try {
-      const { plan, apply } = await prepareScheduled(ctx, name, 'second', keep, prepare);
+      if (!mayDeleteCopies(config, location)) {
+        await recordSecondVaultWithoutPolicy(ctx, second, name);
+        continue;
+      }
+
+      const { plan, apply } = await prepareRetention(ctx, {
+        trigger: 'schedule',
+        vault: second,
+        firstVault: ctx.vault,
+        location,
+        maxReadBytes: MAX_BYTES_READ_BETWEEN_RUNS,
+        node: name,
+        keep,
+        recordedPolicy: usual,
+      });
       if (plan.coldRecord !== undefined)
         logWarning(
           ctx,
@@ -163,54 +152,52 @@ export async function sweepUnfinishedFiles(ctx: PruneContext, location: VaultLoc
   const vault = await openVault(location, ctx);
   assertStoreOfNetwork({ name: vault.url, network: (await readVaultFormat(vault))?.network }, ctx.config.network);
   const janitor = await openJanitor(location, ctx);
-  const swept = await janitor.sweepUnfinished(new Date(ctx.clock.now().getTime() - SWEEP_GRACE_HOURS * 3_600_000));
+  const swept = await removeUnfinishedWrites(janitor, ctx.clock.now());
   return swept === 0 ? [] : [`${formatCount(swept, 'unfinished file')} removed`];
 }
 
-type FreshReads = Pick<RetentionRequest, 'inspected' | 'repositoryResults'>;
-
-interface RetentionTarget extends RetentionSubject {
+interface RetentionTarget extends RetentionSubject, Pick<RetentionOptions, 'trigger' | 'inspect'> {
   readonly location: VaultLocation;
-  /** For the backups that the ledger's history relies on. */
+  /** For the backups that the ledger's history relies on, and for pgBackRest's repositories. */
   readonly maxReadBytes: number;
+  /** The config's policy, if `keep` has fewer short rules because the disk is full. */
+  readonly recordedPolicy?: RetentionPolicy;
 }
 
-export async function prepareRetention(
-  ctx: PruneContext,
-  { location, maxReadBytes, ...subject }: RetentionTarget,
-  reads: FreshReads = {},
-): Promise<PreparedRetention> {
-  const { clock } = ctx;
+export async function prepareRetention(ctx: PruneContext, target: RetentionTarget): Promise<PreparedRetention> {
+  const { trigger, location, maxReadBytes, inspect, recordedPolicy = target.keep, ...subject } = target;
   const { vault, firstVault, node } = subject;
   const signer = await openSigner(ctx);
   const { request, janitors } = await buildRetentionRequest(ctx, subject, signer);
-  const { plan, fileResults } = await planRetentionWithReads(ctx, maxReadBytes, { ...request, ...reads });
-  const janitor = await openJanitor(location, ctx);
-  const folder = location.folder === undefined ? undefined : ctx.path(location.folder);
-  const writing = folder === undefined ? vault : withReserveReleaseOnDiskFull(vault, folder);
-  const ports = {
-    vault: writing,
-    janitor,
+
+  const ports: NodePassPorts = {
+    vault: withReserve(ctx, vault, location),
+    firstVault: firstVault && withReserve(ctx, firstVault, ctx.config.vault),
+    janitor: await openJanitor(location, ctx),
     signer,
-    clock,
+    clock: ctx.clock,
     ...janitors,
-    // Ends the copy's reads and damage, which is all that an earlier release knows of a removal.
-    beforeExpiry:
-      firstVault &&
-      ((seq: number) => tryRecordResults(ctx, 'serve', new Map([[node, [{ kind: 'deleted', vault: 'second', seq }]]]))),
+    plan: (each) => planAfterReads(ctx, each, { maxReadBytes, inspect, janitors }),
+    record: (results) => recordEvidence(ctx, node, results),
+    onUnrecorded: ({ message, remedy }) =>
+      logWarning(ctx, `${node}: the policy was not recorded: ${message}. ${remedy}`),
   };
+  const settings = getSettings({ ...request, keep: recordedPolicy });
+  const { plan, apply } = await prepareNodePass(request, ports, { trigger, settings });
+
   return {
     plan,
     apply: async (signal) => {
-      if (fileResults.length > 0) await tryRecordResults(ctx, 'prune', new Map([[node, fileResults]]));
-      const result = await applyRetention(plan, ports, signal);
-      const learned = [...(reads.repositoryResults ?? []), ...toRetentionResults(plan)];
-      if (firstVault === undefined) await tryRecordResults(ctx, 'prune', new Map([[node, learned]]));
-      if (folder !== undefined) await refillReserveFile(folder);
+      const result = await apply(signal);
+      if (location.folder !== undefined) await refillReserveFile(ctx.path(location.folder));
       return result;
     },
     damaged: plan.damaged.map(({ set, key }) => `${set.stored.id}: ${key} is missing or changed`),
   };
+}
+
+async function recordEvidence(ctx: PruneContext, node: string, results: readonly Result[]): Promise<void> {
+  if (results.length > 0) await tryRecordResults(ctx, 'prune', new Map([[node, results]]));
 }
 
 const describeRetention = ({ expired, bytes, swept, snapshots, busy }: RetentionResult): string[] => [

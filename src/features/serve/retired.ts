@@ -83,6 +83,6 @@ async function copyNodes(ctx: ServeContext, nodes: readonly NodeLog[], signal: A
 async function lookForSnapshots(ctx: ServeContext, node: string): Promise<void> {
   if ((await openPhysicalBackupJanitor(ctx, ctx.config, node)) === undefined) return;
 
-  const { plan } = await prepareNodeRetention(ctx, node, { maxReadBytes: 0 });
+  const { plan } = await prepareNodeRetention(ctx, node, { trigger: 'person', maxReadBytes: 0 });
   await tryRecordResults(ctx, 'prune', new Map([[node, toRetentionResults(plan)]]));
 }

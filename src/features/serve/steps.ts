@@ -22,6 +22,7 @@ import { runChainBackupLocally } from '../backup/chain/run.ts';
 import { readRunWarnings } from '../backup/chain/run-warnings.ts';
 import { runSetBackupLocally, SlotRunning } from '../backup/run-backup.ts';
 import { storeConfigOrWarn } from '../backup/store-config.ts';
+import { makeRoomForBackup } from '../prune/make-room.ts';
 import { applyNodeRetention, sweepUnfinishedFiles } from '../prune/retention.ts';
 import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import { listNodeLogs, rememberNewestBackups } from '../shared/inventory/known-backups.ts';
@@ -192,6 +193,7 @@ async function ensureDiskSpaceByRunningRetention(
       await applyNodeRetention(ctx, node, signal).catch((cause: unknown) => {
         throw isVaultDiskFullError(cause) ? error : cause;
       });
+      await makeRoomForBackup(ctx, node, signal);
       await assertSpaceForNextSet(path, lastBytes);
     });
   } catch (error) {

@@ -14,6 +14,7 @@ import {
 import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
 import { VaultOutdated } from '../../vault/members/compare-logs.ts';
 import { expireBackupsInSecondVault, type SecondVaultScope } from '../prune/retention.ts';
+import { mayDeleteCopies } from '../prune/second-vault.ts';
 import { findOpenFill } from '../restore/records/fills.ts';
 import { createCopyProgress } from '../shared/transfer/copy-progress.ts';
 import { runAsTransfer } from '../shared/transfer/outages.ts';
@@ -66,10 +67,11 @@ async function runSync(ctx: ServeContext, location: VaultLocation, request: Sync
   const total = { objects: 0, bytes: 0 };
   const sync: Sync = { ...request, ctx, location, second, total, lines: [], failures: new Map() };
 
-  let sharedError = await tryCopy(sync);
+  let sharedError = await tryCopy(sync, 'complete');
   while ([sharedError, ...sync.failures.values()].some(isVaultDiskFullError) && (await freeSpace(sync))) {
     sync.failures.clear();
-    sharedError = await tryCopy(sync);
+    // An old backup that does not fit must not be copied and removed in turns.
+    sharedError = await tryCopy(sync, 'record-only');
   }
   if (total.objects > 0) sync.lines.push(`${formatCount(total.objects, 'object')} copied, ${formatBytes(total.bytes)}`);
 
@@ -86,15 +88,14 @@ const allowsRetention = (error: LedgerholdError | undefined): boolean =>
   error === undefined || [CopyDamaged, CopyRefused, ColdObject].some((each) => error instanceof each);
 
 /** Resolves to the error that concerns all nodes, if there is one. */
-async function tryCopy(sync: Sync): Promise<LedgerholdError | undefined> {
+async function tryCopy(sync: Sync, tracking: 'complete' | 'record-only'): Promise<LedgerholdError | undefined> {
   const { ctx, location, second, nodes, isRecheck, total, failures } = sync;
-  // Without a retention of its own, this machine should not have permission to delete from a second bucket.
-  const mayDelete = location.folder !== undefined || ctx.config.secondVault?.retention !== undefined;
 
   try {
     await copyMissingVaultObjects(ctx.vault, second, {
       signal: ctx.signal,
-      janitor: mayDelete ? await openJanitor(location, ctx) : undefined,
+      tracking,
+      janitor: mayDeleteCopies(ctx.config, location) ? await openJanitor(location, ctx) : undefined,
       progress: createCopyProgress(ctx, 'second vault: copied'),
       onObject: (_, size) => {
         total.objects += 1;
@@ -119,7 +120,10 @@ async function freeSpace(sync: Sync): Promise<boolean> {
   // Each node's tombstones come before its new files, so even a copy that fails brings them.
   const second = withReserveReleaseOnDiskFull(sync.second, ctx.path(location.folder));
   const failures = new Map<string, LedgerholdError>();
-  await tryCopy({ ...sync, second, failures, isRecheck: false, nodes: await listVaultSubfolderNames(ctx.vault) });
+  await tryCopy(
+    { ...sync, second, failures, isRecheck: false, nodes: await listVaultSubfolderNames(ctx.vault) },
+    'record-only',
+  );
 
   const skipped = [...failures].filter(([, error]) => error instanceof VaultOutdated).map(([node]) => node);
   return expire(sync, { skipped, isFull: true });

@@ -4,6 +4,7 @@ import type { Vault } from '../../core/vault.ts';
 export const forwardVault = (vault: Vault): Vault => ({
   url: vault.url,
   ...(vault.server !== undefined && { server: vault.server }),
+  ...(vault.isCached && { isCached: true }),
   putOnce: (...args) => vault.putOnce(...args),
   writeOnce: (...args) => vault.writeOnce(...args),
   get: (...args) => vault.get(...args),

@@ -1,10 +1,10 @@
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { FORMAT_KEY } from '../layout/layout.ts';
-import { forwardVault } from './forward.ts';
+import { type CachedView, createCachedView } from './cached-view.ts';
 
-/** Saves requests for a reader that makes the same pass over a bucket again and again. Never write or delete by it. */
+/** Saves requests for a reader that makes the same pass over a bucket again and again. */
 export interface ListingCache {
-  readonly vault: Vault;
+  readonly vault: CachedView;
   /**
    * During `work`, each folder is listed once, and a document is not fetched again if this pass's listing shows its old
    * size and date. `format.json` never changes, so it needs no listing. At other times, `vault` caches nothing.
@@ -71,7 +71,7 @@ export function createListingCache(vault: Vault): ListingCache {
     if (last !== undefined) yield* last > after ? vault.list(prefix, last) : vault.list(prefix, after, expected);
   }
   return {
-    vault: { ...forwardVault(vault), get, list, stat: async (key) => (await lookUp(key))?.object ?? vault.stat(key) },
+    vault: createCachedView(vault, { get, list, stat: async (key) => (await lookUp(key))?.object ?? vault.stat(key) }),
     runPass: (work) => {
       listings = [...lastingListings];
       return work().finally(() => {

@@ -13,6 +13,7 @@ import { type Document, readDocument, UnknownFormat } from '../logs/documents.ts
 import { readAcceptedGaps } from '../logs/gaps.ts';
 import { getManifestLog } from '../logs/manifest-log.ts';
 import type { AuditRequest } from './request.ts';
+import { NONE_WATCHED, readWatchedBackups, type WatchedBackups } from './watched.ts';
 
 /** A node whose manifests are searched. */
 export interface NodeLog {
@@ -40,6 +41,7 @@ export interface ExpectedNode extends NodeLog {
   readonly backups: readonly ExpectedBackup[];
   /** The numbers with a tombstone. Nothing has verified these yet. */
   readonly expired: ReadonlySet<number>;
+  readonly watched: WatchedBackups;
   readonly isInAcceptedGap: (seq: number) => boolean;
   /** What the last audit remembers of the node. */
   readonly before: Audit['nodes'][string] | undefined;
@@ -72,6 +74,7 @@ export async function readExpectedNode(request: AuditRequest, node: NodeLog): Pr
   const tombstones = await mapConcurrent(withTombstones, (each) => listByNumber(each, getTombstonesPrefix(node.name)));
   const expired = new Set(tombstones.flatMap((each) => [...each.keys()]));
   const head = [...listed.keys()].at(-1) ?? 0;
+  const watched = expired.size === 0 ? NONE_WATCHED : await readWatchedBackups(request, node.name, before?.stored);
 
   const missing: number[] = [];
   const last = Math.max(head, before?.head ?? 0, before?.stored.at(-1)?.[1] ?? 0);
@@ -96,7 +99,7 @@ export async function readExpectedNode(request: AuditRequest, node: NodeLog): Pr
 
     const isStillToBeCopied = role !== 'first' && isNew && seq > head;
     if (isStillToBeCopied) return false;
-    if (!expired.has(seq)) return true;
+    if (!expired.has(seq) || watched.heldSince.has(seq) || watched.givenUp.has(seq)) return true;
 
     // An expired backup is read once: its tombstone may be forged, and a second vault may still have its files.
     const isFirstAuditOfFirstVault = before === undefined && role === 'first';
@@ -111,7 +114,17 @@ export async function readExpectedNode(request: AuditRequest, node: NodeLog): Pr
   );
   const isRewritten = (before?.head ?? 0) > 0 && hasOnlyNewDates;
 
-  return { ...node, head, backups, expired, isInAcceptedGap, before, listedSeqs: [...listed.keys()], isRewritten };
+  return {
+    ...node,
+    head,
+    backups,
+    expired,
+    watched,
+    isInAcceptedGap,
+    before,
+    listedSeqs: [...listed.keys()],
+    isRewritten,
+  };
 }
 
 async function readExpectedBackup(request: AuditRequest, node: NodeLog, seq: number): Promise<ExpectedBackup> {

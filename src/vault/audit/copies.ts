@@ -59,7 +59,9 @@ export function createAuditedCopyReader(audited: AuditedNode) {
   const { vault, firstVault, trust, retention } = listing;
   const removals = firstVault ? openRemovalLog(firstVault, node.name, { trust }) : openOwnRemovalLog(vault, node.name);
 
-  const isRemoved = async (seq: number): Promise<boolean> => hasNumber((await removals.read()).removed, seq);
+  // Giving a copy up records its removal too, and that record must not excuse a second loss.
+  const isRemoved = async (seq: number): Promise<boolean> =>
+    !node.watched.putBack.has(seq) && hasNumber((await removals.read()).removed, seq);
   const listWanted = memoizeFirstCall(async () => retention && readWantedCopies(audited, retention, isRemoved));
 
   return async (backup: ExpectedBackup, facts: PresenceFacts): Promise<CopyFacts> => {
@@ -81,7 +83,7 @@ export function createAuditedCopyReader(audited: AuditedNode) {
   };
 }
 
-function hadArrived(
+export function hadArrived(
   { listing, node, faults, evidence = NO_EVIDENCE }: AuditedNode,
   { seq, files }: ExpectedBackup,
 ): boolean {

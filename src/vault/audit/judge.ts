@@ -1,6 +1,6 @@
 /** Maps the decision's answers about the faults of a listing to the audit's losses. */
 
-import type { Loss } from '../../core/audit/audit.ts';
+import { hasNumber, type Loss } from '../../core/audit/audit.ts';
 import { decidePresence, type Presence, type PresenceFacts } from '../../core/decision/presence.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
@@ -9,7 +9,7 @@ import { getManifestLog } from '../logs/manifest-log.ts';
 import { type BackupRow, takeInventory } from '../sets/inventory.ts';
 import { hasDataOutside } from '../sets/presence.ts';
 import type { ExpectedBackup, ExpectedNode } from './backups.ts';
-import { type AuditedNode, createAuditedCopyReader, findFilesInListing } from './copies.ts';
+import { type AuditedNode, createAuditedCopyReader, findFilesInListing, hadArrived } from './copies.ts';
 import { openDeletions } from './deletions.ts';
 import { keepEarliest, type Listing } from './listing.ts';
 
@@ -48,8 +48,9 @@ export async function judgeNode(
   const losses: Loss[] = [];
   for (const backup of suspects) {
     const row = rows.get(backup.seq);
-    const open = listFaults(backup).filter(({ key }) => role === 'own' || !isAccepted(row, key));
-    if (open.length === 0) continue;
+    const ignoresAcceptance = role === 'own' || node.watched.putBack.has(backup.seq);
+    const open = listFaults(backup).filter(({ key }) => ignoresAcceptance || !isAccepted(row, key));
+    if (open.length === 0 || isKnownAbsence(audited, backup.seq)) continue;
 
     const facts = describePresence(audited, backup, row);
     const presence = decidePresence(role === 'first' ? facts : { ...facts, copy: await readCopy(backup, facts) });
@@ -62,6 +63,22 @@ export async function judgeNode(
     whole: whole.map(({ seq }) => seq),
     hasLostAllManifests: await deletions.hasLostAllManifests(),
   };
+}
+
+/** An expired backup that is watched only in case it comes back. The last audit did not expect it either. */
+function isKnownAbsence({ node }: AuditedNode, seq: number): boolean {
+  const { before, expired } = node;
+  return expired.has(seq) && seq <= (before?.head ?? 0) && !hasNumber(before?.stored, seq);
+}
+
+/** Retention may remove a backup from the first vault just before a hold, so there the hold must be older than the last audit. */
+function isHeldHere(audited: AuditedNode, backup: ExpectedBackup): boolean {
+  const { listing, node } = audited;
+  const sinceMs = node.watched.heldSince.get(backup.seq);
+  if (sinceMs === undefined) return false;
+  if (listing.role !== 'first') return hadArrived(audited, backup);
+
+  return hasNumber(node.before?.stored, backup.seq) && sinceMs < Date.parse(listing.previous?.completedAt ?? '');
 }
 
 /** `prune --damaged` may have given a file up. The second account does not take the first one's word for that. */
@@ -85,6 +102,7 @@ function describePresence(audited: AuditedNode, backup: ExpectedBackup, row: Bac
   return {
     tombstone: isForged ? 'forged' : 'expired',
     files,
+    isHeldHere: isHeldHere(audited, backup),
     sharesDataWithFirst: manifest !== undefined && hasDataOutside(manifest),
   };
 }

@@ -15,6 +15,7 @@ import {
 } from '../copies/copy-object.ts';
 import { copySideBySide } from '../copies/copy-order.ts';
 import { hashObject } from '../files/cited-objects.ts';
+import { removeObject } from '../files/remove.ts';
 import { FORKS_PREFIX, FORMAT_KEY } from '../layout/layout.ts';
 import { CatchUpRefused } from './branches.ts';
 import type { ObjectToTake } from './check-objects.ts';
@@ -72,7 +73,7 @@ async function setAside({ remove, duplicate }: CatchUpPlan, ports: CatchUpPorts)
     await copyWithinVault(vault, key, `${fork}/${key}`, signal);
   }
   for (const key of remove) {
-    await janitor.remove(key).catch((cause: unknown) => {
+    await removeObject(janitor, key, { code: 'set-aside' }).catch((cause: unknown) => {
       if (!(cause instanceof VaultUnavailable)) throw cause;
       throw new VaultUnavailable(
         `${key} must be replaced, but could not be removed from ${vault.url}: ${cause.message}`,

@@ -1,11 +1,11 @@
 import type { Vault } from '../../core/vault.ts';
-import { forwardVault } from '../access/forward.ts';
+import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import { readSmallObject } from '../access/get-small.ts';
 import { findFirstIndex } from '../access/listing.ts';
 import { createReadOnce, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';
 
 /** Lists a copy once, and reads each of its small objects once. An object that has arrived since is found by its key. */
-export async function viewListedCopy(copy: Vault): Promise<Vault> {
+export async function viewListedCopy(copy: Vault): Promise<CachedView> {
   const objects = await Array.fromAsync(copy.list(''));
   const byKey = new Map(objects.map((object) => [object.key, object]));
   const readOnce = createReadOnce();
@@ -16,8 +16,7 @@ export async function viewListedCopy(copy: Vault): Promise<Vault> {
     return readOnce(key, size, () => copy.read(key));
   };
 
-  return {
-    ...forwardVault(copy),
+  return createCachedView(copy, {
     read,
     get: (key, limit) => readSmallObject(read, key, limit),
     stat: async (key) => byKey.get(key) ?? copy.stat(key),
@@ -25,5 +24,5 @@ export async function viewListedCopy(copy: Vault): Promise<Vault> {
       const start = findFirstIndex(objects, ({ key }) => key >= prefix && key > startAfter);
       for (let at = start; objects[at]?.key.startsWith(prefix); at += 1) yield* objects.slice(at, at + 1);
     },
-  };
+  });
 }

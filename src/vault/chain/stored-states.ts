@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { StoredState } from '../../core/chain/stored-state.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
+import { removeObject } from '../files/remove.ts';
 import { type Document, readIfIntact } from '../logs/documents.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../logs/trust.ts';
 
@@ -59,12 +60,13 @@ export async function removeStates(
   node: string,
   keys: readonly string[],
 ): Promise<void> {
-  for (const key of keys) await janitor.remove(key);
+  for (const key of keys) await removeObject(janitor, key, { code: 'stored-state' });
   const objects = await Array.fromAsync(vault.list(getStatesPrefix(node)));
   const newest = Math.max(...objects.map(({ modifiedAt }) => modifiedAt.getTime()));
   for (const { key, modifiedAt } of objects) {
     const document = `${getStem(key)}.json`;
     if (getStem(key) === undefined || objects.some((each) => each.key === document)) continue;
-    if (keys.includes(document) || newest - modifiedAt.getTime() > ORPHAN_AGE_MS) await janitor.remove(key);
+    if (keys.includes(document) || newest - modifiedAt.getTime() > ORPHAN_AGE_MS)
+      await removeObject(janitor, key, { code: 'stored-state' });
   }
 }

@@ -1,10 +1,11 @@
+import { isSameJson } from '../../core/canonical.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { VaultRole } from '../../core/evidence/record.ts';
 import { formatSetId } from '../../core/names.ts';
 import { readNotes } from '../../core/sets/notes.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
-import { LONGEST_WAIT_MS } from '../../core/sets/retention-state.ts';
+import { LONGEST_WAIT_MS, pickLongRules } from '../../core/sets/retention-state.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import { readNewGaps } from '../history/new-gaps.ts';
 import { listPolicyWaits, openRetentionLog, type RetentionLog } from '../policy/state.ts';
@@ -31,11 +32,17 @@ export const retentionWaitCheck: VaultCheck = {
 const PLACES = { first: '', second: ' in the second vault' } as const;
 
 async function checkPolicy(log: RetentionLog, node: string, role: VaultRole, now: Date): Promise<CheckFinding[]> {
-  const remedy = advise`If this is a mistake, correct the policy before then.${DEPLOY} To apply the new policy now, run \`ledgerhold prune --node ${node}\`.`;
+  const remedy = advise`If this is a mistake, correct the config before then.${DEPLOY} To apply the new settings now, run \`ledgerhold prune --node ${node}\`.`;
   // A wait stays on record if retention has stopped running in that vault.
   const waits = (await listPolicyWaits(log, role)).filter(({ at }) => now.getTime() - Date.parse(at) < LONGEST_WAIT_MS);
+  const today = (await log.read())[role].rules;
+
   return waits.map(({ rules, backups, until, at }) => {
-    const text = `${node}: retention${PLACES[role]} was shortened from \`${formatRetention(rules)}\`. That policy applies until ${until}; ${formatCount(backups, 'backup')} that only it keeps will then expire`;
+    const count = formatCount(backups, 'backup');
+    const isShortened = !isSameJson(pickLongRules(today, rules), today);
+    const text = isShortened
+      ? `${node}: retention${PLACES[role]} was shortened from \`${formatRetention(rules)}\`. That policy applies until ${until}; ${count} that only it keeps will then expire`
+      : `${node}: the settings of retention${PLACES[role]} have changed, or their record is unreadable. The earlier ones apply until ${until}; ${count} that only they keep will then expire. \`ledgerhold prune --dry-run\` names the change`;
     return { ...toWarnFinding(text, remedy), alarm: 'POLICY_SHORTENED', code: `${role} ${at}` };
   });
 }

@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import { FORGOTTEN_TEXT } from '../../core/decision/keep-reasons.ts';
 import { coversSeq, type Gap } from '../../core/sets/gap.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
 import { ColdObject } from '../../core/vault.ts';
@@ -23,12 +24,18 @@ import {
   copyClosingDocuments,
   copySignedDocument,
   createPass,
+  hasArrivedWhole,
   removeLeftover,
 } from './copy-pass.ts';
 
-/** Copies a node's new backups and tombstones, and compares the backups that are kept. */
-export async function copySetBackups(context: BackupCopyContext, node: string, heads: LogComparison): Promise<void> {
-  if (heads.ours === 0) return;
+/** Copies a node's new backups and tombstones, and compares the backups that are kept. Resolves to those that are whole there. */
+export async function copySetBackups(
+  context: BackupCopyContext,
+  node: string,
+  heads: LogComparison,
+): Promise<Set<number>> {
+  const whole = new Set<number>();
+  if (heads.ours === 0) return whole;
   if (heads.ours > heads.theirs) await removeLeftoverTombstone(context, node, heads.theirs + 1);
   const isExpiredThere = await loadExpiryTest(context, node);
   // The newest copied backup is always visited: its lease may have ended after it was copied.
@@ -69,11 +76,16 @@ export async function copySetBackups(context: BackupCopyContext, node: string, h
     } else if (tombstone !== undefined && (!wasCopied || context.recheck !== undefined))
       await copySignedDocument(pass, tombstone, wasCopied);
     await copyClosingDocuments(pass, backup);
+    if (!isExpired && absent.length === 0 && hasArrivedWhole(context, backup)) whole.add(seq);
     if (postponed === undefined || isExpired || tombstone !== undefined || countDamage() > damagedBefore) continue;
     await copySignedDocument(pass, postponed, false);
     postponed = undefined;
   }
+  // No newer backup will come for a node whose backups a person has removed.
+  if (postponed?.value.reasons.includes(FORGOTTEN_TEXT) === true) await copySignedDocument(pass, postponed, false);
   if (context.damaged.size + context.damagedCopies.size > 0) await omitAcceptedLosses(context, node);
+
+  return whole;
 }
 
 /** A cold manifest or tombstone needs a thaw only if the copy lacks it. */

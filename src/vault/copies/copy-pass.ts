@@ -6,6 +6,7 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { verifySignature } from '../../io/crypto/signatures.ts';
 import { type CitedObject, hashObject } from '../files/cited-objects.ts';
+import { removeObject } from '../files/remove.ts';
 import { getLeasesPrefix, getPublicKeyObjectKey, getSignatureKey } from '../layout/layout.ts';
 import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
 import { type Document, readIfIntact } from '../logs/documents.ts';
@@ -87,6 +88,15 @@ export async function copyCitedObjects(pass: CopyPass, { manifest, cited }: Back
   for (const { key } of open) if (isKeyOfKind(key, 'chunk')) pass.visited.add(key);
   for (const key of absent) pass.visited.delete(key);
   return absent;
+}
+
+/** Whether the copy has met no damaged or cold object of a backup, in either vault. */
+export function hasArrivedWhole(
+  { damaged, damagedCopies, cold = [] }: BackupCopyContext,
+  backup: BackupToCopy,
+): boolean {
+  const isFaulty = (key: string) => damaged.has(key) || damagedCopies.has(key) || cold.some((each) => each.key === key);
+  return ![backup.manifest, ...backup.cited].some(({ key }) => isFaulty(key));
 }
 
 /** False for a chunk that a backup shares with an earlier one. */
@@ -194,6 +204,6 @@ export async function listMissingObjects(
 /** Without a janitor, reports the object as damaged and resolves to false. */
 export async function removeLeftover({ janitor, damagedCopies }: BackupCopyContext, key: string): Promise<boolean> {
   if (janitor === undefined) damagedCopies.add(key);
-  else await janitor.remove(key);
+  else await removeObject(janitor, key, { code: 'copy-leftover' });
   return janitor !== undefined;
 }

@@ -27,6 +27,7 @@ import {
   sumSizes,
 } from './copy-object.ts';
 import { type BackupCopyContext, copyUnderPrefix, listMissingObjects } from './copy-pass.ts';
+import { recordCopiedBackups } from './copy-remaining.ts';
 import { copyStates, expireCopiedStates } from './copy-states.ts';
 
 export { CopiesDiffer, CopyDamaged, CopyRefused, type LargeCopy } from './copy-object.ts';
@@ -52,6 +53,11 @@ interface CopyOptions {
    * that are kept and a chain's newest runs are compared, and leases of failed runs are left out.
    */
   readonly recheck?: 'sizes' | 'documents';
+  /**
+   * Given if `to` is the second vault of `from`: `from` then gets a record of which backups have a copy. With `complete`,
+   * the backups that `from` keeps in spite of a tombstone are copied too.
+   */
+  readonly tracking?: 'complete' | 'record-only';
   /** Receives the errors that concern only one node. Default: the copy rejects with the first, after all other nodes. */
   readonly onNodeFailure?: NodeFailureHandler;
 }
@@ -77,14 +83,14 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
     total.bytes += size;
     options.onObject?.(key, size);
   };
-  const { signal = AbortSignal.any([]), large, janitor, progress } = options;
+  const { signal = AbortSignal.any([]), large, janitor, progress, tracking } = options;
   const [ownFormat, format] = await Promise.all([readFormatBytes(from), readFormatBytes(to)]);
   if (format !== undefined && ownFormat !== undefined && Buffer.compare(format, ownFormat) !== 0)
     throw new CopiesDiffer(FORMAT_KEY, from, to);
 
   const recheck = options.recheck ?? (format === undefined ? 'sizes' : undefined);
   const failures = new Map<string, LedgerholdError>();
-  await copyNodes({ from, to, signal, onObject, large, janitor, progress, recheck, failures }, options.nodes);
+  await copyNodes({ from, to, signal, onObject, large, janitor, progress, recheck, failures, tracking }, options.nodes);
 
   for (const [node, error] of failures) {
     if (options.onNodeFailure === undefined) throw error;
@@ -94,6 +100,7 @@ export async function copyMissingVaultObjects(from: Vault, to: Vault, options: C
 }
 
 interface VaultCopy extends Omit<BackupCopyContext, 'damaged' | 'damagedCopies' | 'differing'> {
+  readonly tracking: CopyOptions['tracking'];
   /** The first error of each node. */
   readonly failures: Map<string, LedgerholdError>;
 }
@@ -103,7 +110,7 @@ interface ComparedNode extends Record<'sets' | 'chain' | 'lightning', LogCompari
 }
 
 async function copyNodes(copy: VaultCopy, only: readonly string[] | undefined): Promise<void> {
-  const { janitor, recheck, failures } = copy;
+  const { janitor, recheck, failures, tracking } = copy;
   const { nodes, members } = await compareAllLogs(copy, only);
   // An outdated vault must write nothing.
   if (nodes.length === 0 && failures.size > 0) return;
@@ -118,7 +125,8 @@ async function copyNodes(copy: VaultCopy, only: readonly string[] | undefined): 
   const parts = nodes
     .toSorted((a, b) => countUncopied(b) - countUncopied(a))
     .map((each) => ({ ...each, context: startPart(copy, [each.sets, each.chain, each.lightning]) }));
-  for (const part of parts) await tryForNode(copy, part.node, () => copyNode(part.context, part));
+  const whole = new Map<string, ReadonlySet<number> | undefined>();
+  for (const part of parts) whole.set(part.node, await tryForNode(copy, part.node, () => copyNode(part.context, part)));
 
   // After the chains, because receipts cite their manifests.
   if (members.length > 0 && !(await includesChain(copy.from, [...failures.keys()]))) {
@@ -127,9 +135,11 @@ async function copyNodes(copy: VaultCopy, only: readonly string[] | undefined): 
   }
   if (recheck !== undefined) await copyUnderPrefix(shared, FORKS_PREFIX);
 
-  // States come last, because they are large, and no backup should wait for them.
-  for (const { node, chain, context } of parts.filter((each) => !failures.has(each.node))) {
+  // Old backups and states come last, because they are large, and no new backup should wait for them.
+  for (const { node, sets, chain, context } of parts.filter((each) => !failures.has(each.node))) {
     await tryForNode(copy, node, async () => {
+      const log = { node, heads: sets, whole: whole.get(node) ?? new Set<number>() };
+      if (tracking !== undefined) await recordCopiedBackups(context, log, tracking === 'complete');
       if (chain.ours > 0) await copyStates(context, node);
       if (chain.ours > 0 && janitor !== undefined) await expireCopiedStates(context, janitor, node);
       assertNoDamage(context);
@@ -138,12 +148,18 @@ async function copyNodes(copy: VaultCopy, only: readonly string[] | undefined): 
   assertNoDamage(shared);
 }
 
-async function copyNode(context: BackupCopyContext, { node, sets, chain, lightning }: ComparedNode): Promise<void> {
-  await copySetBackups(context, node, sets);
+/** Resolves like `copySetBackups`. */
+async function copyNode(
+  context: BackupCopyContext,
+  { node, sets, chain, lightning }: ComparedNode,
+): Promise<Set<number>> {
+  const whole = await copySetBackups(context, node, sets);
   await copyChainBackups(context, node, chain);
   await copyLogEntries(context, [lightning]);
   await copyNodeRecords(context, node);
   if (context.recheck !== undefined) await copyFailedRuns(context, node, [sets, chain]);
+
+  return whole;
 }
 
 /** Each node collects its own damage, and so do the records that all nodes share. */

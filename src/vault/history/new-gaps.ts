@@ -1,8 +1,11 @@
 import * as z from 'zod';
 import { toCanonicalBytes } from '../../core/canonical.ts';
+import { COPY_DRILLS_PREFIX } from '../../core/drills/copies.ts';
+import type { VaultRole } from '../../core/evidence/record.ts';
 import { assessHistory } from '../../core/history/gaps.ts';
 import { type History, listLinks } from '../../core/history/stretches.ts';
 import { Instant, toInstant } from '../../core/names.ts';
+import { ALL_NODES } from '../../core/sets/retention-state.ts';
 import type { Vault } from '../../core/vault.ts';
 import { listKeys } from '../access/listing.ts';
 import { getTombstonesPrefix } from '../layout/layout.ts';
@@ -17,29 +20,63 @@ const getSeenGapsPrefix = (node: string): string => `${getTombstonesPrefix(node)
 /** Long enough for every scheduler to notify, and shorter than the time after which a receiver gets an alarm again. */
 export const NEW_GAP_HOURS = 3;
 
-/** Records each gap that breaks `retention.history`, unless it is on record. */
-export async function recordNewGaps(vault: Vault, node: string, history: History, now: Date): Promise<void> {
+/** Records each gap that breaks the `history` of one vault, unless it is on record. Both vaults' records are in the first. */
+export async function recordNewGaps(
+  firstVault: Vault,
+  node: string,
+  history: History,
+  now: Date,
+  role: VaultRole = 'first',
+): Promise<void> {
+  const prefix = getSeenGapsPrefix(node);
+  // A gap that the first vault has too was told already.
+  const ofSecond = { prefix: `${prefix}second/`, toldPrefix: prefix, opening: 'in the second vault, ' };
+
+  await recordGapsAt(firstVault, role === 'first' ? { prefix } : ofSecond, history, now);
+}
+
+/** The same for the second account, below the one prefix that its retention can write. Resolves to the new gaps' texts. */
+export const recordOwnGaps = (vault: Vault, node: string, history: History, now: Date): Promise<string[]> =>
+  recordGapsAt(vault, { prefix: `${COPY_DRILLS_PREFIX}${ALL_NODES}.retention/gaps/${node}/` }, history, now);
+
+interface GapRecords {
+  readonly prefix: string;
+  /** A prefix of `prefix`, whose records count too. */
+  readonly toldPrefix?: string;
+  /** Precedes each text. */
+  readonly opening?: string;
+}
+
+async function recordGapsAt(vault: Vault, records: GapRecords, history: History, now: Date): Promise<string[]> {
+  const { prefix, toldPrefix = prefix, opening = '' } = records;
   const { gaps: all, notChecked } = assessHistory(history);
   // A listing that has failed has an alarm of its own.
   const gaps = all.filter(({ cause }) => cause !== 'unproven' || notChecked.length === 0);
-  if (gaps.length === 0) return;
-  const prefix = getSeenGapsPrefix(node);
-  const seen = new Set(await listKeys(vault, prefix));
+  if (gaps.length === 0) return [];
+
+  const keys = await listKeys(vault, toldPrefix);
+  const seen = new Set(keys.map((key) => key.slice((key.startsWith(prefix) ? prefix : toldPrefix).length)));
+  const recorded: string[] = [];
+
   for (const { component, after, to, text } of gaps) {
     // A gap at the end of the history grows with each backup, so its start names it.
-    const key = `${prefix}${component}-${after === undefined ? `to-${to}` : `after-${after}`}.json`;
-    const gap = SeenGap.parse({ format: 'ledgerhold/history-gap/1', at: toInstant(now), text });
+    const name = `${component}-${after === undefined ? `to-${to}` : `after-${after}`}.json`;
     // It also shrinks while its start leaves the period, so an empty marker has each extent that was seen.
-    const markerPrefix = `${prefix}${component}-until-${to}-from-`;
-    const starts = [...seen]
-      .filter((each) => each.startsWith(markerPrefix))
-      .map((each) => each.slice(markerPrefix.length));
+    const marker = `${component}-until-${to}-from-`;
+    const starts = [...seen].filter((each) => each.startsWith(marker)).map((each) => each.slice(marker.length));
     if (starts.some((start) => /^\d+$/.test(start) && BigInt(start) <= (after ?? 0n))) continue;
     // It grows once more when the good backup before it expires, but only by positions from before the period.
     if (starts.length > 0 && isAtStartOfPeriod(history, component, after)) continue;
-    if (!seen.has(key)) await vault.putOnce(key, toCanonicalBytes(gap));
-    if (after !== undefined && to !== undefined) await vault.putOnce(`${markerPrefix}${after}`, new Uint8Array());
+
+    if (!seen.has(name)) {
+      const gap = SeenGap.parse({ format: 'ledgerhold/history-gap/1', at: toInstant(now), text: `${opening}${text}` });
+      await vault.putOnce(`${prefix}${name}`, toCanonicalBytes(gap));
+      recorded.push(text);
+    }
+    if (after !== undefined && to !== undefined) await vault.putOnce(`${prefix}${marker}${after}`, new Uint8Array());
   }
+
+  return recorded;
 }
 
 function isAtStartOfPeriod({ period, timelines }: History, component: string, after = 0n): boolean {

@@ -1,6 +1,7 @@
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { copyObjectOrMarkDamaged } from '../copies/copy-object.ts';
 import { type CitedObject, hashObject } from '../files/cited-objects.ts';
+import { removeObject } from '../files/remove.ts';
 
 /** A vault to repair. Without a janitor, only missing files can be put back. */
 export interface RepairedVault {
@@ -22,7 +23,7 @@ export async function putBackFile(
 ): Promise<boolean> {
   const exists = (await to.stat(key)) !== undefined;
   if ((exists && janitor === undefined) || (await hashObject(from, key, signal)) !== sha256) return false;
-  if (exists) await janitor?.remove(key);
+  if (exists && janitor !== undefined) await removeObject(janitor, key, { code: 'repair' });
   const context = { from, to, signal, damaged: new Set<string>(), onObject: () => {}, large: undefined };
   await copyObjectOrMarkDamaged(context, { key, size: 0 }, sha256);
   return (await hashObject(to, key, signal)) === sha256;

@@ -5,6 +5,7 @@ import type { ByteFilter, Encryption, Signer } from '../../core/ports.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import type { LedgerRecords } from '../../protocols/contracts/ledger-records.ts';
 import { listKeys } from '../access/listing.ts';
+import { removeObject } from '../files/remove.ts';
 import { getLedgerRecordKey } from '../layout/layout.ts';
 import { putDocumentIfAbsent, putSigned, readDocument } from '../logs/documents.ts';
 import { assertVaultNetwork, initOrAssertVaultNetwork } from '../logs/format.ts';
@@ -85,7 +86,8 @@ export function createLedgerRecords(ledger: string, ports: RecordPorts): LedgerR
       for (const { vault: each } of places) await assertVaultNetwork(each, network);
       for (const location of places) {
         // The record's JSON document sorts last and so is deleted last: a retry after an interruption still finds it.
-        for (const key of await listKeys(location.vault, getKey(name))) await location.janitor.remove(key);
+        for (const key of await listKeys(location.vault, getKey(name)))
+          await removeObject(location.janitor, key, { code: 'ledger-record' });
       }
       return remains;
     },

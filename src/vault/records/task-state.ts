@@ -24,6 +24,10 @@ export interface TaskState<State> {
   read(): Promise<State>;
   /** Stores the changed state, unless it is the same. `n` is the number of the new record. */
   update(change: (state: State, n: number) => State): Promise<State>;
+  /** Whether the newest record is damaged, forged or of a later release. `read` then gives an older state. */
+  isNewestUnusable(): Promise<boolean>;
+  /** Stores a state, even if it is the same. */
+  replace(state: State): Promise<void>;
   /** Stores the initial state, unless the log has a record. */
   ensureStored(): Promise<void>;
   /** When the store received a record, by its own clock. Undefined if the record is gone. */
@@ -54,9 +58,9 @@ export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>
     return isTrusted ? record.value.state : undefined;
   }
 
-  async function readNewest(): Promise<{ readonly n: number; readonly state: State }> {
+  async function readNewest(): Promise<{ readonly n: number; readonly state: State; readonly isUnusable?: boolean }> {
     const { tried, found } = await findNewestUsableRecord({ vault, name, folder }, readRecord);
-    return { n: tried[0] ?? 0, state: found ?? initial };
+    return { n: tried[0] ?? 0, state: found ?? initial, isUnusable: tried.length > (found === undefined ? 0 : 1) };
   }
 
   let known: Awaited<ReturnType<typeof readNewest>> | undefined;
@@ -82,6 +86,8 @@ export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>
       const { n, state } = await readKnown();
       return isDeepStrictEqual(change(state, n + 1), state) ? state : (await append(change)).state;
     },
+    isNewestUnusable: async () => (await readKnown()).isUnusable === true,
+    replace: async (state) => void (await append(() => state)),
     async ensureStored() {
       if ((await readKnown()).n === 0) await append((state) => state);
     },

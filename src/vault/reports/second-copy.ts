@@ -1,3 +1,4 @@
+import { UNCOPIED_TEXT } from '../../core/decision/keep-reasons.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import { buildControl, type Control, type RowParts } from '../../core/reports/report.ts';
@@ -6,9 +7,12 @@ import { ColdObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
+import { filterConcurrent } from '../access/concurrency.ts';
 import { verifyHistory } from '../chain/verify-history.ts';
 import { readSnapshotCopyRecord } from '../copies/usable-copy.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
+import { listArtifacts } from '../sets/files.ts';
+import { tryReadTombstone } from '../sets/given-up.ts';
 import { verifyStoredSets } from '../sets/status.ts';
 import {
   buildNodeRows,
@@ -39,7 +43,7 @@ export async function assessSecondCopy(facts: ReportFacts): Promise<Control> {
       return { result: 'not-met', basis: 'recorded', text: 'The config has no second vault.', evidence };
     if (second === undefined) return { result: 'unknown', text: 'The second vault was not given.', evidence };
     try {
-      return await judgeCopies(facts, second, node);
+      return addUncopied(await judgeCopies(facts, second, node), await listExpiredUncopied(facts, second, node));
     } catch (error) {
       if (error instanceof ColdObject)
         return {
@@ -53,6 +57,33 @@ export async function assessSecondCopy(facts: ReportFacts): Promise<Control> {
     }
   };
   return buildControl(HEADING, await buildNodeRows(facts.nodes, judge));
+}
+
+/** The period's backups that the second vault should have kept, and that left the first before they were copied. */
+async function listExpiredUncopied({ vault, policy }: ReportFacts, second: Vault, node: ReportedNode) {
+  const expired = policy?.hasSecondVault === true ? node.inPeriod.filter(({ isExpired }) => isExpired) : [];
+
+  return filterConcurrent(expired, async ({ seq, set }) => {
+    const tombstone = await tryReadTombstone(vault, node.node, seq);
+    if (set === undefined || tombstone?.reasons.includes(UNCOPIED_TEXT) !== true) return false;
+
+    // The copy may have arrived, although it could not be recorded.
+    const [first] = listArtifacts(set.manifest);
+    return first !== undefined && (await second.stat(first.key)) === undefined;
+  });
+}
+
+function addUncopied(parts: RowParts, uncopied: readonly ReportedBackup[]): RowParts {
+  if (uncopied.length === 0) return parts;
+
+  return {
+    ...parts,
+    result: 'not-met',
+    basis: parts.basis ?? 'recorded',
+    text: `${parts.text} ${formatCount(uncopied.length, 'backup')} that the second vault would keep expired without a copy.`,
+    details: [...uncopied.map(({ id }) => `${id}: expired before it was copied`), ...(parts.details ?? [])],
+    evidence: [...uncopied, ...(parts.evidence ?? [])],
+  };
 }
 
 async function judgeCopies(facts: ReportFacts, second: Vault, node: ReportedNode): Promise<RowParts> {

@@ -14,6 +14,7 @@ import { listRecordedFaults } from '../../core/restore/faults.ts';
 import { getIdentitiesState } from '../../core/sets/absent-identities.ts';
 import { isExtraBackup } from '../../core/sets/extra-backup.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { findPruningWindowHours } from '../../core/sets/pruning-windows.ts';
 import { getRecipients } from '../../core/sets/recipients.ts';
 import { describeLedger, type ReadRecord } from '../history/backups.ts';
 
@@ -39,6 +40,7 @@ export function describeBackup(row: AssessedBackup, record: ReadRecord): Backup 
     verdict: manifest.verdict.status,
     isExtra: isExtraBackup(manifest),
     ledger: describeLedger(row, record),
+    pruningWindowHours: findPruningWindowHours(undefined, manifest.node, manifest),
     condition: row.condition === 'not-checked' && isVouchedFor ? 'whole' : row.condition,
     damagedPart: row.defects[0]?.about,
     alarmSinceMs: hasOpenLoss(row) ? findAlarmStartMs(seq, record) : undefined,

@@ -1,5 +1,6 @@
 import { findTimeForHolds, sortNewestFirst } from '../../core/decision/clock.ts';
 import type { Backup, NodeFacts, UnlistedData } from '../../core/decision/facts.ts';
+import type { RetentionSettings } from '../../core/decision/settings.ts';
 import { isDamaged, isInOrder } from '../../core/decision/view.ts';
 import { getIfChecked, listFaults } from '../../core/restore/faults.ts';
 import { GAP_ACCEPTED } from '../../core/sets/gap.ts';
@@ -15,16 +16,21 @@ import { isColdFinding } from '../../core/verify/cold.ts';
 import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { withBorrowedDocuments } from '../access/cold.ts';
+import { readCopiedBackups, type SecondAddress } from '../copies/copied-backups.ts';
 import { listRecoveries } from '../history/backups.ts';
+import type { Trust } from '../logs/trust.ts';
 import type { BackupRow, Inventory, InventoryRequest } from '../sets/inventory.ts';
 import { readGivenUpIdentities } from '../sets/rollbacks.ts';
 import { loadCitedReceipts } from '../sets/verify-set.ts';
 import type { LiveSet } from './candidates.ts';
+import type { GatheredNode, Waits } from './decide.ts';
 import { describeBackup } from './describe.ts';
 import { readDataTime, readStandstills } from './receipts.ts';
 
 /** With `inspected`, damaged sets expire too, as far as the safeguards allow. */
-export interface RetentionRequest extends Pick<InventoryRequest, 'inspected' | 'fileResults' | 'repositoryResults'> {
+export interface RetentionRequest
+  extends Waits,
+    Pick<InventoryRequest, 'inspected' | 'fileResults' | 'repositoryResults'> {
   readonly vault: Vault;
   /** Given if `vault` is the second vault. There a set goes only once it has expired in the first, and by `keep`. */
   readonly firstVault?: Vault;
@@ -36,6 +42,8 @@ export interface RetentionRequest extends Pick<InventoryRequest, 'inspected' | '
   readonly timeZone: string;
   /** PEM. Only manifests signed by these keys count, so nobody can make us delete sets with a forged manifest. */
   readonly publicKeys: readonly string[];
+  /** `publicKeys` and the keys that they endorse, if the caller has resolved them. */
+  readonly trust?: Trust | undefined;
   readonly now: Date;
   /** The node's snapshots in RDS. Absent if RDS cannot be reached; then sets with snapshots are kept. */
   readonly snapshots?: readonly ManagedSnapshot[];
@@ -51,13 +59,88 @@ export interface RetentionRequest extends Pick<InventoryRequest, 'inspected' | '
   readonly pruningWindows?: PruningWindows | undefined;
   /** The age up to which a standstill keeps backups. Default: `maxGapHours`. */
   readonly maxSetAgeHours?: number | undefined;
+  /** Given if `vault` is the first vault, and has a second. `keep` is the second vault's own policy. */
+  readonly second?: { readonly keep: RetentionPolicy; readonly open?: () => Promise<SecondAddress> } | undefined;
+  /** For a preview of the second vault: the backups that the first keeps. All others count as expired there. */
+  readonly keptInFirst?: ReadonlySet<number> | undefined;
 }
+
+export function getSettings(request: Pick<RetentionRequest, SettingName>): RetentionSettings {
+  const { node, keep, timeZone, firstVault, maxSetAgeHours } = request;
+  const hours = findPruningWindowHours(request.pruningWindows, node);
+
+  return {
+    policy: keep,
+    timeZone,
+    role: firstVault === undefined ? 'first' : 'second',
+    pruningWindows: hours === undefined ? {} : { [node]: hours },
+    maxSetAgeHours,
+  };
+}
+
+type SettingName = 'node' | 'keep' | 'timeZone' | 'firstVault' | 'pruningWindows' | 'maxSetAgeHours';
 
 /** A backup with its facts, and with what deleting it takes. */
 export interface GatheredSet extends Backup, LiveSet {}
 
-/** Reads the facts of a node in a vault, except `chosenByRestore`. `live` is oldest first. */
-export async function gatherFacts(
+/** Reads the facts of a node in a vault. `live` is oldest first. */
+export async function gatherNode(
+  request: RetentionRequest,
+  inventory: Inventory,
+  live: readonly LiveSet[],
+): Promise<GatheredNode<GatheredSet>> {
+  const { vault, node, second } = request;
+  const settings = getSettings(request);
+  const facts = await gatherFacts(request, inventory, live);
+  const backups = facts.backups.map((backup) => ({ ...backup, manifest: backup.row.manifest }));
+  const newest = backups.findLast(({ row }) => row.isWhole !== false)?.manifest;
+
+  const restate = async (other: RetentionSettings): Promise<NodeFacts> => ({
+    ...(await restateFacts({ vault, node, catalogue: inventory.catalogue }, { ...facts, backups }, settings, other)),
+    place: other.role === 'first' ? 'first-vault' : 'second-vault',
+    maxGapHours: getMaxGapHours({ ...request, pruningWindows: other.pruningWindows }, newest),
+  });
+
+  return {
+    node,
+    settings,
+    facts,
+    restate,
+    readChosenByRestore: () => findChosenByRestore(vault, inventory, backups),
+    second: second && {
+      policy: second.keep,
+      readCopied: async () => readCopiedBackups(vault, node, await second.open?.()),
+    },
+  };
+}
+
+interface FactSource extends Pick<Inventory, 'catalogue'> {
+  readonly vault: Vault;
+  readonly node: string;
+}
+
+/** Restates the facts that depend on the policy and the time zone. Reads receipts only if `today` did not need the same. */
+export async function restateFacts(
+  { vault, node, catalogue }: FactSource,
+  facts: NodeFacts<Backup & { readonly manifest: Manifest | undefined }>,
+  today: RetentionSettings,
+  { policy, timeZone, pruningWindows }: RetentionSettings,
+): Promise<NodeFacts> {
+  const calendar = createCalendar(timeZone);
+  const hasDataTimes = timeZone === today.timeZone && (today.policy.monthly ?? today.policy.yearly) !== undefined;
+
+  const backups = await mapConcurrent(facts.backups, async (backup): Promise<Backup> => {
+    if (hasDataTimes || backup.manifest === undefined) return backup;
+
+    const { value: dataTime } = await catchCold(readDataTime({ vault, keep: policy, calendar }, backup.manifest));
+    return { ...backup, dataTime, hasUnknownDataTime: dataTime === undefined };
+  });
+
+  const recoveries = policy.history === undefined ? [] : listRecoveries(node, await catalogue.readRestoreLog());
+  return { ...facts, backups, policy, calendar, recoveries, pruningWindows };
+}
+
+async function gatherFacts(
   request: RetentionRequest,
   inventory: Inventory,
   live: readonly LiveSet[],
@@ -109,7 +192,7 @@ async function gatherBackups(
   inventory: Inventory,
   live: readonly LiveSet[],
 ): Promise<GatheredSet[]> {
-  const { vault, firstVault = vault, keep, timeZone, now, inspected } = request;
+  const { vault, firstVault = vault, keep, timeZone, now, inspected, keptInFirst } = request;
   const { role, evidence, catalogue } = inventory;
   const manifests = live.map(({ row }) => row.manifest);
   const givenUpIdentities = await readGivenUpIdentities(firstVault, manifests);
@@ -126,7 +209,7 @@ async function gatherBackups(
       ...describeBackup(row, { evidence, role, now }),
       dataTime: dataTime.value,
       hasUnknownDataTime: dataTime.value === undefined,
-      hasTombstone: stored.tombstone !== undefined,
+      hasTombstone: stored.tombstone !== undefined || keptInFirst?.has(set.seq) === false,
       isOfUndoneRestore: getIfChecked(discarded) !== undefined,
       isGivenUp: (inspected !== undefined && inspection !== 'cold') || row.isGivenUp,
       isWholeElsewhere: inspection === 'cold' ? undefined : inspection?.isWholeElsewhere,

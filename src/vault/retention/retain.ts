@@ -1,22 +1,25 @@
 /**
- * One pass of retention: gather the facts, ask `src/core/decision`, and delete. `planRetention` does the first two and
- * writes nothing, so a preview is the same call.
+ * The plan for one node in one vault, and its deletions. `planRetention` writes nothing, so a preview is the same call.
+ * `pass.ts` adds the recorded settings.
  */
 
-import { type Decision, decideBackups, type KeptSet } from '../../core/decision/decide.ts';
-import type { NodeFacts } from '../../core/decision/facts.ts';
+import type { KeptSet } from '../../core/decision/decide.ts';
 import type { RetainedHistory } from '../../core/decision/history.ts';
 import { describeKeepReason, type KeepReason } from '../../core/decision/keep-reasons.ts';
+import type { RetentionSettings } from '../../core/decision/settings.ts';
 import { defineError } from '../../core/errors.ts';
 import { findBase } from '../../core/kinds/kinds.ts';
+import { getIfChecked } from '../../core/restore/faults.ts';
 import { coversSeq, formatGap, GAP_ACCEPTED } from '../../core/sets/gap.ts';
-import { SWEEP_GRACE_HOURS } from '../../core/sets/leftovers.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { listWithRetained } from '../../core/sets/volumes.ts';
 import { isSnapshotAvailable } from '../../core/snapshots/janitor.ts';
 import { assertStoreOfNetwork } from '../../core/storage/foreign-vault.ts';
 import type { Vault } from '../../core/vault.ts';
 import { COLD, isColdFinding } from '../../core/verify/cold.ts';
+import { assertNotCached } from '../access/cached-view.ts';
+import { removeUnfinishedWrites } from '../files/remove.ts';
 import { recordNewGaps } from '../history/new-gaps.ts';
 import { parseKeyNumber } from '../layout/layout.ts';
 import { UnknownFormat } from '../logs/documents.ts';
@@ -26,20 +29,24 @@ import { resolveTrustedKeys, type Trust } from '../logs/trust.ts';
 import { SIGNER_UNTRUSTED } from '../logs/verify-log.ts';
 import { acceptLoss } from '../sets/accepted-losses.ts';
 import { type ExpirePorts, expireSet, sweepLeftovers } from '../sets/expire.ts';
+import { readHoldStatements } from '../sets/hold-statements.ts';
 import { readActiveHolds } from '../sets/holds.ts';
 import { type BackupRow, type Inventory, takeInventory, withHolds } from '../sets/inventory.ts';
 import { putRetentionSummary } from '../sets/put-summary.ts';
 import { openRemovalLog, recordRemovals } from '../sets/removals.ts';
 import { deleteUnreferencedChunks } from '../sets/sweep-chunks.ts';
+import { listUserHolds } from '../sets/user-holds.ts';
 import { type LiveSet, toLiveSet } from './candidates.ts';
 import { type Cleanup, isSummaryStale, planCleanup } from './cleanup.ts';
-import { findChosenByRestore, type GatheredSet, gatherFacts, type RetentionRequest } from './gather.ts';
+import { decideNode, type NodeDecision } from './decide.ts';
+import { type GatheredSet, gatherNode, type RetentionRequest } from './gather.ts';
 
 export type { RetentionRequest };
 
 /** What retention would delete, and why. Nothing is deleted yet. */
-export interface RetentionPlan extends Cleanup {
+export interface RetentionPlan extends Cleanup, Pick<NodeDecision<GatheredSet>, 'changes' | 'awaitingCopy'> {
   readonly node: string;
+  readonly settings: RetentionSettings;
   /** Newest first. */
   readonly sets: readonly KeptSet<LiveSet>[];
   /** The kept sets with a loss that raises an alarm. `key` is what its first defect is about. */
@@ -49,7 +56,11 @@ export interface RetentionPlan extends Cleanup {
   /** The damaged sets that the policy would have dropped. They stay, but their alarm ends. */
   readonly outlived: readonly LiveSet[];
   readonly history: RetainedHistory;
-  /** Whether new gaps of the history are recorded. In a second vault, ranges only add backups. */
+  /** It carries out `prune --forget`, and applies no policy. */
+  readonly isForgetting: boolean;
+  /** The backups that are on hold or in use, even if they have expired. None of their files is deleted. */
+  readonly held: readonly Manifest[];
+  /** Whether new gaps of the history are recorded. */
   readonly recordsGaps: boolean;
   /** Set for a second vault: where its removals are recorded. */
   readonly removals: { readonly firstVault: Vault; readonly trust: Trust } | undefined;
@@ -83,7 +94,7 @@ async function takeVerifiedInventory(request: RetentionRequest, scope: 'open' | 
   const inventory = await takeInventory({
     ...request,
     scope,
-    trust: await resolveTrustedKeys(vault, publicKeys),
+    trust: request.trust ?? (await resolveTrustedKeys(vault, publicKeys)),
     verifiesLinks: true,
     hasRetention: true,
     listAvailable: available && (async () => available),
@@ -125,8 +136,8 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
   );
   const { live = [], expired = [], foreign = [], copied = [] } = Object.groupBy(all, classify);
 
-  const facts = await gatherFacts(request, inventory, live);
-  const { givenUp, outlived, history, ...decision } = await decideWithReads(facts, inventory);
+  const gathered = await gatherNode(request, inventory, live);
+  const { givenUp, outlived, history, changes, awaitingCopy, ...decision } = await decideNode(gathered, request);
   const { decided = [], interrupted = [] } = Object.groupBy(decision.sets, ({ set, keep }) =>
     !keep && inventory.role === 'first' && !set.row.shouldExist ? 'interrupted' : 'decided',
   );
@@ -139,7 +150,7 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
   ];
 
   // Without all of its documents, nobody knows which files and chunks a backup still needs.
-  const { coldRecord } = facts;
+  const { coldRecord } = gathered.facts;
   const leaving = [...expired, ...interrupted.map(({ set }) => set)];
   const cleanup =
     coldRecord === undefined ? await planCleanup(inventory, { expired: leaving, decided, snapshots }) : NO_CLEANUP;
@@ -153,12 +164,17 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
 
   return {
     node: request.node,
+    settings: gathered.settings,
     sets: sets.sort((a, b) => b.set.seq - a.set.seq),
     damaged: alarming.flatMap((set) => listFirstLoss(set).map(({ about }) => ({ set, key: about }))),
     givenUp,
     outlived,
     history,
-    recordsGaps: isCompletePass && firstVault === undefined && history.cover !== undefined,
+    changes,
+    awaitingCopy,
+    isForgetting: forgotten !== undefined,
+    held: all.filter(isHeld).map(({ row }) => row.manifest),
+    recordsGaps: isCompletePass && history.cover !== undefined,
     removals: firstVault && { firstVault, trust: inventory.request.trust },
     coldRecord,
     hasFailedBefore: evidence.failures.some(({ task }) => task === 'retention'),
@@ -169,15 +185,9 @@ async function planFromInventory(request: RetentionRequest, inventory: Inventory
 
 const NO_CLEANUP: Cleanup = { unfinished: [], leftovers: [], hasChunks: false };
 
-async function decideWithReads(facts: NodeFacts<GatheredSet>, inventory: Inventory): Promise<Decision<GatheredSet>> {
-  const decision = decideBackups(facts);
-  if (decision.needs === undefined) return decision;
-
-  const backups = facts.backups.map((backup) => ({ ...backup, manifest: backup.row.manifest }));
-  return decideBackups({
-    ...facts,
-    chosenByRestore: await findChosenByRestore(inventory.request.vault, inventory, backups),
-  });
+function isHeld({ row }: LiveSet): boolean {
+  const { users = [], neededBy } = getIfChecked(row.holds) ?? {};
+  return users.length > 0 || neededBy !== undefined;
 }
 
 function explainUnverified({ findings, manifest }: BackupRow): KeepReason {
@@ -230,9 +240,6 @@ export interface RetentionResult {
   readonly busy: readonly string[];
 }
 
-/** Age at which temporary files of interrupted writes are deleted: the same grace period as for unsealed attempts. */
-const UNFINISHED_WRITE_MS = SWEEP_GRACE_HOURS * 3_600_000;
-
 /**
  * Carries out a plan. May be repeated, and interrupted at any time. Deletes files that need no tombstone first: on a
  * full disk, this makes room for the tombstones.
@@ -242,13 +249,16 @@ export async function applyRetention(
   ports: ExpirePorts,
   signal?: AbortSignal,
 ): Promise<RetentionResult> {
+  assertNotCached(ports.vault);
+
   const dropped = plan.sets.filter(({ keep }) => !keep).toReversed();
+  const held = [...plan.held];
   const work = [
     ...plan.unfinished.map((set) => ({ set, reasons: [] })),
     ...dropped.map(({ set, reasons }) => ({ set, reasons: reasons.map(describeKeepReason) })),
   ];
-  const sweptWrites = await ports.janitor.sweepUnfinished(new Date(ports.clock.now().getTime() - UNFINISHED_WRITE_MS));
-  const swept = await sweepLeftovers(plan.leftovers, ports);
+  const sweptWrites = await removeUnfinishedWrites(ports.janitor, ports.clock.now());
+  const swept = await sweepLeftovers(plan.leftovers, ports, held);
   let bytes = 0;
   const snapshots: string[] = [];
   const busy: string[] = [];
@@ -258,14 +268,12 @@ export async function applyRetention(
 
   for (const { set, reasons } of work) {
     signal?.throwIfAborted();
-    // A restore may have begun since the plan. In a second vault, a set with a tombstone can still be whole.
-    const holds = plan.unfinished.includes(set)
-      ? undefined
-      : await readActiveHolds(ports.vault, plan.node, ports.clock.now(), plan.summary);
-    if (holds?.has(set.stored.manifest.value.seq) === true) continue;
+    const manifest = set.stored.manifest.value;
+    if (!plan.unfinished.includes(set) && (await isHeldSincePlan(plan, manifest, ports))) held.push(manifest);
+    if (held.includes(manifest)) continue;
 
     await recordRemoval(set.stored.manifest.value.seq);
-    const gone = await expireSet(set, reasons, ports);
+    const gone = await expireSet(set, reasons, ports, held);
     if (gone.busy.length === 0) remaining.delete(set.stored.manifest.value.seq);
     if (set.stored.tombstone === undefined) expired.push(set.stored.id);
     bytes += gone.bytes;
@@ -273,18 +281,26 @@ export async function applyRetention(
     busy.push(...gone.busy);
   }
 
-  const kept = new Set(plan.sets.flatMap(({ set, keep }) => (keep ? set.seq : [])));
+  const kept = new Set([...plan.sets.flatMap(({ set, keep }) => (keep ? set.seq : [])), ...held.map(({ seq }) => seq)]);
+  const { node, summary, removals } = plan;
   const { vault, janitor, signer, clock } = ports;
   if (plan.hasChunks)
-    bytes += await deleteUnreferencedChunks(vault, janitor, plan.node, clock.now(), plan.summary, kept);
+    bytes += await deleteUnreferencedChunks(vault, janitor, { node, now: clock.now(), summary, kept, held });
   if (plan.nextSummary !== undefined) {
     const { manifests, finishing } = plan.nextSummary;
     const finished = new Set(finishing.filter((seq) => !remaining.has(seq)));
     const content = { previous: plan.summary, manifests, finished };
     await putRetentionSummary(vault, signer, content, clock.now());
   }
-  for (const { row } of plan.outlived) await acceptLoss(ports, row);
-  if (plan.recordsGaps) await recordNewGaps(vault, plan.node, plan.history.facts, clock.now());
+  for (const { row } of plan.outlived) await acceptLoss(ports, row, 'first');
+  if (plan.recordsGaps)
+    await recordNewGaps(
+      removals?.firstVault ?? vault,
+      node,
+      plan.history.facts,
+      clock.now(),
+      removals ? 'second' : 'first',
+    );
   const goneLater = await findExpiredWithDependents(busy, plan.node, ports);
   return {
     expired,
@@ -293,6 +309,20 @@ export async function applyRetention(
     swept: sweptWrites + swept.objects,
     snapshots: [...goneLater, ...snapshots, ...swept.snapshots],
   };
+}
+
+/** A restore may have begun since the plan, or a user has placed a hold. That is in the first vault until the next copy. */
+async function isHeldSincePlan(
+  plan: RetentionPlan,
+  manifest: Manifest,
+  { vault, clock }: ExpirePorts,
+): Promise<boolean> {
+  const { node, summary, removals } = plan;
+  if ((await readActiveHolds(vault, node, clock.now(), summary)).has(manifest.seq)) return true;
+  if (removals === undefined) return false;
+
+  const statements = await readHoldStatements(removals.firstVault, node, removals.trust);
+  return listUserHolds({ statements, plain: [] }, [manifest], clock.now()).length > 0;
 }
 
 /** In the first vault, the tombstone is the record. */

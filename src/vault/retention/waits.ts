@@ -11,16 +11,16 @@ const UNTIL_READ: readonly KeepReason['code'][] = ['history-unread', 'no-newer-r
 const isKeptOnlyFor = ({ keep, reasons }: Decision, codes: readonly KeepReason['code'][]): boolean =>
   keep && reasons.every(({ code }) => codes.includes(code));
 
-/** The ids of the backups that a plan's policy does not want, including those that must wait before they expire. */
-export const listUnwantedBackups = ({ sets }: RetentionPlan): string[] =>
-  sets
-    .filter((each) => !each.keep || isKeptOnlyFor(each, [...UNTIL_READ, 'kept-in-first']))
-    .map(({ set }) => set.stored.id);
-
 /** Whether all of a backup's data was read back lately. */
 export function isReadBack({ history }: RetentionPlan, seq: number): boolean {
   const backup = history.facts.backups.find(({ manifest }) => manifest.seq === seq);
   return backup?.manifest.components.every(({ component }) => backup.isRead(component)) === true;
+}
+
+/** Whether a backup that would replace this one in the history is cold, and so cannot be read back. */
+function waitsForColdBackup(plan: RetentionPlan, seq: number): boolean {
+  const unread = (plan.history.cover?.replacements.get(seq) ?? []).filter((each) => !isReadBack(plan, each));
+  return plan.sets.some(({ set }) => unread.includes(set.seq) && set.row.condition === 'cold');
 }
 
 /** Records which backups wait for a read-back, so that the read-back and the checks need no plan of their own. */
@@ -29,6 +29,8 @@ export async function recordReadBackWait(log: RetentionLog, role: VaultRole, pla
     .filter((each) => isKeptOnlyFor(each, UNTIL_READ))
     // The second vault waits for nothing while the first keeps the backup.
     .filter(({ set }) => role === 'first' || set.stored.tombstone !== undefined)
+    // No budget would end this wait, and a cold backup is cheap to keep.
+    .filter(({ set }) => !waitsForColdBackup(plan, set.seq))
     .map(({ set }) => set.seq)
     .toReversed();
   const replacements = new Set(waiting.flatMap((seq) => plan.history.cover?.replacements.get(seq) ?? []));

@@ -14,10 +14,18 @@ import { isKeyOfKind } from '../layout/parse-key.ts';
 import { putSigned, readIfIntact } from '../logs/documents.ts';
 import { readIfTrusted, type SigningPorts, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 
-/** Accepts the defects that a backup has now. */
+/** Release 0.9.0 rejects a statement with another field, so the key names the vault. Its own statements name none. */
+export interface StoredAcceptance extends AcceptedLoss {
+  readonly vault?: VaultRole | undefined;
+}
+
+const ROLES: readonly VaultRole[] = ['first', 'second'];
+
+/** Accepts the defects that a backup has now in one vault. */
 export async function acceptLoss(
   { vault, signer, clock }: SigningPorts,
   { manifest, defects }: { readonly manifest: Manifest; readonly defects: readonly Pick<Defect, 'about'>[] },
+  role: VaultRole,
   by?: string,
 ) {
   const { network, node, seq } = manifest;
@@ -32,13 +40,17 @@ export async function acceptLoss(
     signer: await storeSignerPublicKey(vault, signer),
   });
   const id = sha256(toCanonicalBytes(statement)).slice(0, 16);
-  await putSigned(vault, signer, `${ACCEPTED_LOSSES_PREFIX}${node}/${id}.json`, statement);
+  await putSigned(vault, signer, `${ACCEPTED_LOSSES_PREFIX}${node}/${id}.${role}.json`, statement);
 }
 
 /** Leaves out a statement that is damaged, or not signed by a trusted key. */
-export async function readAcceptedLosses(vault: Vault, node: string, trust: Trust): Promise<AcceptedLoss[]> {
+export async function readAcceptedLosses(vault: Vault, node: string, trust: Trust): Promise<StoredAcceptance[]> {
   const keys = (await listKeys(vault, `${ACCEPTED_LOSSES_PREFIX}${node}/`)).filter((key) => key.endsWith('.json'));
-  const read = (key: string) => readIfTrusted({ vault, trust }, key, AcceptedLoss, (value) => value.node === node);
+  const read = async (key: string): Promise<StoredAcceptance | undefined> => {
+    const statement = await readIfTrusted({ vault, trust }, key, AcceptedLoss, (value) => value.node === node);
+    return statement && { ...statement, vault: ROLES.find((role) => key.endsWith(`.${role}.json`)) };
+  };
+
   return (await mapConcurrent(keys, read)).filter((statement) => statement !== undefined);
 }
 
@@ -47,10 +59,10 @@ export async function readAcceptedLosses(vault: Vault, node: string, trust: Trus
  * backup was then read whole, or the file's damage was recorded anew. Neither says anything about data outside the vault.
  */
 export function omitRepaired(
-  accepted: readonly AcceptedLoss[],
+  accepted: readonly StoredAcceptance[],
   evidence: Evidence,
   role: VaultRole = 'first',
-): AcceptedLoss[] {
+): StoredAcceptance[] {
   return accepted.map((statement) => {
     const { seq, lost, at } = statement;
     const isLater = (time: Date | undefined): boolean => time !== undefined && time > new Date(at);
@@ -64,16 +76,18 @@ export function omitRepaired(
   });
 }
 
-/** A statement names no vault. One from before the backup's tombstone is about the first, and gives up no copy. */
-const isAboutCopy = ({ at }: AcceptedLoss, tombstone: Tombstone | undefined): boolean =>
-  tombstone !== undefined && Date.parse(at) >= Date.parse(tombstone.expiredAt);
+/** A statement that names no vault is about the first if it is from before the backup's tombstone. */
+function isAboutCopy({ at, vault }: StoredAcceptance, tombstone: Tombstone | undefined): boolean {
+  if (vault !== undefined) return vault === 'second';
+  return tombstone !== undefined && Date.parse(at) >= Date.parse(tombstone.expiredAt);
+}
 
 /** The statements about a backup's copy, without the files that were repaired since. */
 export function selectAboutCopy(
-  accepted: readonly AcceptedLoss[],
+  accepted: readonly StoredAcceptance[],
   tombstone: Tombstone | undefined,
   evidence: Evidence,
-): AcceptedLoss[] {
+): StoredAcceptance[] {
   const own = accepted.filter((statement) => statement.seq === tombstone?.seq && isAboutCopy(statement, tombstone));
   return omitRepaired(own, evidence, 'second');
 }
@@ -81,7 +95,7 @@ export function selectAboutCopy(
 /** Applies `omitRepaired` for the vault that each statement is about. Reads a tombstone only for a damaged copy. */
 export async function selectInForce(
   vault: Vault,
-  accepted: readonly AcceptedLoss[],
+  accepted: readonly StoredAcceptance[],
   evidence: Evidence,
 ): Promise<AcceptedLoss[]> {
   const inForce = await mapConcurrent(accepted, async (statement) => {
@@ -96,7 +110,11 @@ export async function selectInForce(
 }
 
 /** Whether a person has accepted all of a copy's recorded damage, of which there is some. */
-export function isCopyGivenUp(accepted: readonly AcceptedLoss[], tombstone: Tombstone, evidence: Evidence): boolean {
+export function isCopyGivenUp(
+  accepted: readonly StoredAcceptance[],
+  tombstone: Tombstone,
+  evidence: Evidence,
+): boolean {
   const files = listDamage(evidence, tombstone, 'second').map(({ file }) => file);
   const byPerson = selectAboutCopy(accepted, tombstone, evidence).filter(({ by }) => by !== undefined);
   return files.length > 0 && files.every((file) => isLossAccepted(byPerson, tombstone.seq, file));

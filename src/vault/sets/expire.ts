@@ -5,6 +5,7 @@ import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volum
 import type { ManagedSnapshot, SnapshotJanitor, SnapshotRemoval } from '../../core/snapshots/janitor.ts';
 import type { Vault, VaultJanitor } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { type HeldAttempts, removeObject } from '../files/remove.ts';
 import { getAttemptPrefix, getTombstoneKey } from '../layout/layout.ts';
 import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
 import { putSigned } from '../logs/documents.ts';
@@ -50,7 +51,9 @@ export async function expireSet(
   { stored, snapshots }: SetWithSnapshots,
   reasons: readonly string[],
   ports: ExpirePorts,
+  held: HeldAttempts = [],
 ): Promise<Expired> {
+  const reason = { code: stored.tombstone === undefined ? 'expired' : 'remains', held } as const;
   const removed = await ensureTombstone(stored, reasons, ports);
   await ports.beforeExpiry?.(stored.manifest.value.seq);
   let bytes = 0;
@@ -61,7 +64,7 @@ export async function expireSet(
     const removal = snapshot === undefined ? 'gone' : await removeSnapshot(snapshot, ports);
     if (snapshot !== undefined && removal === 'removed') gone.push(snapshot.id);
     if (snapshot !== undefined && (removal === 'busy' || removal === undefined)) busy.push(snapshot.id);
-    else if (await ports.janitor.remove(key)) bytes += size;
+    else if (await removeObject(ports.janitor, key, reason)) bytes += size;
   }
   // Components on one volume share a snapshot.
   return { bytes, snapshots: [...new Set(gone)], busy };
@@ -144,12 +147,13 @@ interface Swept {
 export async function sweepLeftovers(
   found: readonly Leftover<AttemptContents>[],
   ports: Pick<ExpirePorts, 'janitor' | 'snapshots' | 'volumes'>,
+  held: HeldAttempts,
 ): Promise<Swept> {
   let objects = 0;
   const gone: string[] = [];
   for (const { run } of found.filter(({ sweep }) => sweep)) {
     for (const each of run.snapshots) if ((await removeSnapshot(each, ports)) === 'removed') gone.push(each.id);
-    for (const key of run.keys) if (await ports.janitor.remove(key)) objects++;
+    for (const key of run.keys) if (await removeObject(ports.janitor, key, { code: 'failed-run', held })) objects++;
   }
   return { objects, snapshots: gone };
 }

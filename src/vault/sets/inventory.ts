@@ -15,7 +15,7 @@ import type { StoredLock, StoredObject, Vault } from '../../core/vault.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
 import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { forwardVault } from '../access/forward.ts';
+import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import type { Inspections } from '../files/inspect-files.ts';
 import { readBackupLock } from '../files/locks.ts';
 import { readChunksOrAddFinding } from '../files/verify-files.ts';
@@ -131,8 +131,9 @@ export async function takeInventory(request: InventoryRequest): Promise<Inventor
 
   const hasLoss = found.some((row) => row.presence.answer !== 'no' && row.isWhole === false);
   const accepted = hasLoss ? omitRepaired(await readAcceptedLosses(firstVault ?? vault, node, trust), evidence) : [];
+  const aboutFirst = accepted.filter((statement) => statement.vault !== 'second');
   const rows = found.map((row) =>
-    role === 'first' ? markAcceptedLosses(row, accepted) : markAcceptedInCopy(row, accepted, evidence),
+    role === 'first' ? markAcceptedLosses(row, aboutFirst) : markAcceptedInCopy(row, accepted, evidence),
   );
 
   const catalogue = openCatalogue(node, { vault, now, readEvidence: async () => evidence });
@@ -180,7 +181,7 @@ async function readLog(request: InventoryRequest, network: string | undefined, s
 const LISTED_BEFORE_SUMMARY = 200;
 
 /** Wraps a vault so that one listing says which recent backups have a tombstone. Later ones are not seen. */
-async function withListedTombstones(vault: Vault, node: string, summary?: RetentionSummary): Promise<Vault> {
+async function withListedTombstones(vault: Vault, node: string, summary?: RetentionSummary): Promise<CachedView> {
   const { seq = 0, open = [] } = summary ?? {};
   const first = open.find((each) => each > seq - LISTED_BEFORE_SUMMARY) ?? seq + 1;
   const after = getTombstoneKey(node, first - 1);
@@ -191,14 +192,13 @@ async function withListedTombstones(vault: Vault, node: string, summary?: Retent
     listed.set(object.key, object);
   }
   const isAbsent = (key: string) => key > after && key < end && key.endsWith('.json') && !listed.has(key);
-  return {
-    ...forwardVault(vault),
+  return createCachedView(vault, {
     get: async (key, limit) => (isAbsent(key) ? undefined : vault.get(key, limit)),
     async *list(prefix, from = '', expected) {
       const isListed = prefix === getTombstonesPrefix(node) && from >= after;
       yield* isListed ? [...listed.values()].filter(({ key }) => key > from) : vault.list(prefix, from, expected);
     },
-  };
+  });
 }
 
 function addFreshResults(onRecord: StoredEvidence, { fileResults = [], repositoryResults, now }: InventoryRequest) {

@@ -2,12 +2,21 @@ import { LedgerholdError } from '../../core/errors.ts';
 import { classifyLeftoverRuns } from '../../core/sets/leftovers.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
+import { type HeldAttempts, removeObject } from '../files/remove.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
 import { parseAttempt } from '../layout/parse-key.ts';
 import { readAllSetsOrThrow } from '../logs/manifests.ts';
 import { readLatestLease } from '../records/leases.ts';
 import { readChunkList } from '../transfer/artifact.ts';
 import { listOpenSeqs } from './kept.ts';
+
+interface ChunkSweep {
+  readonly node: string;
+  readonly now: Date;
+  readonly summary: RetentionSummary | undefined;
+  readonly kept: ReadonlySet<number>;
+  readonly held: HeldAttempts;
+}
 
 /**
  * Removes chunks that no set needs. Call it after sets have expired. Keeps all chunks if any chunk list cannot be read,
@@ -17,10 +26,7 @@ import { listOpenSeqs } from './kept.ts';
 export async function deleteUnreferencedChunks(
   vault: Vault,
   janitor: Pick<VaultJanitor, 'remove'>,
-  node: string,
-  now: Date,
-  summary?: RetentionSummary,
-  kept: ReadonlySet<number> = new Set(),
+  { node, now, summary, kept, held }: ChunkSweep,
 ): Promise<number> {
   const stored = await Array.fromAsync(vault.list(getChunksPrefix(node)));
   if (stored.length === 0) return 0;
@@ -29,7 +35,9 @@ export async function deleteUnreferencedChunks(
   let bytes = 0;
   for (const [attempt, pieces] of Map.groupBy(stored, ({ key }) => getChunkRunPrefix(node, key))) {
     if (!cited.runs.has(attempt) && !(await isAttemptAbandoned(vault, node, attempt, now))) continue;
-    for (const { key, size } of pieces) if (!cited.pieces.has(key) && (await janitor.remove(key))) bytes += size;
+
+    for (const { key, size } of pieces.filter((each) => !cited.pieces.has(each.key)))
+      if (await removeObject(janitor, key, { code: 'unused-chunk', held })) bytes += size;
   }
   return bytes;
 }

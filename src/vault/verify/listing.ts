@@ -3,7 +3,7 @@ import { Sha256, toInstant } from '../../core/names.ts';
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import type { Checkpoint } from '../../core/verify/checkpoint.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { forwardVault } from '../access/forward.ts';
+import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import { findFirstIndex } from '../access/listing.ts';
 import {
   getChainManifestsPrefix,
@@ -18,7 +18,7 @@ import { listVaultSubfolderNames } from '../logs/manifests.ts';
 /** A one-time listing of all documents that a full verification reads. */
 export interface Listing {
   /** A wrapper of the vault that serves `list` calls for these documents from this listing. */
-  readonly vault: Vault;
+  readonly vault: CachedView;
   /** In the order of their keys. */
   readonly objects: readonly StoredObject[];
 }
@@ -60,15 +60,14 @@ export async function createCachedDocumentListing(vault: Vault): Promise<Listing
 
 const LISTED = /^(leases|drills|members|deliveries|proofs|chain)\/|^sets\/[^/]+\/(manifests|tombstones)\//;
 
-function withCachedListing(vault: Vault, objects: readonly StoredObject[]): Vault {
+function withCachedListing(vault: Vault, objects: readonly StoredObject[]): CachedView {
   async function* list(prefix: string, startAfter = ''): AsyncGenerator<StoredObject> {
     const start = findFirstIndex(objects, ({ key }) => key >= prefix && key > startAfter);
     for (let at = start; objects[at]?.key.startsWith(prefix); at += 1) yield objects[at] as StoredObject;
   }
-  return {
-    ...forwardVault(vault),
+  return createCachedView(vault, {
     list: (prefix, startAfter) => (LISTED.test(prefix) ? list(prefix, startAfter) : vault.list(prefix, startAfter)),
-  };
+  });
 }
 
 /** Hashes the names, sizes and times of the documents modified up to a time (default: all). Undefined if none. */

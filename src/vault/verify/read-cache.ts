@@ -1,20 +1,19 @@
 import type { StoredObject, Vault } from '../../core/vault.ts';
 import { memoizeSuccesses } from '../../io/async/memoize.ts';
-import { forwardVault } from '../access/forward.ts';
+import { type CachedView, createCachedView } from '../access/cached-view.ts';
 
 /**
  * Wraps a vault so that each small object is read, and the public keys are listed, only once. For short-lived
  * use: later changes are not seen.
  */
-export function withReadCache(vault: Vault): Vault {
+export function withReadCache(vault: Vault): CachedView {
   const getOnce = memoizeSuccesses((key: string) => vault.get(key));
   let keys: readonly StoredObject[] | undefined;
-  return {
-    ...forwardVault(vault),
+  return createCachedView(vault, {
     async *list(prefix, ...range) {
       if (prefix !== 'keys/' || range.length > 0) yield* vault.list(prefix, ...range);
       else yield* (keys ??= await Array.fromAsync(vault.list(prefix)));
     },
     get: (key, limit) => (limit === undefined ? getOnce(key) : vault.get(key, limit)),
-  };
+  });
 }

@@ -1,12 +1,12 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
 import { awsAlarms, getCloudWatchAlarmRule } from '../../../src/core/alarms/alarms.ts';
-import { ComponentName, Fence } from '../../../src/core/names.ts';
+import { ComponentName, Fence, toInstant } from '../../../src/core/names.ts';
 import { buildCommitmentsNote } from '../../../src/core/sets/commitments.ts';
 import { getManifestKey } from '../../../src/vault/layout/layout.ts';
 import { putSigned } from '../../../src/vault/logs/documents.ts';
 import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { openRetentionLog, recordScheduledPolicy } from '../../../src/vault/policy/state.ts';
+import { openRetentionLog, updateVaultState } from '../../../src/vault/policy/state.ts';
 import { holdStatus } from '../../fakes/snapshots/state.ts';
 import {
   type AlarmProperties,
@@ -224,8 +224,11 @@ const faults: readonly (readonly [string, readonly string[], () => Promise<void>
     async () => {
       const { vault, keys, now } = fixture;
       const log = openRetentionLog(vault, 'toy-1', { signer: keys.signer, trust: new Map() });
-      for (const yearly of [7, 1])
-        await recordScheduledPolicy(log, { role: 'first', keep: { yearly }, now, listGivenUp: async () => [] });
+      await updateVaultState(log, 'first', (state, record) => ({
+        ...state,
+        rules: { yearly: 1 },
+        earlier: [{ rules: { yearly: 7 }, record, at: toInstant(now), backups: 1 }],
+      }));
     },
   ],
   [

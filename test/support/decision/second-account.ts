@@ -1,8 +1,16 @@
+import type { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
 import type { CopiesRequest, Copy } from '../../../lambdas/prune-copies/gather.ts';
-import { decideNodes } from '../../../lambdas/prune-copies/run.ts';
+import { decideNodes, getSettings } from '../../../lambdas/prune-copies/run.ts';
 
-/** The ids of the backups that the second account keeps. */
-export async function listProtectedBackups(copies: readonly Copy[], request: CopiesRequest): Promise<string[]> {
-  const decided = await decideNodes(new Set(copies.map(({ node }) => node)), copies, request, (work) => work());
-  return [...decided].flatMap(([node, sets]) => sets.flatMap(({ set, keep }) => (keep ? `${node}/${set.seq}` : [])));
+type Request = Pick<CopiesRequest, 'vault' | 'now' | 'journal'> & Omit<CopyRetention, 'timeZone'>;
+
+/** The ids of the backups that the second account keeps, in UTC. */
+export async function listProtectedBackups(copies: readonly Copy[], request: Request): Promise<string[]> {
+  const nodes = new Set(copies.map(({ node }) => node));
+  const settings = getSettings({ ...request, timeZone: 'UTC' });
+  const decided = await decideNodes(nodes, copies, { ...request, settings }, (work) => work());
+
+  return [...decided].flatMap(([node, { sets }]) =>
+    sets.flatMap(({ set, keep }) => (keep ? `${node}/${set.seq}` : [])),
+  );
 }

@@ -3,11 +3,11 @@ import { keepIfWantedWhole } from '../../../src/core/decision/rules/damage.ts';
 import { keepNewestTested } from '../../../src/core/decision/rules/last-good.ts';
 import { keepWhileFirstVaultDoes } from '../../../src/core/decision/rules/needed.ts';
 import { isReliable } from '../../../src/core/decision/view.ts';
+import { listEarlierSettings } from '../../../src/core/retention/settings-record.ts';
 import { takeNodeInventory } from '../../../src/features/shared/inventory/inventory.ts';
 import { toReadableSet } from '../../../src/features/status/sets/list.ts';
 import { recordAudit } from '../../../src/vault/audit/schedule.ts';
 import { toHistoryBackup } from '../../../src/vault/history/backups.ts';
-import { recordScheduledPolicy } from '../../../src/vault/policy/state.ts';
 import { listKeptRows } from '../../../src/vault/reports/backups.ts';
 import { toLiveSet } from '../../../src/vault/retention/candidates.ts';
 import { omitRepaired } from '../../../src/vault/sets/accepted-losses.ts';
@@ -43,11 +43,7 @@ export const INVENTORY_BUGS = {
       toLiveSet,
       (real) => (row, snapshots) => real({ ...row, holds: { users: [], isReleased: false } }, snapshots),
     ),
-  'retention ignores the earlier policy': () =>
-    replaceFunction(recordScheduledPolicy, (real) => async (log, pass) => {
-      await real(log, pass);
-      return pass.keep;
-    }),
+  'retention ignores the earlier policy': () => replaceFunction(listEarlierSettings, () => () => []),
   'a backup that no key opens stands for a period': () =>
     replaceFunction(isReliable, (real) => (backup) => real({ ...backup, hasNoKey: false })),
   'the second vault drops what the first keeps': () => replaceFunction(keepWhileFirstVaultDoes, () => () => []),

@@ -474,7 +474,7 @@ describe('the accepted loss of a copy’s file', () => {
     await second.remove(dump);
     await audit(ofSecond({ keepLast: 9 }));
     passDay();
-    await acceptLoss(ports(), { manifest, defects: [{ about: dump }] }, 'ann');
+    await acceptLoss(ports(), { manifest, defects: [{ about: dump }] }, 'first', 'ann');
     passDay();
   }
 

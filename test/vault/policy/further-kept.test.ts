@@ -1,7 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { toInstant } from '../../../src/core/names.ts';
 import { findFirstStuckBackup } from '../../../src/core/retention/standstill.ts';
-import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { ColdObject, type Vault } from '../../../src/core/vault.ts';
 import { forwardVault } from '../../../src/vault/access/forward.ts';
 import { listCopiedFiles } from '../../../src/vault/copies/copied-files.ts';
@@ -23,7 +22,7 @@ function createNode(start: string) {
     const request = { vault, network: NETWORK, now: new Date(node.time.ms), pruningWindows: undefined, keep };
     const journal = { note: () => {}, failure: () => {} };
     const copies = await listCopiedFiles(vault, 'bank', new Date(-1));
-    return [...(await listProtectedBackups(copies, { ...request, journal, calendar: createCalendar('UTC') }))];
+    return [...(await listProtectedBackups(copies, { ...request, journal }))];
   };
   const loseReceipt = async (seq: number) => {
     for (const { end } of (await readManifest(vault, 'bank', seq))?.value.components ?? []) await vault.remove(end.key);

@@ -218,9 +218,9 @@ describe('a backup whose snapshot was deleted', () => {
 
   test('expires on schedule once a trusted key has given it up, but not while it is on hold', async () => {
     const { plan, ports, row } = await withLoss();
-    await acceptLoss({ ...ports, signer: generateKeys().signer }, row, 'a stranger');
+    await acceptLoss({ ...ports, signer: generateKeys().signer }, row, 'first', 'a stranger');
     expect((await plan(5)).damaged).toHaveLength(1);
-    await acceptLoss(ports, row, 'ann');
+    await acceptLoss(ports, row, 'first', 'ann');
     expect(await plan(5)).toMatchObject({ damaged: [], sets: [{ keep: true }, { keep: false }] });
     await placeUserHold(ports, row.manifest, { reason: 'audit', by: 'ann' });
     const held = { keep: true, reasons: [{ code: 'damaged' }, { code: 'on-hold' }] };

@@ -23,7 +23,12 @@ export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose: boo
 function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boolean, render: RenderAdvice): string[] {
   const { node, skipped, expired, kept, snapshots = [], busySnapshots = [], notes = [], error } = pruned;
   const failure = error === undefined ? [] : [`${node}: ${error.name}: ${error.message}`, `  ${render(error.remedy)}`];
-  const ending = [...notes.map((note) => `${node}: ${render(note)}.`), ...failure];
+  const ending = [
+    ...formatChanges(node, pruned.changes, render),
+    ...notes.map((note) => `${node}: ${render(note)}.`),
+    ...formatSecondVault(pruned, render),
+    ...failure,
+  ];
   const opening = skipped === undefined ? [] : [`${node}: ${SKIPPED[skipped]}`];
   if ((skipped ?? error) !== undefined && expired.length + kept.length === 0) return [...opening, ...ending];
   const verb = dryRun ? 'to remove' : 'removed';
@@ -41,5 +46,28 @@ function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boo
       ...busySnapshots.map((id) => [`  ${id}`, 'snapshot still in use: run again later']),
     ]),
     ...ending,
+  ];
+}
+
+const formatChanges = (subject: string, changes: PrunedNode['changes'], render: RenderAdvice): string[] =>
+  (changes ?? []).map(
+    ({ change, backups }) =>
+      `${subject}: the settings have changed: ${render(change)}. Scheduled retention removes ${backups.join(', ')} a week after it has notified.`,
+  );
+
+function formatSecondVault({ node, secondVault }: PrunedNode, render: RenderAdvice): string[] {
+  if (secondVault === undefined) return [];
+
+  const subject = `${node} in the second vault`;
+  const { notShown, expired, kept, changes } = secondVault;
+  if (notShown !== undefined) return [`${subject}: ${render(notShown)}.`];
+
+  return [
+    `${subject}: ${formatCount(expired.length, 'backup')} to remove after the next copy, ${kept.length} kept`,
+    ...formatTable([
+      ...expired.map((id) => [`  ${id}`, 'to remove']),
+      ...kept.map(({ id, reasons }) => [`  ${id}`, `kept: ${render(reasons.join('; '))}`]),
+    ]),
+    ...formatChanges(subject, changes, render),
   ];
 }

@@ -3,7 +3,7 @@
 import type { HistoryCover } from '../../history/cover.ts';
 import { getAgeMs } from '../clock.ts';
 import type { Backup } from '../facts.ts';
-import { isDamaged, type KeepRule, type Kept, keepEach, keepOne, type View } from '../view.ts';
+import { isDamaged, type KeepRule, type Kept, keepOne, type View } from '../view.ts';
 
 export const listCovering = (backups: readonly Backup[], cover: HistoryCover | undefined): Kept[] =>
   backups.flatMap(({ seq }) => (cover?.kept.get(seq) ?? []).map((reason) => ({ seq, reason })));
@@ -29,28 +29,57 @@ export interface GapView extends View {
 
 /** Between two anchors, the fewest backups stay that leave no gap longer than the node's pruning window. */
 export const keepGapClosers: KeepRule<GapView> = (view) => {
-  const { counted, anchors, maxGapHours: hours } = view;
-  if (hours === undefined) return [];
+  const { maxGapHours = Infinity } = view;
+  const windows = findShortestWindows(view);
+  const getOwnWindow = ({ seq }: Backup): number => windows.get(seq) ?? maxGapHours;
 
-  // A restore would take no backup that has failed a test, so the gaps between the others are closed first.
-  const good = counted.filter(({ hasFailedTest }) => !hasFailedTest);
-  const amongGood = findClosers(good, (backup) => backup === good[0] || anchors.has(backup.seq), hours);
-  const amongAll = findClosers(counted, (backup) => anchors.has(backup.seq) || amongGood.has(backup), hours);
+  const byToday = closeGaps(view, () => maxGapHours);
+  const hasPrunedMore = [...windows.values()].some((hours) => hours < maxGapHours);
+  const byPast = hasPrunedMore ? closeGaps(view, getOwnWindow) : [];
 
   const proven = findProvenBackups(view);
-  const needed = [...amongGood, ...amongAll].filter(({ seq }) => !proven.has(seq));
+  const needed = [...byToday, ...byPast].filter(({ seq }) => !proven.has(seq));
 
-  return keepEach(needed, { code: 'closes-gap', hours });
+  // The backup before a closer begins the gap.
+  const getGapStart = ({ seq }: Backup): Backup | undefined => view.backups.find((each) => each.seq < seq);
+  return needed.flatMap((closer) =>
+    keepOne(closer, { code: 'closes-gap', hours: getOwnWindow(getGapStart(closer) ?? closer) }),
+  );
 };
+
+/** What a node has pruned stays pruned. So the gap after a backup has the shortest window of that backup and all later ones. */
+function findShortestWindows({ backups, maxGapHours = Infinity }: View): Map<number, number> {
+  const windows = new Map<number, number>();
+  let shortest = maxGapHours;
+
+  for (const { seq, pruningWindowHours = Infinity } of backups) {
+    shortest = Math.min(shortest, pruningWindowHours);
+    windows.set(seq, shortest);
+  }
+
+  return windows;
+}
+
+/** The longest gap after a backup, in hours. */
+type WindowGetter = (first: Backup) => number;
+
+function closeGaps({ counted, anchors }: GapView, getWindow: WindowGetter): Backup[] {
+  // A restore would take no backup that has failed a test, so the gaps between the others are closed first.
+  const good = counted.filter(({ hasFailedTest }) => !hasFailedTest);
+  const amongGood = findClosers(good, (backup) => backup === good[0] || anchors.has(backup.seq), getWindow);
+  const amongAll = findClosers(counted, (backup) => anchors.has(backup.seq) || amongGood.has(backup), getWindow);
+
+  return [...amongGood, ...amongAll];
+}
 
 function findClosers(
   newestFirst: readonly Backup[],
   isAnchor: (backup: Backup) => boolean,
-  hours: number,
+  getWindow: WindowGetter,
 ): Set<Backup> {
   const closers = new Set<Backup>();
   const isNear = (newer: Backup, older: Backup): boolean =>
-    getAgeMs(older, new Date(newer.sealedAt)) <= hours * 3_600_000;
+    getAgeMs(older, new Date(newer.sealedAt)) <= getWindow(older) * 3_600_000;
   const anchors = [...newestFirst.entries()].filter(([, backup]) => isAnchor(backup));
 
   for (const [index, [olderAt, older]] of anchors.entries()) {

@@ -36,7 +36,7 @@ export async function acceptPartialCopies(
       (file): Result => ({ kind: 'damaged', vault: 'second', seq, file, text: `${file} is missing or incomplete` }),
     );
     await tryRecordResults(ctx, 'audit', new Map([[node, results]]));
-    await acceptLoss(signing, { manifest, defects: lost.map((about) => ({ about })) });
+    await acceptLoss(signing, { manifest, defects: lost.map((about) => ({ about })) }, 'second');
   }
 }
 

@@ -6,6 +6,7 @@ import { createLeaseHolderId, markHolderFailed } from '../../../local/holder.ts'
 import { listKeys } from '../../../vault/access/listing.ts';
 import { appendFillRecord, FILL_PREFIX, type FillRecord, readOpenFill } from '../../../vault/catch-up/fill-log.ts';
 import { viewAsFilled } from '../../../vault/catch-up/filled-view.ts';
+import { removeObject } from '../../../vault/files/remove.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { openSigner } from '../../shared/config.ts';
 import { type Context, createContext } from '../../shared/context.ts';
@@ -72,7 +73,8 @@ export function openFillJournal(ctx: Context, request: FillRecord['request'] = {
     if (location.folder === undefined) return append('ended');
 
     const janitor = await openJanitor(location, ctx);
-    for (const key of await listKeys(await openVault(location, ctx), FILL_PREFIX)) await janitor.remove(key);
+    for (const key of await listKeys(await openVault(location, ctx), FILL_PREFIX))
+      await removeObject(janitor, key, { code: 'fill-ended' });
   };
   return { record: append, end, release: () => markHolderFailed(holder) };
 }

@@ -11,8 +11,7 @@ import { getSetLedger, listNonDatabaseComponents } from '../../../protocols/regi
 import { describeSnapshotCall } from '../../../protocols/schema/volumes.ts';
 import { NotADocument, UnknownFormat } from '../../../vault/logs/documents.ts';
 import { findNewestSetSeq } from '../../../vault/logs/manifests.ts';
-import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { openRetentionLog, readAnnouncedPolicy } from '../../../vault/policy/state.ts';
+import { previewNodePass } from '../../../vault/retention/node-pass.ts';
 import {
   planRetention,
   type RetentionPlan,
@@ -91,21 +90,23 @@ export async function previewRetention(
   vault: Vault,
   node: string,
   keep: RetentionPolicy,
-  { released, firstVault }: Pick<RetentionRequest, 'released' | 'firstVault'> = {},
-): Promise<Pick<RetentionPlan, 'sets'> | { readonly refused: string }> {
-  if ((await findNewestSetSeq(vault, node)) === 0) return { sets: [] };
+  { released, firstVault, keptInFirst }: Pick<RetentionRequest, 'released' | 'firstVault' | 'keptInFirst'> = {},
+): Promise<Pick<RetentionPlan, 'sets' | 'changes'> | { readonly refused: string }> {
+  if ((await findNewestSetSeq(vault, node)) === 0) return { sets: [], changes: [] };
   try {
     const { request } = await buildRetentionRequest(ctx, { vault, ...(firstVault && { firstVault }), node, keep });
     const first = firstVault ?? vault;
-    const log = openRetentionLog(first, node, { trust: await resolveTrustedKeys(first, request.publicKeys) });
-    // A release outlasts the week for which an earlier policy applies.
-    const applied =
-      released === undefined ? await readAnnouncedPolicy(log, firstVault ? 'second' : 'first', keep) : keep;
-    const { sets } = await planRetention({ ...request, keep: applied, released });
+    // A release outlasts the week for which earlier settings apply.
+    const { sets, changes } = await (released === undefined
+      ? previewNodePass({ ...request, keptInFirst })
+      : planRetention({ ...request, released }));
 
     const unscheduled = await explainUnscheduled(ctx, first, node, firstVault !== undefined);
-    if (unscheduled === undefined) return { sets };
-    return { sets: sets.map((each) => (each.keep ? each : { ...each, keep: true, reasons: [unscheduled] })) };
+    if (unscheduled === undefined) return { sets, changes };
+    return {
+      sets: sets.map((each) => (each.keep ? each : { ...each, keep: true, reasons: [unscheduled] })),
+      changes: [],
+    };
   } catch (error) {
     // kubectl and EC2 fail with `CaptureFailed`, also when they only list snapshots.
     const known = [RetentionRefused, ForeignVault, SnapshotsUnavailable, CaptureFailed, NotADocument, UnknownFormat];

@@ -1,0 +1,168 @@
+/** Asks `src/core/decision` about one node: under today's settings, under earlier ones, and for the second vault. */
+
+import { hasNumber } from '../../core/audit/audit.ts';
+import { listAwaited, MAX_AWAITING_COPY, mayAwaitCopy } from '../../core/decision/awaited.ts';
+import { type Decision, decideBackups, type KeptSet } from '../../core/decision/decide.ts';
+import type { Backup, NodeFacts } from '../../core/decision/facts.ts';
+import type { KeepReason } from '../../core/decision/keep-reasons.ts';
+import { compareWithEarlier, type EarlierEffect, listLongTerm, type Today } from '../../core/decision/long-term.ts';
+import { describeEarlierSettings, pickLongTermPolicy, type RetentionSettings } from '../../core/decision/settings.ts';
+import { isDamaged } from '../../core/decision/view.ts';
+import type { EarlierSettings } from '../../core/retention/settings-record.ts';
+import { keepsAll, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
+import { pickLongRules } from '../../core/sets/retention-state.ts';
+import { memoizeFirstCall } from '../../io/async/memoize.ts';
+import { type CopiedBackups, isCopied } from '../copies/copied-backups.ts';
+
+/** The facts of one node in one vault, and the reads that the decision may ask for. */
+export interface GatheredNode<B extends Backup> {
+  readonly node: string;
+  readonly settings: RetentionSettings;
+  readonly facts: NodeFacts<B>;
+  /** The same backups under other settings. */
+  restate(settings: RetentionSettings): Promise<NodeFacts>;
+  readChosenByRestore(): Promise<number | undefined>;
+  /** Given in a first vault that has a second. */
+  readonly second?: SecondVaultFacts | undefined;
+}
+
+export interface SecondVaultFacts {
+  /** Its own policy. Without one, no backup waits for it. */
+  readonly policy: RetentionPolicy;
+  readCopied(): Promise<CopiedBackups | undefined>;
+}
+
+/** What may postpone an expiry. */
+export interface Waits {
+  readonly earlier?: readonly EarlierSettings[] | undefined;
+  /** The earlier settings are compared, but keep nothing. */
+  readonly isImmediate?: boolean | undefined;
+  /** Lowered when the disk is full. Default: `MAX_AWAITING_COPY`. */
+  readonly maxAwaitingCopy?: number | undefined;
+}
+
+export interface ChangeEffect extends EarlierEffect {
+  /** Names the earlier settings. */
+  readonly change: string;
+}
+
+export interface NodeDecision<B extends Backup> extends Decision<B> {
+  /** For each entry of `Waits.earlier`. */
+  readonly changes: readonly ChangeEffect[];
+  /** The backups that stay only because they have no copy, ascending. */
+  readonly awaitingCopy: readonly number[];
+}
+
+export async function decideNode<B extends Backup>(given: GatheredNode<B>, waits: Waits): Promise<NodeDecision<B>> {
+  const second = given.second && { ...given.second, readCopied: memoizeFirstCall(() => readCopied(given)) };
+  const gathered = { ...given, second };
+
+  const decision = await decideToday(gathered);
+  if (gathered.facts.forgotten !== undefined) return { ...decision, changes: [], awaitingCopy: [] };
+
+  const changes = await compareSettings(gathered, decision, waits.earlier ?? []);
+  const afterChanges = waits.isImmediate === true ? decision.sets : changes.reduce(keepForChange, decision.sets);
+
+  const awaited = await findAwaited(gathered, afterChanges);
+  const awaitingCopy = awaited.slice(0, waits.maxAwaitingCopy ?? MAX_AWAITING_COPY).sort((a, b) => a - b);
+  const sets = keepAlso(afterChanges, awaitingCopy, { code: 'awaits-copy' }).map((each): KeptSet<B> => {
+    const goesUncopied = !each.keep && awaited.includes(each.set.seq);
+    return goesUncopied ? { ...each, reasons: [...each.reasons, { code: 'uncopied' }] } : each;
+  });
+
+  return { ...decision, sets, changes, awaitingCopy };
+}
+
+/** A record that is ahead of the vault's own backups says nothing about them. */
+async function readCopied({ second, facts }: GatheredNode<Backup>): Promise<CopiedBackups | undefined> {
+  const copied = await second?.readCopied();
+  return facts.backups.some(({ seq }) => seq >= (copied?.head ?? 0)) ? copied : undefined;
+}
+
+async function decideToday<B extends Backup>({ facts, readChosenByRestore }: GatheredNode<B>): Promise<Decision<B>> {
+  const decision = decideBackups(facts);
+  if (decision.needs === undefined) return decision;
+
+  return decideBackups({ ...facts, chosenByRestore: await readChosenByRestore() });
+}
+
+function keepAlso<B extends Backup>(sets: readonly KeptSet<B>[], seqs: readonly number[], reason: KeepReason) {
+  const kept = new Set(seqs);
+  return sets.map((each): KeptSet<B> => {
+    const isGivenUp = isDamaged(each.set) && each.set.isGivenUp === true;
+    return !each.keep && kept.has(each.set.seq) && !isGivenUp ? { ...each, keep: true, reasons: [reason] } : each;
+  });
+}
+
+const keepForChange = <B extends Backup>(sets: readonly KeptSet<B>[], { kept, change }: ChangeEffect) =>
+  keepAlso(sets, kept, { code: 'earlier-settings', change });
+
+const restateLongTerm = ({ restate }: GatheredNode<Backup>, settings: RetentionSettings): Promise<NodeFacts> =>
+  restate({ ...settings, policy: pickLongTermPolicy(settings.policy) });
+
+const ASSUMED_CHANGES = {
+  unreadable: 'the record of the earlier settings cannot be read',
+  inherited: 'this was a second vault, whose settings are not on record',
+};
+
+async function compareSettings(
+  gathered: GatheredNode<Backup>,
+  decision: Decision<Backup>,
+  earlier: readonly EarlierSettings[],
+): Promise<ChangeEffect[]> {
+  const { node, settings, facts, second } = gathered;
+  const readLongTerm = async (each: RetentionSettings) =>
+    listLongTerm(await restateLongTerm(gathered, each), each.policy);
+  const readToday = memoizeFirstCall(
+    async (): Promise<Today> => ({ decision, longTerm: await readLongTerm(settings) }),
+  );
+
+  return Array.fromAsync(earlier, async (entry): Promise<ChangeEffect> => {
+    const { origin, announcedAt } = entry;
+    const change = origin === 'recorded' ? describeEarlierSettings(entry.settings, settings) : ASSUMED_CHANGES[origin];
+
+    const covered = await listCovered(gathered, entry);
+    if (covered.size === 0) return { change, kept: [], endangered: [], due: [] };
+
+    const longTerm = (await readLongTerm(entry.settings)).filter(({ seq }) => covered.has(seq));
+    const named = facts.backups.map(({ seq }) => seq).filter((seq) => hasNumber(entry.backups[node], seq));
+    const effect = compareWithEarlier(await readToday(), longTerm, announcedAt === null ? [] : named);
+
+    // After a fill, the second vault has these backups. The first copy shows that, so nobody is told before it.
+    const awaitsFirstCopy = origin === 'inherited' && second !== undefined && (await second.readCopied()) === undefined;
+    return { ...effect, change, ...(awaitsFirstCopy && { due: [] }) };
+  });
+}
+
+/** The backups to which earlier settings apply. */
+async function listCovered(
+  { node, facts, second }: GatheredNode<Backup>,
+  entry: EarlierSettings,
+): Promise<Set<number>> {
+  const all = facts.backups.map(({ seq }) => seq);
+  const named = entry.backups[node];
+
+  if (entry.origin === 'inherited') {
+    const inherited = facts.backups.filter((backup) => backup.hasTombstone === true && !isDamaged(backup));
+    const copied = inherited.length === 0 ? undefined : await second?.readCopied();
+    return new Set(inherited.map(({ seq }) => seq).filter((seq) => !isCopied(copied, seq)));
+  }
+
+  // After the loss of a signing key, the newest backup is the only trusted one, and no earlier pass has kept it.
+  if (entry.origin === 'unreadable' && named === undefined) return new Set(all.sort((a, b) => a - b).slice(0, -1));
+
+  return new Set(entry.since === null ? all.filter((seq) => hasNumber(named, seq)) : all);
+}
+
+/** The backups that would go without a copy, although the second vault would keep them. The most important first. */
+async function findAwaited(gathered: GatheredNode<Backup>, sets: readonly KeptSet<Backup>[]): Promise<number[]> {
+  const { second, settings } = gathered;
+  const going = sets.flatMap(({ set, keep }) => (!keep && mayAwaitCopy(set) ? set.seq : []));
+  if (second === undefined || keepsAll(pickLongRules(second.policy)) || going.length === 0) return [];
+
+  const copied = await second.readCopied();
+  const uncopied = new Set(going.filter((seq) => !isCopied(copied, seq)));
+  if (uncopied.size === 0) return [];
+
+  return listAwaited(await restateLongTerm(gathered, { ...settings, role: 'second', policy: second.policy }), uncopied);
+}
