@@ -194,7 +194,7 @@ export const ALARMS = {
   },
   POLICY_SHORTENED: {
     level: 'notify',
-    means: '`history`, `monthly` or `yearly` was shortened or removed; after a week, the backups that it kept expire',
+    means: 'a change of settings drops backups that were kept for the long term; after a week, they expire',
     serve: true,
     aws: { ...eventCountRule, metric: createGaugeMetric('PolicyWaits'), each: 'network', periodSeconds: 3600 },
   },

@@ -15,6 +15,7 @@ import {
 import type { Inventory } from '../sets/inventory.ts';
 import { areExpiredDocumentsUntouched, isSummaryDue } from '../sets/put-summary.ts';
 import { listSlotObjectsSince } from '../sets/slots.ts';
+import { isOwnSummary } from '../sets/summary.ts';
 import { getChunkRunPrefix } from '../sets/sweep-chunks.ts';
 import type { LiveSet } from './candidates.ts';
 
@@ -53,7 +54,9 @@ export async function planCleanup(
   const finishing = [...expired, ...decided.flatMap(({ set, keep }) => (keep ? [] : set))]
     .filter(({ stored }) => !runsWithChunks.has(getRunPrefix(stored.manifest)))
     .map(({ seq }) => seq);
-  const isDue = isSummaryDue(summary, { head: log.entries.at(-1)?.seq ?? 0, expired: finishing.length }, now);
+  const hasMoved = summary !== undefined && !isOwnSummary(vault, summary);
+  const isDue =
+    hasMoved || isSummaryDue(summary, { head: log.entries.at(-1)?.seq ?? 0, expired: finishing.length }, now);
   const keys = await listPossibleLeftoverKeys(inventory, isDue);
   const cited = new Set(manifests.map(getRunPrefix));
   const hasRemains = ({ stored, snapshots: own }: LiveSet) =>

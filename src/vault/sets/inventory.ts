@@ -31,10 +31,10 @@ import { hasColdTombstone, listArtifacts } from './files.ts';
 import { readHoldStatements } from './hold-statements.ts';
 import { isRestoreHold, readHolders, readPlainHolds } from './holds.ts';
 import { listOpenSeqs } from './kept.ts';
+import { readOrAdaptSummary } from './moved-summary.ts';
 import { listSetObjects, type SetObjects, verifyOpenLog } from './open-log.ts';
 import { lookUpOutside, type OutsideListings, toUnseenInRds } from './outside.ts';
 import { type CopyReader, createCopyReader, describeTombstone, hasDataOutside } from './presence.ts';
-import { readRetentionSummary } from './summary.ts';
 import { listReleasedSlots, listUserHolds, type UserHold } from './user-holds.ts';
 
 export interface InventoryRequest extends OutsideListings {
@@ -117,7 +117,7 @@ export async function takeInventory(request: InventoryRequest): Promise<Inventor
   const role = firstVault === undefined ? 'first' : 'second';
   const network = (await readVaultFormat(vault))?.network;
   // A second vault may still have backups that another vault's summary and tombstones call expired.
-  const summary = scope === 'open' ? await readRetentionSummary(vault, node, { trust, isOwnOnly: true }) : undefined;
+  const summary = scope === 'open' ? await readOrAdaptSummary(vault, node, trust) : undefined;
   const log = await readLog(request, network, summary);
   const objects = await listSetObjects(vault, node, log.entries);
   const evidence = addFreshResults(

@@ -3,6 +3,7 @@ import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getAttemptPrefix, getChunksPrefix, getLeaseKey } from '../layout/layout.ts';
+import { parseKey } from '../layout/parse-key.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
 import {
   findTombstonesAfter,
@@ -82,6 +83,20 @@ export async function listObjects(vault: Vault, prefixes: readonly string[]): Pr
     sizes: new Map(objects.map(({ key, size }) => [key, size])),
     archived: new Set(objects.flatMap(({ key, isArchived }) => (isArchived === true ? key : []))),
   };
+}
+
+/** The slots that have an artifact or a chunk. Keeps no other key in memory. */
+export async function listSlotsWithFiles(vault: Vault, node: string): Promise<Set<string>> {
+  const slots = new Set<string>();
+
+  for (const prefix of [`sets/${node}/runs/`, getChunksPrefix(node)]) {
+    for await (const { key } of vault.list(prefix)) {
+      const parsed = parseKey(key);
+      if (parsed.kind === 'artifact' || parsed.kind === 'chunk') slots.add(parsed.attempt.slot);
+    }
+  }
+
+  return slots;
 }
 
 /** Lists all objects that these backups of a node may have. */

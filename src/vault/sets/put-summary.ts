@@ -10,7 +10,7 @@ import { putSigned, readIfCited } from '../logs/documents.ts';
 import { readManifestIfIntact, type StoredManifest } from '../logs/manifests.ts';
 import { storeSignerPublicKey } from '../logs/trust.ts';
 import { readHoldsToCarry } from './holds.ts';
-import { computeVaultDigest, EXPIRED_PER_SUMMARY, getSummaryKey } from './summary.ts';
+import { computeVaultDigest, EXPIRED_PER_SUMMARY, getSummaryKey, isOwnSummary } from './summary.ts';
 
 /** A node with few backups gets a new summary after this time, and with it a search of all runs for leftovers. */
 const SUMMARY_MAX_AGE_MS = 7 * DAY_MS;
@@ -25,18 +25,24 @@ export function isSummaryDue(
   return Math.abs(now.getTime() - Date.parse(previous.at)) > SUMMARY_MAX_AGE_MS;
 }
 
-/** Whether each expired backup still has its manifest and tombstone with signatures, unchanged since the summary. */
+/**
+ * Whether each expired backup still has its manifest and tombstone with signatures, unchanged since the summary. A move
+ * gives all files new dates, so these do not count for the summary of another address.
+ */
 export async function areExpiredDocumentsUntouched(vault: Vault, summary: RetentionSummary): Promise<boolean> {
   const { node, seq } = summary;
-  const stored = await vault.stat(getSummaryKey(summary));
-  if (stored === undefined) return false;
+  const writtenAtMs = isOwnSummary(vault, summary)
+    ? (await vault.stat(getSummaryKey(summary)))?.modifiedAt.getTime()
+    : Infinity;
+  if (writtenAtMs === undefined) return false;
+
   const open = new Set<number>(summary.open);
   for (const prefix of [getManifestsPrefix(node), getTombstonesPrefix(node)]) {
     const found = new Set<string>();
     for await (const { key, modifiedAt } of vault.list(prefix)) {
       const [, number, extension] = /^(\d{8})(?:-[0-9a-f]{64})?\.(json|sig)$/.exec(key.slice(prefix.length)) ?? [];
       if (number === undefined || Number(number) > seq || open.has(Number(number))) continue;
-      if (modifiedAt > stored.modifiedAt) return false;
+      if (modifiedAt.getTime() > writtenAtMs) return false;
       found.add(`${number}.${extension}`);
     }
     if (found.size !== 2 * (seq - open.size)) return false;

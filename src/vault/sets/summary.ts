@@ -28,6 +28,9 @@ export function getSummaryKey({
 
 export const computeVaultDigest = ({ url }: Vault): Sha256 => sha256(Buffer.from(url));
 
+export const isOwnSummary = (vault: Vault, summary: RetentionSummary): boolean =>
+  summary.vault === computeVaultDigest(vault);
+
 /** After this many unusable summaries, a reader goes on without one. */
 const MAX_SUMMARIES_TRIED = 4;
 
@@ -63,7 +66,7 @@ async function readSummaryIfValid(
   const summary = await readIfIntact(vault, key, RetentionSummary);
   if (summary === undefined || getSummaryKey(summary.value) !== key) return undefined;
   const { value } = summary;
-  if (isOwnOnly && value.vault !== computeVaultDigest(vault)) return undefined;
+  if (isOwnOnly && !isOwnSummary(vault, value)) return undefined;
   const manifest = await readIfIntact(vault, getManifestKey(node, value.seq), Manifest);
   if (manifest?.sha256 !== value.manifest) return undefined;
   const keys = trust ?? (await resolveTrustedKeys(vault, [manifest.value.signer]));

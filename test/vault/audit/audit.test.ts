@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { listOpenLosses } from '../../../src/core/audit/audit.ts';
+import type { VaultRole } from '../../../src/core/evidence/record.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { DAY_MS } from '../../../src/core/time/day.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
@@ -469,12 +470,12 @@ describe('the accepted loss of a copy’s file', () => {
   const ports = () => ({ vault, janitor: vault, network: NETWORK, trust, signer, clock, by: 'test' });
   const passDay = () => void (now = new Date(now.getTime() + DAY_MS));
 
-  async function loseAndAccept(): Promise<void> {
+  async function loseAndAccept(role: VaultRole): Promise<void> {
     const { manifest, dump } = await readBackup(1);
     await second.remove(dump);
     await audit(ofSecond({ keepLast: 9 }));
     passDay();
-    await acceptLoss(ports(), { manifest, defects: [{ about: dump }] }, 'first', 'ann');
+    await acceptLoss(ports(), { manifest, defects: [{ about: dump }] }, role, 'ann');
     passDay();
   }
 
@@ -490,7 +491,7 @@ describe('the accepted loss of a copy’s file', () => {
   });
 
   test('stays accepted when the backup expires', async () => {
-    await loseAndAccept();
+    await loseAndAccept('first');
     await expireOldest();
     expect(await audit(ofSecond({ keepLast: 9 }))).toEqual([]);
   });
@@ -499,7 +500,7 @@ describe('the accepted loss of a copy’s file', () => {
     const { dump } = await readBackup(1);
     const bytes = second.objects.get(dump) ?? Buffer.of();
     await expireOldest();
-    await loseAndAccept();
+    await loseAndAccept('second');
     const readCopy = async () => (await takeInventory({ vault: second, firstVault: vault, node, trust, now })).rows[0];
     expect(await readCopy()).toMatchObject({ isGivenUp: true });
 
@@ -507,6 +508,62 @@ describe('the accepted loss of a copy’s file', () => {
     await recordResults(ports(), node, [{ kind: 'read', seq: 1, vault: 'second', files: [dump] }]);
     await second.remove(dump);
     expect(await readCopy()).toMatchObject({ isGivenUp: false, defects: [{ isAccepted: false }] });
+  });
+
+  test('does not hide from the audit the second loss of a copy that was put back', async () => {
+    const { dump } = await readBackup(1);
+    const bytes = second.objects.get(dump) ?? Buffer.of();
+    const auditDaily = () => (passDay(), audit(ofSecond({ keepLast: 9 })));
+    await expireOldest();
+    await loseAndAccept('second');
+    expect([await auditDaily(), await auditDaily()]).toEqual([[], []]);
+
+    await second.putOnce(dump, bytes);
+    expect(await auditDaily()).toEqual([]);
+    await second.remove(dump);
+    expect([await auditDaily(), await auditDaily()]).toEqual([['BACKUP_LOST 1'], ['BACKUP_LOST 1']]);
+  });
+
+  test('in the first vault gives up no copy, even if it is accepted after the backup has expired', async () => {
+    await expireOldest();
+    await loseAndAccept('first');
+    expect(await audit(ofSecond({ keepLast: 9 }))).toEqual(['BACKUP_LOST 1']);
+  });
+});
+
+describe('a held backup that has expired in the first vault', () => {
+  async function removeFiles(seq: number, store: VersionedVault): Promise<void> {
+    const { files } = await readBackup(seq);
+    for (const key of [...store.objects.keys()].filter((each) => files.test(each))) await store.remove(key);
+  }
+
+  beforeEach(async () => {
+    await copyMissingVaultObjects(vault, second);
+    await expire(1);
+    await hold(1);
+    await copyMissingVaultObjects(vault, second);
+    now = new Date(now.getTime() + DAY_MS);
+  });
+
+  test.each([undefined, { keepLast: 1 }])('is a loss if it leaves a second vault with the policy %j', async (keep) => {
+    expect([await audit(), await audit(ofSecond(keep))]).toEqual([[], []]);
+    for (const seq of [1, 2]) await removeFiles(seq, second);
+    expect([await audit(), await audit(ofSecond(keep))]).toEqual([[], ['BACKUP_LOST 1']]);
+  });
+
+  test('is a loss if it leaves the second vault after that has become the first', async () => {
+    expect(await audit(ofFirst(second))).toEqual([]);
+    await removeFiles(1, second);
+    expect(await audit(ofFirst(second))).toEqual(['BACKUP_LOST 1']);
+  });
+
+  test('keeps the files that an interrupted expiry has left', async () => {
+    const { dump } = await readBackup(1);
+    const other = (await readBackup(2)).dump;
+    for (const key of [dump, other]) await vault.putOnce(key, second.objects.get(key) ?? Buffer.of());
+
+    await expire(1);
+    expect([vault.objects.has(dump), vault.objects.has(other)]).toEqual([true, false]);
   });
 });
 

@@ -205,6 +205,19 @@ describe('retention of chunks', () => {
     expect(await proof(vault)).toEqual({ status: 'proven', codes: ['EXPIRED'] });
   });
 
+  test('a vault keeps the chunks of a kept backup that has another vault’s tombstone', async () => {
+    const vault = new MemoryVault();
+    const second = new MemoryVault();
+    await backup(vault, 0, { log: 'x' });
+    await backup(vault, 1, { log: 'y' });
+    await copyMissingVaultObjects(vault, second);
+    await retain(vault, 1, hour(2));
+    await copyMissingVaultObjects(vault, second);
+
+    await retain(second, 2, hour(2));
+    expect(await read(second, 1)).toBe('x');
+  });
+
   test('retention keeps an older backup if a chunk of the newest is missing', async () => {
     const vault = new MemoryVault();
     await backup(vault, 0, { log: 'x' });

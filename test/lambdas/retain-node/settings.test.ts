@@ -1,0 +1,225 @@
+/** Each setting of both accounts' functions, from their environment to the files that are left. */
+
+import { describe, expect, test } from '@jest/globals';
+import { run as copyVault } from '../../../lambdas/copy-vault/run.ts';
+import type { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
+import { run as pruneCopies } from '../../../lambdas/prune-copies/run.ts';
+import type { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
+import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
+import { NodeName } from '../../../src/core/names.ts';
+import { HISTORY_GAP_FOUND, POLICY_WAITS } from '../../../src/core/sets/retention-state.ts';
+import { getProtocol } from '../../../src/protocols/registry.ts';
+import { createInspector } from '../../../src/vault/checks/inspect.ts';
+import type { VaultCheckPorts } from '../../../src/vault/checks/ports.ts';
+import { retentionWaitCheck } from '../../../src/vault/checks/retention.ts';
+import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { CountingVault } from '../../fakes/counting-vault.ts';
+import { NETWORK } from '../../support/growth/long-histories.ts';
+import { type BackupOptions, backUpParticipant, NODE } from '../../support/retention/site.ts';
+import { keys } from '../../support/retention/use-site.ts';
+
+/** In Auckland, the second backup is already of the new year. */
+const NEW_YEAR = ['2026-12-30T08:00:00Z', '2026-12-31T20:00:00Z', '2027-01-01T08:00:00Z'];
+const HALF_DAYS = ['2026-12-31T12:00:00Z', '2027-01-01T00:00:00Z', '2027-01-01T12:00:00Z'];
+const LAST = { keep: { keepLast: 1 }, timeZone: 'UTC' };
+const YEARLY = { keep: { yearly: 7 }, timeZone: 'UTC' };
+
+function createAccounts() {
+  const first = new CountingVault();
+  const second = Object.assign(new CountingVault(), { url: 'memory://second' });
+  const dumps: string[] = [];
+  const notes: string[] = [];
+  const clock = { now: () => new Date(first.modifiedAt) };
+  const journal = { note: (event: string) => void notes.push(event), failure: () => {} };
+  const none = { list: async () => [], remove: async () => 'removed' as const };
+  const ports = { network: NETWORK, clock, journal };
+
+  const setTime = (time: string): void => {
+    for (const vault of [first, second]) vault.modifiedAt.setTime(Date.parse(time));
+  };
+  const copy = () => {
+    const large = { atLeast: Infinity, copy: async () => undefined };
+    return copyVault({}, { ...ports, vault: first, second, large, timeBudgetMs: Infinity });
+  };
+
+  return {
+    first,
+    second,
+    notes,
+    clock,
+    setTime,
+    copy,
+    async backUp(
+      times: readonly string[],
+      { isCopied = true, ...options }: BackupOptions & { isCopied?: boolean } = {},
+    ) {
+      for (const time of times) {
+        setTime(time);
+        dumps.push(await backUpParticipant(first, keys, clock.now(), dumps.length + 1, options));
+        if (isCopied) await copy();
+      }
+    },
+    retain: (policy: RetainPolicy, vault = first) => {
+      const own = { vault, janitor: vault, signer: keys.signer, snapshots: none, lookupProtocol: getProtocol };
+      return retainNode({ node: NodeName.parse(NODE) }, { ...ports, ...own, policy });
+    },
+    prune: (policy: CopyRetention) =>
+      pruneCopies(
+        {},
+        { ...ports, vault: second, janitor: second, copies: none, policy, fetchChosenAt: async () => new Date(0) },
+      ),
+    listStored: (vault: CountingVault) => dumps.flatMap((key, index) => (vault.objects.has(key) ? index + 1 : [])),
+    dumps,
+  };
+}
+
+type Accounts = ReturnType<typeof createAccounts>;
+
+/** Backs up and copies, and lets the first vault expire all but the newest backup. */
+async function fillSecondAccount(times: readonly string[], options?: BackupOptions): Promise<Accounts> {
+  const accounts = createAccounts();
+  await accounts.backUp(times, options);
+  await accounts.retain(LAST);
+  await accounts.copy();
+  accounts.setTime('2027-01-01T23:00:00Z');
+  return accounts;
+}
+
+/** The backups in a vault after a pass at the change, just before the end of its week, and just after it. */
+async function followWeek({ setTime, listStored }: Accounts, vault: CountingVault, pass: () => Promise<unknown>) {
+  return Array.fromAsync(['2027-01-02T00:00:00Z', '2027-01-08T23:00:00Z', '2027-01-09T01:00:00Z'], async (time) => {
+    setTime(time);
+    await pass();
+    return listStored(vault);
+  });
+}
+
+const DAILY = { keep: { daily: 14 }, timeZone: 'UTC' };
+
+describe.each<[string, string[], CopyRetention, CopyRetention, number[], number[]]>([
+  ['the policy', NEW_YEAR, YEARLY, LAST, [2, 3], [3]],
+  ['the time zone', NEW_YEAR, YEARLY, { ...YEARLY, timeZone: 'Pacific/Auckland' }, [2, 3], [3]],
+  ['the pruning window', HALF_DAYS, { ...DAILY, pruningWindows: { bank: 18 } }, DAILY, [1, 2, 3], [1, 3]],
+])('a change of %s', (_, times, before, after, keptBefore, keptAfter) => {
+  test('waits a week in the first account', async () => {
+    const accounts = createAccounts();
+    await accounts.backUp(times);
+    await accounts.retain(before);
+
+    expect(await followWeek(accounts, accounts.first, () => accounts.retain(after))).toEqual([
+      keptBefore,
+      keptBefore,
+      keptAfter,
+    ]);
+  });
+
+  test('waits a week in the second account, which logs it', async () => {
+    const accounts = await fillSecondAccount(times);
+    await accounts.prune(before);
+    expect(accounts.notes).not.toContain(POLICY_WAITS);
+
+    expect(await followWeek(accounts, accounts.second, () => accounts.prune(after))).toEqual([
+      keptBefore,
+      keptBefore,
+      keptAfter,
+    ]);
+    expect(accounts.notes.filter((event) => event === POLICY_WAITS)).toHaveLength(2);
+  });
+});
+
+test('both accounts count their periods in the config’s time zone', async () => {
+  const inAuckland = { ...YEARLY, timeZone: 'Pacific/Auckland' };
+  const accounts = createAccounts();
+  await accounts.backUp(NEW_YEAR);
+  await accounts.retain(inAuckland);
+  expect(accounts.listStored(accounts.first)).toEqual([1, 3]);
+
+  const copied = await fillSecondAccount(NEW_YEAR);
+  await copied.prune(inAuckland);
+  expect(copied.listStored(copied.second)).toEqual([1, 3]);
+});
+
+test('the second account keeps the backups of what a node had pruned', async () => {
+  const accounts = createAccounts();
+  await accounts.backUp(HALF_DAYS, { notes: { pruningSeconds: String(18 * 3600) } });
+  await accounts.backUp(['2027-01-02T12:00:00Z']);
+  await accounts.retain(LAST);
+  await accounts.copy();
+
+  await accounts.prune(DAILY);
+  expect(accounts.listStored(accounts.second)).toEqual([1, 2, 3, 4]);
+});
+
+test('the second account trusts no record of settings that the first account can write', async () => {
+  const accounts = await fillSecondAccount(NEW_YEAR);
+  await accounts.prune(YEARLY);
+  for (const [key, body] of accounts.first.objects)
+    if (key.startsWith('evidence/')) accounts.second.overwrite(key, body);
+
+  expect(await followWeek(accounts, accounts.second, () => accounts.prune(LAST))).toEqual([[2, 3], [2, 3], [3]]);
+});
+
+test('a stack that adopts the second account’s vault keeps that account’s years for a week', async () => {
+  const accounts = createAccounts();
+  await accounts.backUp(NEW_YEAR);
+  await accounts.prune(YEARLY);
+
+  const week = await followWeek(accounts, accounts.second, () => accounts.retain(LAST, accounts.second));
+  expect(week).toEqual([[2, 3], [2, 3], [3]]);
+});
+
+test('the first account keeps a backup for the second until the copy has recorded it', async () => {
+  const accounts = createAccounts();
+  const policy = { ...LAST, second: { yearly: 7 } };
+  await accounts.backUp(NEW_YEAR, { isCopied: false });
+  await accounts.retain(policy);
+  expect(accounts.listStored(accounts.first)).toEqual([2, 3]);
+
+  await accounts.copy();
+  await accounts.retain(policy);
+  expect([accounts.listStored(accounts.first), accounts.listStored(accounts.second)]).toEqual([[3], [2, 3]]);
+});
+
+test('the second account logs a gap in its history once', async () => {
+  const accounts = await fillSecondAccount(NEW_YEAR.slice(1), { depth: 0.5 });
+  for (let hour = 0; hour < 2; hour += 1) await accounts.prune({ ...LAST, keep: { history: 'forever' } });
+
+  expect(accounts.notes.filter((event) => event === HISTORY_GAP_FOUND)).toHaveLength(1);
+});
+
+test('a backup whose replacement is cold stays, and raises no alarm that no budget could end', async () => {
+  const accounts = createAccounts();
+  const { first, dumps, clock } = accounts;
+  await accounts.backUp(NEW_YEAR);
+  const list = first.list.bind(first);
+  first.list = async function* (...range) {
+    for await (const object of list(...range)) yield { ...object, isArchived: dumps.includes(object.key) };
+  };
+
+  const week = await followWeek(accounts, first, () => accounts.retain({ ...LAST, keep: { history: 'forever' } }));
+  expect(week.at(-1)).toEqual([1, 2, 3]);
+
+  const node = { name: NODE, kind: 'sets' } as const;
+  const ports = { vault: first, now: clock.now(), readTrust: () => resolveTrustedKeys(first, [keys.publicKey]) };
+  expect(await retentionWaitCheck.run(node, createInspector([node], ports as unknown as VaultCheckPorts))).toEqual([]);
+});
+
+test('the first pass after a move reads no expired backup, but deletes the files that one has there', async () => {
+  const accounts = createAccounts();
+  const { first, dumps } = accounts;
+  const times = Array.from({ length: 40 }, (_, n) => new Date(Date.UTC(2026, 11, 1, 4 * n)).toISOString());
+  await accounts.backUp(times, { isCopied: false });
+  const [oldest = ''] = dumps;
+  const bytes = first.objects.get(oldest) ?? Buffer.of();
+  await accounts.retain(LAST);
+
+  const moved = Object.assign(first.copy(), { url: 'memory://moved' });
+  moved.overwrite(oldest, bytes);
+  const read = moved.read.bind(moved);
+  const manifests = new Set<string>();
+  moved.read = (key, range) => (/manifests\/\d+\.json/.test(key) && manifests.add(key), read(key, range));
+
+  await accounts.retain(LAST, moved);
+  expect(accounts.listStored(moved)).toEqual([40]);
+  expect([...manifests].length).toBeLessThanOrEqual(4);
+});
