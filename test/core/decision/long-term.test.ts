@@ -39,9 +39,10 @@ test('a damaged copy that an earlier long rule would keep whole is due', () => {
 });
 
 test('a backup that closed a gap is not endangered if other backups close it now', () => {
-  const samples = onDays(4, 4.5, 5.2, 5.9, 6.2, 6.9);
+  const samples = onDays(4, 4.9, 5.7, 5.9, 6.9);
   const terms = { maxGapHours: 30 };
-  expect(keptFor('closes-gap', samples, { ...terms, policy: { weekly: 2 } })).toContain(5);
+  expect(keptFor('closes-gap', samples, { ...terms, policy: { weekly: 2 } })).toEqual([3]);
+  expect(listKept(samples, { ...terms, policy: { weekly: 2, daily: 9 } })).toEqual([2, 4, 5]);
   expect(compare(samples, { weekly: 2 }, { weekly: 2, daily: 9 }, terms).due).toEqual([]);
 });
 

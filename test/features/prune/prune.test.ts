@@ -211,7 +211,7 @@ test('a list of the second vault shows the damage that was found there, and not 
 });
 
 test('the off-site vault has its own retention, and the backups that it keeps can be restored', async () => {
-  await serveOnce(await loadWithThreeBackups([SET_NODE], SECOND_VAULT));
+  await serveOnce(await loadWithThreeBackups([SET_NODE], `${SECOND_VAULT}\nretention: { keepLast: 3 }`));
   const more = 'secondVault: { folder: ./second, retention: { keepLast: 2 } }\nretention: { keepLast: 1 }';
   const ctx = await folder.load([SET_NODE], { more });
   await serveOnce(ctx);
@@ -228,7 +228,7 @@ test('the off-site vault has its own retention, and the backups that it keeps ca
 });
 
 test('a backup that gets a hold while the off-site vault is pruned is neither deleted nor recorded as deleted', async () => {
-  await serveOnce(await loadWithThreeBackups([SET_NODE], SECOND_VAULT));
+  await serveOnce(await loadWithThreeBackups([SET_NODE], `${SECOND_VAULT}\nretention: { keepLast: 3 }`));
   const ctx = await folder.load([SET_NODE], { more: `${SECOND_VAULT}\nretention: { keepLast: 1 }` });
   const vault = folder.openVault();
   const second = createFolderVault(folder.resolve('second'));

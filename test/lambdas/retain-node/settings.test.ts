@@ -6,13 +6,16 @@ import type { CopyRetention } from '../../../lambdas/prune-copies/contract.ts';
 import { run as pruneCopies } from '../../../lambdas/prune-copies/run.ts';
 import type { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
 import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
+import { FORGOTTEN_TEXT } from '../../../src/core/decision/keep-reasons.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { HISTORY_GAP_FOUND, POLICY_WAITS } from '../../../src/core/sets/retention-state.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import type { VaultCheckPorts } from '../../../src/vault/checks/ports.ts';
 import { retentionWaitCheck } from '../../../src/vault/checks/retention.ts';
+import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
+import { expireSet } from '../../../src/vault/sets/expire.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
 import { type BackupOptions, backUpParticipant, NODE } from '../../support/retention/site.ts';
@@ -178,6 +181,26 @@ test('the first account keeps a backup for the second until the copy has recorde
   await accounts.copy();
   await accounts.retain(policy);
   expect([accounts.listStored(accounts.first), accounts.listStored(accounts.second)]).toEqual([[3], [2, 3]]);
+});
+
+test('the copy withholds a node’s last tombstone, unless a person has forgotten that backup', async () => {
+  for (const [reason, isCopied] of [
+    ['no rule keeps it', false],
+    [FORGOTTEN_TEXT, true],
+  ] as const) {
+    const { first, second, clock, backUp, copy } = createAccounts();
+    await backUp(NEW_YEAR.slice(0, 1));
+    const stored = await requireSetBySelector(first, 'bank/1');
+    await expireSet({ stored, snapshots: new Map() }, [reason], {
+      vault: first,
+      janitor: first,
+      signer: keys.signer,
+      clock,
+    });
+
+    await copy();
+    expect(second.objects.has('sets/bank/tombstones/00000001.json')).toBe(isCopied);
+  }
 });
 
 test('the second account logs a gap in its history once', async () => {

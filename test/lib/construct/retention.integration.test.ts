@@ -11,6 +11,7 @@ import { RetainPolicy } from '../../../lambdas/retain-node/contract.ts';
 import { Ledgerhold } from '../../../lib/cdk.ts';
 import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { RELEASE_RECEIVED } from '../../../src/core/sets/hold.ts';
+import { HISTORY_GAP_FOUND } from '../../../src/core/sets/retention-state.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-retention-'));
 afterAll(() => rmSync(outdir, { recursive: true }));
@@ -28,20 +29,28 @@ test('every policy of the construct reaches its Lambda, and one beyond the quota
   const { secondVaultStack = stack } = new Ledgerhold(stack, 'Backup', {
     network: 'acme',
     retention: { within: Duration.days(2) },
-    secondVault: { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1', retention: { yearly: 7 } },
+    secondVault: {
+      bucket: 'acme-second',
+      account: '222222222222',
+      region: 'eu-west-1',
+      retention: { yearly: 7, historyForever: true },
+    },
     nodes: [{ name: 'one', protocol: 'canton', components: { participant }, retention: { monthly: 120 } }],
   });
   expect(RetainPolicy.parse(readPolicy(Template.fromStack(stack)))).toMatchObject({
     keep: { within: 172_800 },
     own: [{ nodes: ['one'], keep: { monthly: 120 } }],
+    second: { yearly: 7, history: 'forever' },
   });
+  expect(JSON.stringify(Template.fromStack(stack).toJSON())).toContain('/acme/evidence/*.copied/*');
   Annotations.fromStack(stack).hasWarning(
     '*',
     Match.stringLikeRegexp('from day 30\\d\\d on .* need 121 .* quota is 100'),
   );
 
   const second = Template.fromStack(secondVaultStack);
-  expect(CopyRetention.parse(readPolicy(second)).keep).toEqual({ yearly: 7 });
+  expect(CopyRetention.parse(readPolicy(second)).keep).toEqual({ yearly: 7, history: 'forever' });
+  second.hasResourceProperties('AWS::Logs::MetricFilter', { FilterPattern: `"${HISTORY_GAP_FOUND}"` });
   second.hasResourceProperties('AWS::Logs::MetricFilter', { FilterPattern: `"${RELEASE_RECEIVED}"` });
   second.hasResourceProperties('AWS::CloudWatch::Alarm', {
     AlarmName: Match.stringLikeRegexp('HOLD_RELEASED$'),

@@ -14,6 +14,8 @@ import { takeVaultAway, useRetentionSites } from '../../support/retention/use-si
 
 const createSite = useRetentionSites();
 
+const HISTORY = 'keepLast: 1, history: forever';
+
 const listDays = (from: number, to: number): string[] =>
   Array.from({ length: to - from + 1 }, (_, n) => new Date(Date.UTC(2026, 11, from + n)).toISOString());
 
@@ -34,7 +36,7 @@ const readControl = async (site: RetentionSite, id: string) =>
 
 describe('while the second vault is away', () => {
   test.each<[string | undefined, number[]]>([
-    ['history: forever', [2, 3, 4, 5]],
+    [HISTORY, [2, 3, 4, 5]],
     ['monthly: 12', [3, 5]],
     ['yearly: 7', [3, 5]],
     ['daily: 30', [5]],
@@ -54,7 +56,7 @@ describe('while the second vault is away', () => {
   });
 
   test('ten backups wait, the alarm says so, and one more is told as a gap and stays in the report', async () => {
-    const { site, endOutage } = await beginOutage('history: forever');
+    const { site, endOutage } = await beginOutage(HISTORY);
     await site.live(listDays(2, 13), { depth: 1 });
     expect(site.listStored()).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 13]);
     expect(await listAlarms(site, 'SECOND_VAULT_BEHIND')).toEqual([
@@ -75,7 +77,7 @@ describe('while the second vault is away', () => {
   });
 
   test('a full disk gives up the backups that wait for a copy, but not one that waits for its week', async () => {
-    const site = createSite({ retention: 'yearly: 7', second: { folder: 'second', retention: 'history: forever' } });
+    const site = createSite({ retention: 'yearly: 7', second: { folder: 'second', retention: HISTORY } });
     await site.live(listDays(30, 30), { depth: 1 });
     takeVaultAway(site, 'second');
     await site.live(listDays(31, 33), { depth: 1 });
@@ -105,7 +107,7 @@ test('a copy to one second vault does not count for another', async () => {
 });
 
 test('a gap that both vaults have is told once', async () => {
-  const site = createSite({ retention: 'history: forever', second: { folder: 'second' } });
+  const site = createSite({ retention: HISTORY, second: { folder: 'second' } });
   await site.live(listDays(1, 1));
   await site.live(listDays(2, 2), { depth: 0.5 });
 
