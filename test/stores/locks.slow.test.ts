@@ -196,6 +196,10 @@ const BODY = Buffer.from('a backup');
     for (let n = 0; n < 4; n += 1) await serveNextSlot();
     const all = await countDumps();
     await site.configure({ secondVault: JSON.stringify({ s3, retention: { keepLast: 2 } }) });
+    // A first policy is announced, and waits a week unless `prune` ends the wait.
+    await site.cli('serve', '--once');
+    expect(await countDumps()).toBe(all);
+    await site.run('prune');
     await serveNextSlot();
     expect([all >= 4, await countDumps()]).toEqual([true, 2]);
     await site.run('status', '--check');

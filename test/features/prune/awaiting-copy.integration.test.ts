@@ -90,7 +90,8 @@ describe('while the second vault is away', () => {
     await site.backUp('2027-01-04', { depth: 1, notes: { bytesAdded: String(2 ** 52) } });
     await site.setTime('2027-01-04T04:00Z');
     await serveOnce(await site.load());
-    expect(site.listStored()).toEqual([2, 6]);
+    // The notification covers the newest backup of each year, as they were then.
+    expect(site.listStored()).toEqual([2, 5, 6]);
   });
 });
 

@@ -17,6 +17,8 @@ async function serve(site: RetentionSite, times: readonly string[]): Promise<str
     await site.backUp(time);
     await serveOnce(await site.load());
   }
+  // The backup before the last stays until the last has been read back, which follows retention.
+  await site.runPass();
 
   const raised = site.events.slice(from).flatMap(({ message }) => /^\S+: ([A-Z_]+) raised/.exec(message)?.[1] ?? []);
   // Toy backups do not fit the config's database.
