@@ -153,7 +153,8 @@ const noVaultDeletion: Rule = {
     const mayHaveJanitor = JANITOR_SOURCES.test(context.sourceCode.text);
     const isDeletion = (method: string, owner: string): boolean => {
       if (method === 'sweepUnfinished') return true;
-      if (method !== 'remove') return false;
+      // That of a plan is a list of keys.
+      if (method !== 'remove' || owner === 'plan') return false;
 
       const ownsSnapshots = /(?:snapshots|volumes|copies)$/.test(owner);
       return /\bjanitor$/.test(owner) || (mayHaveJanitor && !ownsSnapshots);

@@ -244,5 +244,5 @@ test('the first pass after a move reads no expired backup, but deletes the files
 
   await accounts.retain(LAST, moved);
   expect(accounts.listStored(moved)).toEqual([40]);
-  expect([...manifests].length).toBeLessThanOrEqual(4);
+  expect(manifests.size).toBeLessThanOrEqual(4);
 });
