@@ -35,14 +35,15 @@ export async function run(
     { trigger: 'schedule' },
   );
 
-  const { expired, bytes, swept, ...removed } = await pass.apply().finally(async () => {
+  try {
+    const { expired, bytes, swept, ...removed } = await pass.apply();
+    const damaged = pass.plan.damaged.map(({ set }) => set.stored.id);
+    return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };
+  } finally {
     // The watchdog reports this too, but for a retired node only once an audit has named it.
     const waits = await pass.countWaits();
     if (waits > 0) ports.gauges?.set('PolicyWaits', waits, { network });
-  });
-
-  const damaged = pass.plan.damaged.map(({ set }) => set.stored.id);
-  return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };
+  }
 }
 
 async function buildRequest(node: string, ports: RetainNodePorts): Promise<RetentionRequest> {

@@ -80,7 +80,8 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd:
   test('asks for a newer release for a backup in a delayed order', async () => {
     const folder = join(cwd, 'delayed');
     const keys = generateKeys();
-    const [app, ledger] = [ComponentName.parse('app'), ComponentName.parse('ledger')];
+    const app = ComponentName.parse('app');
+    const ledger = ComponentName.parse('ledger');
     const components = [
       { component: app, role: 'app' },
       { component: ledger, role: 'ledger', after: [app] },

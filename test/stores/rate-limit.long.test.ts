@@ -64,7 +64,11 @@ async function startStoreBehindNginx(name: (typeof STORE_SERVERS)[number], direc
   const nginx = await startNginx(getBucketSettings(location)?.endpoint ?? '', directives);
   const store = await openStore(withBucketSettings(location, { endpoint: nginx.endpoint }), { path: String, secrets });
 
-  return { ...store, nginx, [Symbol.asyncDispose]: () => nginx[Symbol.asyncDispose]().finally(stop) };
+  const dispose = async () => {
+    await nginx[Symbol.asyncDispose]();
+    await stop();
+  };
+  return { ...store, nginx, [Symbol.asyncDispose]: dispose };
 }
 
 (existsSync(NGINX) ? describe : describe.skip)('behind nginx', () => {

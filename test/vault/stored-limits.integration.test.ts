@@ -72,7 +72,8 @@ test('the longest list of chunks is read back, and a longer one is refused', asy
 /** Pads an encryption header more and more, from just below its limit. Every file that is written must open. */
 async function expectEdge(from: number, encrypt: (padding: string) => ByteFilter, decrypt: ByteFilter, limit: string) {
   const seal = (length: number) => readAllBytes(encrypt('x'.repeat(length))(toByteStream(PLAIN)));
-  let [fits, exceeds] = [0, from];
+  let fits = 0;
+  let exceeds = from;
   while (exceeds - fits > 1) {
     const middle = (fits + exceeds) >> 1;
     if (await seal(middle).catch(() => false)) fits = middle;

@@ -163,7 +163,7 @@ function createConflictFinder(
     if (readsAnotherSource(readerState.reading, sourceState.reading))
       return findForeignSourceConflict(lower, readerState, upgrades.others);
     if (readerState.isBehindPoints === true && sourceState.choice.kind === 'time') return undefined;
-    if (runningLead !== undefined && isHarmlessLead(runningLead, readerState, sourceState, scopes)) return undefined;
+    if (isHarmlessLead(runningLead, readerState, sourceState, scopes)) return undefined;
     // The set's receipts prove the order, also where one backup of a server has both.
     if (isOrderOnly(readerState.reading) && areFromOneSet(readerState, sourceState)) return undefined;
     if (!areRead && !(hasKnownReading(readerState) && hasKnownReading(sourceState))) {
@@ -198,7 +198,13 @@ function createConflictFinder(
  * Whether a reader that may lead its source does so by little: two points in time, which are chosen together, or two
  * databases as they are now.
  */
-function isHarmlessLead(lead: number, reader: State, source: State, scopes: readonly ScopePositions[]): boolean {
+function isHarmlessLead(
+  lead: number | undefined,
+  reader: State,
+  source: State,
+  scopes: readonly ScopePositions[],
+): boolean {
+  if (lead === undefined) return false;
   if (reader.choice.kind !== source.choice.kind || reader.choice.kind === 'set') return false;
   if (reader.choice.kind === 'time') return reader.at > source.at;
 

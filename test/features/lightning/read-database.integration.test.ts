@@ -49,7 +49,9 @@ test('a node commits in the middle of a read, which is then repeated', async () 
 
 test('a crashed commit is not read or rolled back, also through a link, and nobody waits for it', async () => {
   await using temp = await createTempFolder();
-  const [live, file, link] = [join(temp.path, 'live'), join(temp.path, 'crashed'), join(temp.path, 'link')];
+  const live = join(temp.path, 'live');
+  const file = join(temp.path, 'crashed');
+  const link = join(temp.path, 'link');
   using node = createWallet(live);
   node.exec(`BEGIN; ${RAISE}`);
   for (const suffix of ['', '-journal']) copyFileSync(live + suffix, file + suffix);
@@ -81,7 +83,8 @@ test('the commits in a write-ahead log are read, and the node commits meanwhile'
 
 test('no reader of a node’s database asks for a lock', async () => {
   await using temp = await createTempFolder();
-  const [file, other] = [join(temp.path, 'wallet'), join(temp.path, 'other')];
+  const file = join(temp.path, 'wallet');
+  const other = join(temp.path, 'other');
   for (const each of [file, other]) createWallet(each).close();
   // While another process has this lock, SQLite grants no other.
   const script = `globalThis.database = new (require('node:sqlite').DatabaseSync)(process.argv[1]);

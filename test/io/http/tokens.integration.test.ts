@@ -155,7 +155,8 @@ test('separate commands share one token, which is in no output and no file, and 
   };
   await writeFile(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
   const env = { SECRET: randomUUID(), STATE_DIRECTORY: join(cwd, 'state') };
-  let [minutes, printed] = [0, ''];
+  let minutes = 0;
+  let printed = '';
   const run = async (...args: string[]) => {
     minutes += 15;
     const now = () => new Date(readTestTime().getTime() + minutes * 60_000);

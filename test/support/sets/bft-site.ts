@@ -18,7 +18,11 @@ export async function createBftSite({ serial = 0, settings = {} }: { serial?: nu
 
   const sql = async (database: string, text: string) => {
     const client = await connectPostgres(server.url(database));
-    return client.query(text).finally(() => client.end());
+    try {
+      return await client.query(text);
+    } finally {
+      await client.end();
+    }
   };
   for (const database of BFT_DATABASES) {
     await sql('postgres', `CREATE DATABASE ${database}`);

@@ -47,11 +47,9 @@ export async function startBftStandIn(getUrl: (database: BftDatabase) => string)
     await client.connect();
     return client;
   };
-  const [participant, orderer, sequencer] = [
-    await connect('participant'),
-    await connect('cantonbft'),
-    await connect('sequencer'),
-  ];
+  const participant = await connect('participant');
+  const orderer = await connect('cantonbft');
+  const sequencer = await connect('sequencer');
   const readNext = async (client: pg.Client, table: string, column: string): Promise<number> =>
     Number((await client.query(`SELECT coalesce(max(${column}) + 1, 0) AS next FROM ${table}`)).rows[0].next);
 

@@ -198,7 +198,9 @@ export async function playOperatorChanges(site: RetentionSite, seed: number): Pr
     await site.runPass();
 
     violation ??= await oracle.findViolation();
-    log.push(`${index + 1}: ${site.listStored(world.folders.first)} | ${site.listStored(world.folders.second)}`);
+    log.push(
+      `${index + 1}: ${site.listStored(world.folders.first).join()} | ${site.listStored(world.folders.second).join()}`,
+    );
 
     isCopyCurrent = world.away === 0;
     if (world.away === 1) {

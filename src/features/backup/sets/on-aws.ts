@@ -1,7 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import { getComponents, toRunComponent } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
-import { ComponentName } from '../../../core/names.ts';
 import { assertBackupAllowed } from '../../../core/restore/backup-guard.ts';
 import type { Run } from '../../../core/sets/run.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';

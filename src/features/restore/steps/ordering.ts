@@ -2,7 +2,7 @@ import { queryWithFallback } from '../../../core/errors.ts';
 import { RESTORED_BLOCKS, type RestoredBlocks } from '../../../core/restore/notes/databases.ts';
 import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { isOutOfService } from '../../../core/sets/generations.ts';
-import { getReadingIfKnown } from '../../../core/sets/positions.ts';
+import type { KnownReading } from '../../../core/sets/positions.ts';
 import {
   describeHang,
   describeMissingBlocks,
@@ -64,7 +64,7 @@ export async function noteRestoredBlocks({ ctx, notes }: RunState, node: Recover
   const pairs = openPairs(ctx, node);
   if (pairs.length === 0) return;
 
-  const readings = new Map<string, ReturnType<typeof getReadingIfKnown>>();
+  const readings = new Map<string, KnownReading | undefined>();
   const readAll = async () => {
     for (const { component, role, readPositions } of openRestoredDatabases(ctx, withSequencers(node))) {
       const reading = node.protocol.positions.read(role, await readPositions());
