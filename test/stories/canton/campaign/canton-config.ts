@@ -1,0 +1,82 @@
+import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+
+/** A private synchronizer with one participant. It uses at most 30 ports of 127.0.0.1, from `firstPort` on. */
+export interface NetworkPlan {
+  readonly name: string;
+  /** The database that holds the orderer's tables. */
+  readonly ordererDatabase: 'own' | 'sequencer';
+  readonly firstPort: number;
+}
+
+export const NODE_ROLES = ['sequencer', 'mediator', 'participant'] as const;
+export type NodeRole = (typeof NODE_ROLES)[number];
+export type Role = NodeRole | 'cantonbft';
+
+/** 0 before the upgrade, and 1 for the successor. */
+export type Serial = 0 | 1;
+
+/** The settings of a role's database connection, in HOCON. */
+type FormatLogin = (role: Role) => string;
+
+/** The name of a node, and of its database. A participant keeps both in an upgrade. */
+export const getNodeName = ({ name }: NetworkPlan, role: Role, serial: Serial): string =>
+  role === 'participant' ? `${name}_${role}` : `${name}_${role}_${serial}`;
+
+export function getPorts({ firstPort }: NetworkPlan, role: NodeRole, serial: Serial) {
+  const place = role === 'participant' ? 0 : 1 + 2 * serial + NODE_ROLES.indexOf(role);
+  const first = firstPort + 3 * place;
+  return { api: first, admin: first + 1, health: first + 2 };
+}
+
+/** Every node of the networks, and of their successors, for one process. */
+export function formatLiveConfig(plans: readonly NetworkPlan[], server: ThrowawayPostgres): string {
+  const nodes = plans.flatMap((plan) => {
+    const formatLive = (role: NodeRole, serial: Serial) =>
+      formatNode(plan, role, serial, (each) => {
+        const database = getNodeName(plan, each, serial);
+        return `portNumber = ${server.port}, databaseName = ${database}, user = postgres, password = "${server.password}"`;
+      });
+    return [...NODE_ROLES.map((role) => formatLive(role, 0)), formatLive('sequencer', 1), formatLive('mediator', 1)];
+  });
+
+  return [
+    'canton.features { enable-preview-commands = yes, enable-testing-commands = yes }',
+    // Otherwise one orderer that cannot start would end the nodes of all networks.
+    'canton.parameters.exit-on-fatal-failures = false',
+    ...nodes,
+  ].join('\n');
+}
+
+/** A network that was not upgraded, on the databases that `restore test --start` names in the environment. */
+export function formatRestoreTestConfig(plan: NetworkPlan): string {
+  const formatLogin: FormatLogin = (role) =>
+    Object.entries({ portNumber: 'PORT', databaseName: 'DATABASE', user: 'USER', password: 'PASSWORD' })
+      .map(([key, part]) => `${key} = \${DRILL_${role.toUpperCase()}_${part}}`)
+      .join(', ');
+  return NODE_ROLES.map((role) => formatNode(plan, role, 0, formatLogin)).join('\n');
+}
+
+function formatNode(plan: NetworkPlan, role: NodeRole, serial: Serial, formatLogin: FormatLogin): string {
+  const ports = getPorts(plan, role, serial);
+  const settings = [
+    `storage ${formatStorage(formatLogin(role))}`,
+    `admin-api { address = "127.0.0.1", port = ${ports.admin} }`,
+    `monitoring.http-health-server { address = "127.0.0.1", port = ${ports.health} }`,
+  ];
+
+  if (role === 'participant')
+    settings.push(`ledger-api { address = "127.0.0.1", port = ${ports.api} }`, 'http-ledger-api.enabled = false');
+  if (role === 'sequencer')
+    settings.push(`public-api { address = "127.0.0.1", port = ${ports.api} }`, 'sequencer.type = BFT');
+  if (role === 'sequencer' && plan.ordererDatabase === 'own')
+    settings.push(`sequencer.config.storage ${formatStorage(formatLogin('cantonbft'))}`);
+  // A successor takes over the identity of its predecessor.
+  if (serial === 1) settings.push('init { identity.type = manual, generate-topology-transactions-and-keys = false }');
+
+  return `canton.${role}s.${getNodeName(plan, role, serial)} {\n  ${settings.join('\n  ')}\n}`;
+}
+
+function formatStorage(login: string): string {
+  const source = 'dataSourceClass = "org.postgresql.ds.PGSimpleDataSource"';
+  return `{ type = postgres, config { ${source}, properties { serverName = "127.0.0.1", ${login} } } }`;
+}

@@ -1,0 +1,50 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pollUntilDefined } from '../../../support/processes.ts';
+import type { SeededRandom } from '../../../support/seeded-random.ts';
+import type { Network } from './network.ts';
+import { readHeights } from './orderer-rows.ts';
+
+/** One piece of activity, which is repeated while a backup runs. */
+export type Activity = () => Promise<void>;
+
+/** Several epochs pass in this time, so a backup may meet any place in one. */
+const MAX_DELAY_MS = 4000;
+
+const PINGS_PER_PARTY = 4;
+
+/** Repeats `activity` until `work` has ended. */
+export async function runDuring<T>(activity: Activity, work: () => Promise<T>): Promise<T> {
+  const state = { isOver: false };
+  const repeat = async () => {
+    while (!state.isOver) await activity();
+  };
+  const working = work().finally(() => Object.assign(state, { isOver: true }));
+
+  // A failed activity must not leave the work running.
+  const repeating = repeat().finally(() => working);
+  return (await Promise.all([working, repeating]))[0];
+}
+
+export const waitForRandomMoment = (random: SeededRandom): Promise<void> => sleep(random.below(MAX_DELAY_MS));
+
+/** A ping, and at random a new party beside it. */
+export async function sendPingOrParty(network: Network, random: SeededRandom): Promise<void> {
+  const addsParty = random.chance(1 / PINGS_PER_PARTY);
+  await Promise.all([network.ping(), addsParty ? network.addParty() : undefined]);
+}
+
+/** Makes blocks one by one until an epoch ends. The orderer stays there until its next idle block, for five seconds. */
+export async function advanceToEpochEnd(network: Network): Promise<void> {
+  const advance = async () => {
+    if (readHeights(await network.readRows()).isAtEpochEnd) return true;
+    await network.tick();
+    return undefined;
+  };
+  await pollUntilDefined(advance, 'the end of an epoch', 100);
+}
+
+/** As an activity, this keeps the orderer at an epoch's last block for much of the time. */
+export async function returnToEpochEnd(network: Network): Promise<void> {
+  await sleep(500);
+  await advanceToEpochEnd(network);
+}
