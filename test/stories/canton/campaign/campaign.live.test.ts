@@ -23,7 +23,7 @@ const CANTON = process.env['LEDGERHOLD_CANTON'];
 const BACKUP_PROGRAM = process.env['LEDGERHOLD_BACKUP_PROGRAM'];
 
 /** Up to ten recoveries, on a busy machine. */
-const TIME_LIMIT_MS = 90 * 60_000;
+const TIME_LIMIT_MS = 60 * 60_000;
 
 const PLANS = {
   own: { name: 'own', ordererDatabase: 'own', firstPort: 10100 },
@@ -100,8 +100,7 @@ function expectToComeBack({ plan }: Site['network'], round: Round): void {
       await rm(folder, { recursive: true });
     });
 
-    // Much of a round is waiting. `--maxConcurrency` limits how many networks run at once.
-    const series = (title: string, play: () => Promise<void>) => test.concurrent(title, play, TIME_LIMIT_MS);
+    const series = (title: string, play: () => Promise<void>) => test(title, play, TIME_LIMIT_MS);
 
     series('ten with the orderer in its own database', () => playRounds(10, PLANS.own));
 
