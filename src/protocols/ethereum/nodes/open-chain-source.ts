@@ -3,7 +3,7 @@ import { type FileCompression, NodeUnavailable } from '../../../core/chain/chain
 import { LedgerholdError } from '../../../core/errors.ts';
 import { normalizeServerUrl } from '../../../core/parsing/normalize-url.ts';
 import type { Clock } from '../../../core/ports.ts';
-import { createGuardedHttp } from '../../../io/http/http.ts';
+import { getPushback } from '../../../io/async/pushback.ts';
 import { HostUnreachable } from '../../../io/http/http-errors.ts';
 import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http/http-guard.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
@@ -15,7 +15,8 @@ import {
   fetchHeadsOfRespondingNodes,
   findHighestAgreedBlock,
 } from './agreement.ts';
-import { type ChainNode, openChainNode, RPC_BODY_BYTES } from './chain-node.ts';
+import { createChainHttp } from './chain-http.ts';
+import { type ChainNode, openChainNode } from './chain-node.ts';
 import type { ChainSource, NodeHead } from './chain-source.ts';
 
 export interface ChainAddresses {
@@ -39,7 +40,7 @@ export async function openChainNodes(
 ) {
   const distinct = await deduplicateValidators(validators, warn, resolve);
   const outbound = createOriginAllowlist([monitor, ...distinct].map((address) => toRpcEndpoint(address).url));
-  const http = createGuardedHttp(outbound, { maxBytes: RPC_BODY_BYTES, keepAlive: true });
+  const http = createChainHttp(outbound);
   const shared = { ...systemRetryTiming, client, http, warn };
   const openNode = (at: RpcAddress) => withUnavailableErrors(openChainNode({ ...toRpcEndpoint(at), ...shared }), at);
   return { monitor: openNode(monitor), validators: distinct.map(openNode) };
@@ -151,7 +152,7 @@ function withUnavailableErrors(node: ChainNode, address: RpcAddress): ChainNode 
       try {
         yield* node.streamBlocks(first, last, signal);
       } catch (error) {
-        throw toNodeUnavailable(error, address);
+        throw toNodeUnavailable(error, address, SMALLER_FILES_REMEDY);
       }
     },
   };
@@ -159,9 +160,14 @@ function withUnavailableErrors(node: ChainNode, address: RpcAddress): ChainNode 
 
 const START_NODE_REMEDY = 'Start that node, or correct its `rpc` address in the config. Then try again.';
 
-function toNodeUnavailable(error: unknown, { name, url, isHostShown }: RpcAddress): unknown {
+/** A file that is not finished starts again, and a Lambda has 15 minutes for it. */
+const SMALLER_FILES_REMEDY =
+  'With a lower `blocksPerFile`, each file needs fewer requests, and finished files are kept.';
+
+function toNodeUnavailable(error: unknown, { name, url, isHostShown }: RpcAddress, rateLimitRemedy?: string): unknown {
   if (!(error instanceof LedgerholdError) || error.kind !== 'external') return error;
   const message = isHostShown ? error.message.replace(name, `${name} at ${URL.parse(url)?.host}`) : error.message;
-  const remedy = error instanceof HostUnreachable ? START_NODE_REMEDY : error.remedy;
+  const ownRemedy = error instanceof HostUnreachable ? START_NODE_REMEDY : error.remedy;
+  const remedy = rateLimitRemedy && getPushback(error) ? `${ownRemedy} ${rateLimitRemedy}` : ownRemedy;
   return new NodeUnavailable(message, remedy, isHostShown ? {} : { cause: error });
 }
