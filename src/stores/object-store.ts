@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import pLimit from 'p-limit';
 import { defineError, getErrorMessage, ignoreError, LedgerholdError } from '../core/errors.ts';
 import { normalizeServerUrl } from '../core/parsing/normalize-url.ts';
+import { PASSED_KEY, TEST_PART_KEY } from '../core/storage/test-part.ts';
 import {
   ColdObject,
   KeyTaken,
@@ -19,6 +20,7 @@ import { GatewayAnswer } from '../io/http/store-answers.ts';
 import { readSmallObject } from '../vault/access/get-small.ts';
 import { assertValidKey, assertValidPrefix, isValidKey } from '../vault/layout/keys.ts';
 import { withAbortSignal } from '../vault/transfer/blocks.ts';
+import { createRangeFallback } from '../vault/transfer/range-fallback.ts';
 import type { RangeRequest, RangeResponse, RangeSource } from '../vault/transfer/range-source.ts';
 import { readInRanges } from '../vault/transfer/read-ranges.ts';
 import { startStallTimer } from '../vault/transfer/stall-timer.ts';
@@ -37,7 +39,9 @@ export interface ObjectClient {
   /** Creates an object with `writeId` in its metadata. Rejects if the key is taken. A body that throws leaves nothing. */
   create(key: string, body: Uint8Array | AsyncIterable<Uint8Array>, writeId: string, upload: Upload): Promise<void>;
   readWriteId(key: string): Promise<string | undefined>;
-  /** Requests bytes that exist. */
+  /** Like `Store.testUpload`. Resolves to the size of the part. The cloud drops it after a week if the abort fails. */
+  testUpload(key: string, fileBytes: number, upload: Upload): Promise<number>;
+  /** Requests bytes that exist, or the whole object without a Range header. */
   read(key: string, request: RangeRequest): Promise<RangeResponse>;
   /** In byte order. May leave out the keys before `from`. */
   list(prefix: string, from: string, pageSize: number): AsyncIterable<StoredObject>;
@@ -73,6 +77,7 @@ export function createObjectStore(
   const folder = prefix.replace(/(?<=[^/])$/, '/');
   const url = `${bucketUrl}/${folder}`;
   const server = normalizeServerUrl(endpoint ?? '');
+  const fallback = createRangeFallback();
   let client: ObjectClient | undefined;
   const getClient = async () => (client ??= await connect());
   const translate = (cause: unknown): unknown => {
@@ -186,7 +191,8 @@ export function createObjectStore(
       if (object === undefined) throw new NoSuchKey(key);
       if (object.thaw !== undefined) throw new ColdObject(url, key, object.thaw);
 
-      yield* readInRanges({ url, key, size: object.size, open: (request) => openRange(key, request) }, range, options);
+      const open: RangeSource['open'] = (request) => openRange(key, request);
+      yield* readInRanges({ url, key, size: object.size, fallback, open }, range, options);
     },
     stat,
     // Azure cannot start after a key, and would need many small pages to get there.
@@ -202,6 +208,11 @@ export function createObjectStore(
     // Both clouds drop unfinished uploads after a week.
     janitor: { remove, sweepUnfinished: async () => 0 },
     probe: (retest) => probeVault(vault, retest),
+    testUpload: async (fileBytes) => {
+      const upload = createUpload(url, AbortSignal.any([]));
+      const sending = getClient().then((sdk) => sdk.testUpload(folder + TEST_PART_KEY, fileBytes, upload));
+      return { bytes: await sending.catch(rejectTranslated) };
+    },
     // The vault's role may lack the right.
     hasEndlessVersions: () => call((sdk) => sdk.hasEndlessVersions(`${folder}sets/`)).catch(() => false),
   };
@@ -244,7 +255,6 @@ function isConflict(sdkError: unknown): boolean {
 
 const TEST_FOLDER = 'canary/vault';
 const TEST_KEY = `${TEST_FOLDER}/upload.txt`;
-const PASSED_KEY = `${TEST_FOLDER}/fit.txt`;
 
 /** Tests that the upload of backups works, that neither kind of write overwrites, and that listings have only files. */
 async function probeVault(vault: Vault, retest: boolean): Promise<boolean> {

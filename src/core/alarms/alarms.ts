@@ -194,13 +194,14 @@ export const ALARMS = {
   },
   POLICY_SHORTENED: {
     level: 'notify',
-    means: '`history`, `monthly` or `yearly` was shortened or removed; after a week, the backups that it kept expire',
+    means: 'a change of settings drops backups that were kept for the long term; after a week, they expire',
     serve: true,
     aws: { ...eventCountRule, metric: createGaugeMetric('PolicyWaits'), each: 'network', periodSeconds: 3600 },
   },
   READ_BACK_OVERDUE: {
     level: 'notify',
-    means: 'a kept backup has not been read back for 35 days, or retention has waited a week for a read',
+    means:
+      'a backup cannot be read, a kept one has not been read back for 35 days, or retention has waited a week for a read',
     serve: true,
     aws: { ...eventCountRule, metric: createGaugeMetric('ReadBackWaits'), each: 'network', periodSeconds: 3600 },
   },

@@ -14,7 +14,9 @@ import {
 import { listVaultSubfolderNames } from '../../vault/logs/manifests.ts';
 import { VaultOutdated } from '../../vault/members/compare-logs.ts';
 import { expireBackupsInSecondVault, type SecondVaultScope } from '../prune/retention.ts';
+import { mayDeleteCopies } from '../prune/second-vault.ts';
 import { findOpenFill } from '../restore/records/fills.ts';
+import { withBackgroundRateLimit } from '../shared/transfer/background-rate.ts';
 import { createCopyProgress } from '../shared/transfer/copy-progress.ts';
 import { runAsTransfer } from '../shared/transfer/outages.ts';
 import { openJanitor, openWritableVault } from '../shared/vaults.ts';
@@ -52,7 +54,7 @@ export async function syncSecondVault(
   if (location === undefined) return { lines: [], failures: new Map() };
 
   const run = (stop: AbortSignal) => {
-    const ctx = { ...base, signal: stop };
+    const ctx = { ...base, signal: stop, vault: withBackgroundRateLimit(base, base.vault, stop) };
     return runAsTransfer(ctx, () => runSync(ctx, location, request));
   };
   return location.folder === undefined ? run(signal) : withHangingDiskGuard(base.path(location.folder), signal, run);
@@ -62,14 +64,15 @@ async function runSync(ctx: ServeContext, location: VaultLocation, request: Sync
   if ((await findOpenFill(ctx)) !== undefined)
     return { lines: ['nothing is copied until the first vault is filled'], failures: new Map() };
 
-  const second = await openWritableVault(location, ctx);
+  const second = withBackgroundRateLimit(ctx, await openWritableVault(location, ctx), ctx.signal);
   const total = { objects: 0, bytes: 0 };
   const sync: Sync = { ...request, ctx, location, second, total, lines: [], failures: new Map() };
 
-  let sharedError = await tryCopy(sync);
+  let sharedError = await tryCopy(sync, 'complete');
   while ([sharedError, ...sync.failures.values()].some(isVaultDiskFullError) && (await freeSpace(sync))) {
     sync.failures.clear();
-    sharedError = await tryCopy(sync);
+    // An old backup that does not fit must not be copied and removed in turns.
+    sharedError = await tryCopy(sync, 'record-only');
   }
   if (total.objects > 0) sync.lines.push(`${formatCount(total.objects, 'object')} copied, ${formatBytes(total.bytes)}`);
 
@@ -86,15 +89,14 @@ const allowsRetention = (error: LedgerholdError | undefined): boolean =>
   error === undefined || [CopyDamaged, CopyRefused, ColdObject].some((each) => error instanceof each);
 
 /** Resolves to the error that concerns all nodes, if there is one. */
-async function tryCopy(sync: Sync): Promise<LedgerholdError | undefined> {
+async function tryCopy(sync: Sync, tracking: 'complete' | 'record-only'): Promise<LedgerholdError | undefined> {
   const { ctx, location, second, nodes, isRecheck, total, failures } = sync;
-  // Without a retention of its own, this machine should not have permission to delete from a second bucket.
-  const mayDelete = location.folder !== undefined || ctx.config.secondVault?.retention !== undefined;
 
   try {
     await copyMissingVaultObjects(ctx.vault, second, {
       signal: ctx.signal,
-      janitor: mayDelete ? await openJanitor(location, ctx) : undefined,
+      tracking,
+      janitor: mayDeleteCopies(ctx.config, location) ? await openJanitor(location, ctx) : undefined,
       progress: createCopyProgress(ctx, 'second vault: copied'),
       onObject: (_, size) => {
         total.objects += 1;
@@ -119,7 +121,10 @@ async function freeSpace(sync: Sync): Promise<boolean> {
   // Each node's tombstones come before its new files, so even a copy that fails brings them.
   const second = withReserveReleaseOnDiskFull(sync.second, ctx.path(location.folder));
   const failures = new Map<string, LedgerholdError>();
-  await tryCopy({ ...sync, second, failures, isRecheck: false, nodes: await listVaultSubfolderNames(ctx.vault) });
+  await tryCopy(
+    { ...sync, second, failures, isRecheck: false, nodes: await listVaultSubfolderNames(ctx.vault) },
+    'record-only',
+  );
 
   const skipped = [...failures].filter(([, error]) => error instanceof VaultOutdated).map(([node]) => node);
   return expire(sync, { skipped, isFull: true });

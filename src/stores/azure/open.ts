@@ -1,5 +1,7 @@
+import { randomBytes } from 'node:crypto';
 import type * as Identity from '@azure/identity';
 import type * as Sdk from '@azure/storage-blob';
+import { findTestPartSize } from '../../core/storage/test-part.ts';
 import type { Thaw } from '../../core/storage/thaw.ts';
 import { quoteShellArg } from '../../core/text/shell-quote.ts';
 import { destroyOnAbort } from '../../vault/transfer/range-source.ts';
@@ -110,12 +112,24 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
       await uploadParts(body, { partSize: getBlockSize, sendPart, signal: upload.signal });
       await send((blob, abortSignal) => blob.commitBlockList(ids, { ...options, abortSignal }));
     },
+    async testUpload(key, fileBytes, upload) {
+      const { send } = withRetriedRequests(upload, sendRequest);
+      const blob = container.getBlockBlobClient(key);
+      const block = randomBytes(findTestPartSize(getBlockSize, fileBytes));
+      // Each test uses the same id, so blocks that cannot be deleted replace each other.
+      await send((abortSignal) => blob.stageBlock(btoa('test'), block, block.length, { abortSignal }));
+
+      // Deleting a blob that was never committed discards its blocks.
+      await send((abortSignal) => blob.deleteIfExists({ abortSignal })).catch(() => {});
+      return block.length;
+    },
     readWriteId: async (key) =>
       (await sendRequest(() => container.getBlobClient(key).getProperties())).metadata?.['writeid'],
     async read(key, { from, to, version, signal }) {
+      const count = to === Infinity ? undefined : to - from;
       const response = await sendRequest(
         () =>
-          container.getBlobClient(key).download(from, to - from, {
+          container.getBlobClient(key).download(from, count, {
             abortSignal: signal,
             conditions: version === undefined ? {} : { ifMatch: version },
             // The SDK would resume a body without checking which range it gets.

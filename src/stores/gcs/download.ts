@@ -1,6 +1,11 @@
 import type { Readable } from 'node:stream';
 import type * as Sdk from '@google-cloud/storage';
-import { destroyOnAbort, type RangeRequest, type RangeResponse } from '../../vault/transfer/range-source.ts';
+import {
+  destroyOnAbort,
+  isWholeObject,
+  type RangeRequest,
+  type RangeResponse,
+} from '../../vault/transfer/range-source.ts';
 
 /**
  * Resolves when the headers have arrived. Reading a generation needs no further permission. The SDK's own stream is not
@@ -11,10 +16,11 @@ export async function downloadRange(
   key: string,
   { from, to, version, signal }: RangeRequest,
 ): Promise<RangeResponse> {
+  const range = isWholeObject({ from, to }) ? {} : { Range: `bytes=${from}-${to - 1}` };
   const { data, status, headers } = await storage.storageTransport.authClient.request<Readable>({
     url: new URL(`/storage/v1/b/${name}/o/${encodeURIComponent(key)}`, storage.apiEndpoint),
     params: { alt: 'media', ...(version !== undefined && { generation: version }) },
-    headers: { Range: `bytes=${from}-${to - 1}`, 'Cache-Control': 'no-store' },
+    headers: { ...range, 'Cache-Control': 'no-store' },
     responseType: 'stream',
     signal,
   });

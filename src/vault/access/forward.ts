@@ -4,6 +4,7 @@ import type { Vault } from '../../core/vault.ts';
 export const forwardVault = (vault: Vault): Vault => ({
   url: vault.url,
   ...(vault.server !== undefined && { server: vault.server }),
+  ...(vault.isCached && { isCached: true }),
   putOnce: (...args) => vault.putOnce(...args),
   writeOnce: (...args) => vault.writeOnce(...args),
   get: (...args) => vault.get(...args),
@@ -12,5 +13,6 @@ export const forwardVault = (vault: Vault): Vault => ({
   list: (...args) => vault.list(...args),
   ...(vault.guessFolders && { guessFolders: vault.guessFolders }),
   ...(vault.versions && { versions: vault.versions }),
+  ...(vault.describeExpiringCredentials && { describeExpiringCredentials: vault.describeExpiringCredentials }),
   ...(vault.onFileCheck && { onFileCheck: vault.onFileCheck }),
 });
