@@ -21,8 +21,10 @@ export async function runDuring<T>(activity: Activity, work: () => Promise<T>): 
   const working = work().finally(() => Object.assign(state, { isOver: true }));
 
   // A failed activity must not leave the work running.
-  const repeating = repeat().finally(() => working);
-  return (await Promise.all([working, repeating]))[0];
+  const repeating = repeat();
+  await Promise.allSettled([working, repeating]);
+  await repeating;
+  return working;
 }
 
 export const waitForRandomMoment = (random: SeededRandom): Promise<void> => sleep(random.below(MAX_DELAY_MS));
