@@ -17,7 +17,7 @@ const describeRisk = (component: string): string =>
 
 export const CannotStop = defineCaptureFailure('CannotStop', 'refused', (component: string) => [
   `the node was not stopped for its snapshots: ${describeRisk(component)}`,
-  `${ALLOCATE_PARTY}, and run the backup again.`,
+  `${ALLOCATE_PARTY}, and run the backup again. Before the upgrade time, take the successor out of the config and out of what \`quiesce.stop\` stops.`,
 ]);
 
 /**

@@ -94,7 +94,7 @@ export const COMPARED_COUNTERS = defineNoteFamily('counters ', NUMBER);
 const RestoredBlocks = z.object({
   sequencer: z.int(),
   orderer: z.int(),
-  /** Whether the synchronizer has other sequencers. */
+  /** Whether another orderer has the sequencer's blocks. */
   hasPeer: z.boolean(),
 });
 export type RestoredBlocks = z.infer<typeof RestoredBlocks>;

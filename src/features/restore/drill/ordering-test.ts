@@ -10,7 +10,13 @@ import {
   ORDERER_GUIDE,
 } from '../../../protocols/canton/orderer/messages.ts';
 import { listQuorumPairs, type SynchronizerPart } from '../../../protocols/canton/orderer/outlook.ts';
-import { getSilenceSeconds, predictRestart, type Restart } from '../../../protocols/canton/orderer/restart.ts';
+import {
+  getSilenceSeconds,
+  hasPeerWithBlocks,
+  predictRestart,
+  type Restart,
+  type RestoredPair,
+} from '../../../protocols/canton/orderer/restart.ts';
 import { queryRestartState } from '../../../protocols/canton/orderer/state.ts';
 
 export const SequencerHangs = defineError('SequencerHangs', 'violation', (hang: string) => [
@@ -52,7 +58,7 @@ export async function readTestedSequencers(
   logins: ReadonlyMap<string, DatabaseLogin>,
   environment: Environment,
 ): Promise<TestedSequencer[]> {
-  const tested: TestedSequencer[] = [];
+  const restored: (RestoredPair & { readonly component: string; readonly login: DatabaseLogin })[] = [];
   for (const { sequencer: part, orderer: ordererPart = part } of listQuorumPairs(parts)) {
     const login = logins.get(part.component);
     const ordererLogin = logins.get(ordererPart.component);
@@ -60,21 +66,24 @@ export async function readTestedSequencers(
 
     const { orderer } = await readState(ordererLogin, environment);
     const { sequencer } = await readState(login, environment);
-    if (orderer === undefined || sequencer === undefined) continue;
+    if (orderer !== undefined && sequencer !== undefined)
+      restored.push({ component: part.component, reading: part.reading, orderer, sequencer, login });
+  }
 
+  return restored.map((pair) => {
+    const { component, orderer, sequencer, login } = pair;
     let wasStarted = false;
-    tested.push({
-      component: part.component,
+    return {
+      component,
       restoredHeight: sequencer.height,
-      restart: predictRestart({ orderer, sequencer, hasPeer: (part.reading?.peers ?? []).length > 0 }),
+      restart: predictRestart({ orderer, sequencer, hasPeer: hasPeerWithBlocks(pair, restored) }),
       readHeight: async () => (await readState(login, environment)).sequencer?.height ?? sequencer.height,
       isStarted: async () => {
         wasStarted ||= await hasClients(login, environment);
         return wasStarted;
       },
-    });
-  }
-  return tested;
+    };
+  });
 }
 
 /** Throws `SequencerHangs` if a started sequencer's rows predict a hang, and it has indeed delivered no block. */

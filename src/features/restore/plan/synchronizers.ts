@@ -85,11 +85,15 @@ function toChosenPart(part: AssessedPart, decision: Decision | undefined): Synch
   return [reading === undefined ? survivor : { ...survivor, reading, isExact: true }];
 }
 
-/** Names the newest backup without a problem, if the sequencer comes from a backup. */
+/** Names the newest backup without a problem, or what else avoids it. */
 function describeAlternative(problem: RestartProblem, { parts, sets }: Choice): string[] {
   const { node, isRestored } = problem.sequencer;
   const chosen = sets.find(({ backup, byLog }) => !byLog && backup.id.startsWith(`${node}/`))?.backup;
-  if (chosen === undefined || !isRestored || problem.kind === 'unread') return [];
+  if (chosen === undefined || problem.kind === 'unread') return [];
+  if (!isRestored)
+    return [
+      `Adding ${formatId(problem.sequencer)} to --lost avoids that, but loses every transaction since ${chosen.id}.`,
+    ];
 
   const lack = problem.kind === 'gap' || problem.kind === 'earlier' ? 'a gap' : 'this problem';
   const usable = (parts.find((part) => part.node === node)?.verdicts ?? []).filter(({ why }) => why.length === 0);

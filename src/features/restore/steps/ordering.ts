@@ -11,7 +11,7 @@ import {
   ORDERER_GUIDE,
 } from '../../../protocols/canton/orderer/messages.ts';
 import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
-import { predictRestart } from '../../../protocols/canton/orderer/restart.ts';
+import { hasPeerWithBlocks, predictRestart, type RestoredPair } from '../../../protocols/canton/orderer/restart.ts';
 import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
@@ -59,33 +59,43 @@ async function readRows(pair: OpenedPair) {
   return sequencer && { orderer: ofOrderer.orderer, sequencer };
 }
 
-/** Notes the blocks from which the node's sequencers will start. Call it while the node is down. */
-export async function noteRestoredBlocks({ ctx, notes }: RunState, node: RecoveredNode): Promise<void> {
-  const pairs = openPairs(ctx, node);
-  if (pairs.length === 0) return;
+/** Notes the blocks from which the sequencers will start. Call it while the nodes are down. */
+export async function noteRestoredBlocks({ ctx, notes }: RunState, nodes: readonly RecoveredNode[]): Promise<void> {
+  const restored: NamedPair[] = [];
+  // The comparison has reported a database that cannot be read.
+  for (const node of nodes) restored.push(...(await queryWithFallback(() => readRestoredPairs(ctx, node), [])).answer);
 
-  const readings = new Map<string, KnownReading | undefined>();
-  const readAll = async () => {
-    for (const { component, role, readPositions } of openRestoredDatabases(ctx, withSequencers(node))) {
-      const reading = node.protocol.positions.read(role, await readPositions());
-      readings.set(component, reading.status === 'known' ? reading : undefined);
-    }
-  };
-
-  for (const pair of pairs) {
-    // The comparison has reported a database that cannot be read.
-    const { answer: rows } = await queryWithFallback(() => readRows(pair), undefined);
-    if (rows === undefined) continue;
-    if (readings.size === 0) await queryWithFallback(readAll, undefined);
-
-    const reading = readings.get(pair.sequencer.component);
-    if (isOutOfService(reading, [...readings.values()])) continue;
+  for (const pair of restored) {
     notes.set(RESTORED_BLOCKS, pair.id, {
-      sequencer: rows.sequencer.height,
-      orderer: rows.orderer.completedBlock,
-      hasPeer: (reading?.peers ?? []).length > 0,
+      sequencer: pair.sequencer.height,
+      orderer: pair.orderer.completedBlock,
+      hasPeer: hasPeerWithBlocks(pair, restored),
     });
   }
+}
+
+interface NamedPair extends RestoredPair {
+  readonly id: string;
+}
+
+/** Leaves out a generation that an upgrade has ended. */
+async function readRestoredPairs(ctx: Context, node: RecoveredNode): Promise<NamedPair[]> {
+  const found = [];
+  for (const pair of openPairs(ctx, node)) {
+    const rows = await readRows(pair);
+    if (rows !== undefined) found.push({ ...rows, id: pair.id, component: pair.sequencer.component });
+  }
+  if (found.length === 0) return [];
+
+  const readings = new Map<string, KnownReading | undefined>();
+  for (const { component, role, readPositions } of openRestoredDatabases(ctx, withSequencers(node))) {
+    const reading = node.protocol.positions.read(role, await readPositions());
+    readings.set(component, reading.status === 'known' ? reading : undefined);
+  }
+
+  return found
+    .map(({ component, ...pair }) => ({ ...pair, reading: readings.get(component) }))
+    .filter(({ reading }) => !isOutOfService(reading, [...readings.values()]));
 }
 
 interface Waiting {
@@ -154,7 +164,7 @@ export function listSilenceConditions(nodes: readonly RecoveredNode[]): RunCondi
     return DONE;
   };
 
-  const remedy = 'Let the sequencer run, and run this again after that time.';
+  const remedy = 'Let all sequencers run, and run this again after that time.';
   const hasOwnOrderer = nodes.flatMap(listRestoredPairs).some(({ orderer }) => orderer !== undefined);
-  return hasOwnOrderer ? [{ id: 'silence', title: 'the synchronizer accepts requests', read, remedy }] : [];
+  return hasOwnOrderer ? [{ id: 'silence', title: 'all sequencers run, and accept requests', read, remedy }] : [];
 }

@@ -68,8 +68,8 @@ export function buildCompareSteps(
           run.notes.set(COMPARED_IDENTITY, id, identity);
           run.notes.set(COMPARED_COUNTERS, id, counters);
         }
-        await noteRestoredBlocks(run, node);
       }
+      await noteRestoredBlocks(run, nodes);
     },
     check: async ({ notes }) =>
       notes.get(UNCOMPARED_COUNT) === 0

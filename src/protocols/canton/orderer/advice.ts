@@ -47,5 +47,5 @@ export function adviseNextBackup(problem: RestartProblem, backUp: string): strin
 export function describeForkRisk({ ahead, behind }: ForkRisk): string {
   const behindIds = behind.map(formatId).join(', ');
   const aheadIds = ahead.length === 0 ? 'the surviving sequencers' : ahead.map(formatId).join(', ');
-  return `the sequencers continue from different blocks, so the synchronizer can fork: ${behindIds} can order the newest blocks of ${aheadIds} differently. Let no member connect to ${aheadIds}, and follow ${ORDERER_GUIDE}#several-sequencers`;
+  return `the sequencers continue from different blocks, so the synchronizer can fork: ${behindIds} can order the newest blocks of ${aheadIds} differently. Keep ${aheadIds} stopped, and follow ${ORDERER_GUIDE}#several-sequencers`;
 }

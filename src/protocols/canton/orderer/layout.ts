@@ -1,5 +1,6 @@
 import type { Reader } from '../../../core/sets/positions.ts';
 import { findSharedSnapshot, type Ordering, sortIntoWaves } from '../../../core/sets/waves.ts';
+import { cantonOrdering } from '../ordering.ts';
 import { NO_TOPOLOGY_CHANGE, ORDERER_GUIDE, SAFE_LAYOUTS } from './messages.ts';
 import { listSplitPairs } from './pairs.ts';
 
@@ -45,10 +46,16 @@ const isOnOneServer = (servers: Layout['servers'], one: string, other: string): 
 const MAX_PAIRED_DUMPS = 7;
 
 /** The pairs whose dumps one process can take from matching snapshots. */
-export const listPairedDumps = ({ components, servers }: Layout) =>
-  listSplitPairs(components)
+export function listPairedDumps(layout: Layout) {
+  const { components, servers } = layout;
+  // A paired orderer waits for all members, so none of them may wait for it.
+  const awaited = [...delaySharedOrderers(layout, cantonOrdering).values()].flat();
+
+  return listSplitPairs(components)
     .filter(({ sequencer, orderer }) => !servers.has(sequencer.component) && !servers.has(orderer.component))
+    .filter(({ orderer }) => !awaited.includes(orderer.component))
     .slice(0, MAX_PAIRED_DUMPS);
+}
 
 /** Warns of each orderer that is captured apart from its sequencer. `areDumpsLocal`: one process takes all dumps. */
 export function listLayoutWarnings(layout: Layout, areDumpsLocal: boolean): string[] {

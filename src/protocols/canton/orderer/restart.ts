@@ -1,3 +1,5 @@
+import { findOwnGeneration } from '../../../core/sets/generations.ts';
+import type { KnownReading } from '../../../core/sets/positions.ts';
 import type { OrdererState, SequencerState } from './state.ts';
 
 /** Why a sequencer never delivers another block. The numbers are those of the rules in spec/ledgers/orderer.md. */
@@ -36,6 +38,25 @@ export function predictRestart({ orderer, sequencer, hasPeer, restoredBlock }: R
 
   const missingBlocks = sequencer.height - orderer.completedBlock;
   return missingBlocks > 0 ? { kind: 'silent', missingBlocks } : { kind: 'starts' };
+}
+
+/** A restored sequencer with its orderer. */
+export interface RestoredPair {
+  readonly reading: KnownReading | undefined;
+  readonly orderer: OrdererState;
+  readonly sequencer: SequencerState;
+}
+
+/** Whether a peer has the blocks of `own`: one that is not among the `restored`, or one whose orderer is far enough. */
+export function hasPeerWithBlocks(own: RestoredPair, restored: readonly RestoredPair[]): boolean {
+  const synchronizer = findOwnGeneration(own.reading)?.id;
+
+  return (own.reading?.peers ?? []).some((identity) => {
+    const peer = restored.find(
+      ({ reading }) => reading?.identity === identity && findOwnGeneration(reading)?.id === synchronizer,
+    );
+    return peer === undefined || peer.orderer.completedBlock >= own.sequencer.height;
+  });
 }
 
 /** Such a sequencer cannot start from the last block of an epoch. Its first topology change ends this state. */

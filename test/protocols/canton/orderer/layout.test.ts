@@ -3,7 +3,7 @@ import { getComponents } from '../../../../src/config/order.ts';
 import { getLayout } from '../../../../src/config/sections/layout.ts';
 import { assertSharedBackupsKeepOrder, sortIntoWaves } from '../../../../src/core/sets/waves.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
-import { listLayoutWarnings } from '../../../../src/protocols/canton/orderer/layout.ts';
+import { listLayoutWarnings, listPairedDumps } from '../../../../src/protocols/canton/orderer/layout.ts';
 import { CantonNode } from '../../../../src/protocols/canton/quiesce.ts';
 
 /** Each gives a component on the server with this name. */
@@ -50,6 +50,21 @@ test('dumps get a warning only if separate tasks take them', () => {
   const layout = getLayout(buildNode('dump', APART));
   expect(listLayoutWarnings(layout, true)).toEqual([]);
   expect(listLayoutWarnings(layout, false)).toHaveLength(1);
+});
+
+test('an orderer that a delayed member waits for is not paired, and gets a warning', () => {
+  const old = Object.entries({ mediator: 'sync', ...TOGETHER }).map(([name, server]) => [
+    name,
+    KINDS.pgbackrest(name, server),
+  ]);
+  const components = Object.fromEntries(old);
+  components['cantonbft'] = { ...components['cantonbft'], reads: 'sequencer' };
+  components['cantonbft-1'] = { role: 'cantonbft', reads: 'sequencer-1', ...KINDS.dump('cantonbft-1') };
+  components['sequencer-1'] = { role: 'sequencer', ...KINDS.dump('sequencer-1') };
+  const layout = getLayout(CantonNode.parse({ name: 'net', protocol: 'canton', components }));
+
+  expect(listPairedDumps(layout)).toEqual([]);
+  expect(listLayoutWarnings(layout, true)).toEqual([expect.stringMatching(/^cantonbft-1 is captured before/)]);
 });
 
 test('an app on that server cannot wait for its own participant', () => {

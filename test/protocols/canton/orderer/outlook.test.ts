@@ -6,6 +6,7 @@ import {
   listQuorumPairs,
   type SynchronizerPart,
 } from '../../../../src/protocols/canton/orderer/outlook.ts';
+import { hasPeerWithBlocks } from '../../../../src/protocols/canton/orderer/restart.ts';
 
 const getScope = (serial: number): string => `net::1220::35-${serial}`;
 
@@ -129,6 +130,22 @@ describe('several sequencers', () => {
   test('three of four outvote the survivor, and two of four catch up', () => {
     expect(listAhead(restore([100, 100, 100], 4))).toEqual([[]]);
     expect(listAhead(restore([100, 100], 4))).toEqual([]);
+  });
+
+  test('a recovery counts on a restored peer only if its orderer has the blocks', () => {
+    const epoch = { number: 1, firstBlock: 10, length: 10, topologyTime: '1' };
+    const toPair = (part: SynchronizerPart | undefined, block: number, height: number) => ({
+      reading: part?.reading,
+      orderer: { outputBlock: block, completedBlock: block, epoch },
+      sequencer: { height, isSuccessor: false },
+    });
+    const [first, second] = restore([100, 200]);
+    const older = toPair(first, 50, 100);
+    const newer = toPair(second, 150, 200);
+
+    expect(hasPeerWithBlocks(older, [older, newer])).toBe(true);
+    expect(hasPeerWithBlocks(newer, [older, newer])).toBe(false);
+    expect(hasPeerWithBlocks(newer, [newer])).toBe(true);
   });
 
   test('only a quorum can deliver a block in a restore test', () => {
