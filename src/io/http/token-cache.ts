@@ -44,17 +44,16 @@ export interface TokenCacheOptions {
 /** How long a scheduler keeps a replacement that is refused too. A correction at the token server takes effect then. */
 const REPLACE_AGAIN_MS = 1_800_000;
 
+/** For one client and secret: a wrong new secret is noticed at once, and two nodes may use different ones. */
 interface Slot {
   readonly enqueue: LimitFunction;
-  /** A token counts only for the secret that it was requested with, so a wrong new secret is noticed at once. */
-  kept?: { readonly key: Buffer; readonly token: Token };
+  kept?: Token;
 }
 
 export function createTokenCache({ store, isUnattended = false }: TokenCacheOptions = {}): TokenCache {
   const slots = new Map<string, Slot>();
 
-  async function findKeptToken(slot: Slot, id: string, key: Buffer, { refused, now }: TokenRequest) {
-    const own = slot.kept?.key.equals(key) === true ? slot.kept.token : undefined;
+  async function findKeptToken({ kept: own }: Slot, id: string, key: Buffer, { refused, now }: TokenRequest) {
     if (isValid(own, now()) && own.value !== refused) return own;
 
     const stored = unseal(await store?.read(id).catch(() => undefined), key);
@@ -77,12 +76,13 @@ export function createTokenCache({ store, isUnattended = false }: TokenCacheOpti
   return (request) => {
     const id = createHash('sha256').update(request.client).digest('hex').slice(0, 32);
     const key = Buffer.from(hkdfSync('sha256', request.secret, id, 'ledgerhold/token/1', 32));
-    const slot = slots.get(id) ?? { enqueue: pLimit(1) };
-    slots.set(id, slot);
+    const slotId = key.toString('hex');
+    const slot = slots.get(slotId) ?? { enqueue: pLimit(1) };
+    slots.set(slotId, slot);
 
     return slot.enqueue(async () => {
       const token = (await findKeptToken(slot, id, key, request)) ?? (await fetchNewToken(id, key, request));
-      slot.kept = { key, token };
+      slot.kept = token;
       return token;
     });
   };

@@ -75,6 +75,15 @@ describe('an OAuth token', () => {
     expect(site.issued).toHaveLength(3);
   });
 
+  test('is kept for each of two nodes that have one client and different secrets', async () => {
+    await using temp = await createTempFolder();
+    const site = createSite();
+    const cache = createTokenCache({ store: createTokenFiles(() => temp.path) });
+
+    for (site.secret of ['old', 'new', 'old', 'new']) await site.call(cache);
+    expect(site.issued).toHaveLength(2);
+  });
+
   test('is requested again after the clock has gone back', async () => {
     const site = createSite();
     const cache = createTokenCache();
