@@ -113,9 +113,19 @@ const matchFinding = (level: string, text: RegExp, remedy?: RegExp) =>
       const run = await startSite(name, CACHE);
 
       await expectBackupToComeBack(run);
-      expect(await run('doctor')).toMatchObject({ findings });
-      expect(await run('doctor')).toMatchObject({ findings: matchFinding('ok', /accepts a part of 16/) });
+      const report = await run('doctor');
+      expect(report).toMatchObject({ findings });
+      expect(report).toMatchObject({ findings: matchFinding('ok', /accepts a part of 16/) });
       expect(await run('verify', '--all')).toMatchObject({ ok: true });
+    });
+
+    test('if nginx removes Azure’s header for ranges, a backup is read in one stream, and `doctor` says so', async () => {
+      const run = await startSite('Azurite', `${FOR_STORES} proxy_set_header x-ms-range "";`);
+
+      await expectBackupToComeBack(run);
+      const report = await run('doctor');
+      expect(report).toMatchObject({ findings: matchFinding('warn', /on one connection/) });
+      expect(report).toMatchObject({ findings: matchFinding('ok', /accepts a part of 16/) });
     });
 
     test.each([

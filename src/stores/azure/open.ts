@@ -83,6 +83,15 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
       return value;
     });
 
+  async function* listBlobs(options: Sdk.ContainerListBlobsOptions, maxPageSize: number): AsyncGenerator<Sdk.BlobItem> {
+    let continuationToken: string | undefined;
+    do {
+      const page = await listPage(options, { maxPageSize, ...(continuationToken && { continuationToken }) });
+      yield* page.segment.blobItems;
+      ({ continuationToken } = page);
+    } while (continuationToken);
+  }
+
   return {
     async create(key, body, writeId, upload) {
       const send = (
@@ -123,8 +132,12 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
       await send((abortSignal) => blob.deleteIfExists({ abortSignal })).catch(() => {});
       return block.length;
     },
-    readWriteId: async (key) =>
-      (await sendRequest(() => container.getBlobClient(key).getProperties())).metadata?.['writeid'],
+    // By a listing, because a caching proxy turns HEAD into GET, which breaks the signature.
+    async readWriteId(key) {
+      for await (const { name, metadata } of listBlobs({ prefix: key, includeMetadata: true }, 1))
+        return name === key ? metadata?.['writeid'] : undefined;
+      return undefined;
+    },
     async read(key, { from, to, version, signal }) {
       const count = to === Infinity ? undefined : to - from;
       const response = await sendRequest(
@@ -143,17 +156,12 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
       return { body, status: response._response.status, contentRange, contentLength, version: etag };
     },
     async *list(prefix, _from, maxPageSize) {
-      let continuationToken: string | undefined;
-      do {
-        const page = await listPage({ prefix }, { maxPageSize, ...(continuationToken && { continuationToken }) });
-        for (const { name: key, properties } of page.segment.blobItems) {
-          const { contentLength: size = 0, lastModified: modifiedAt, accessTier, archiveStatus } = properties;
-          const thaw = { ...thawCommands, name: key, isUnderWay: archiveStatus !== undefined };
-          // Azure's tier named Cold is read like any other.
-          yield { key, size, modifiedAt, ...(accessTier === 'Archive' && { isArchived: true, thaw }) };
-        }
-        ({ continuationToken } = page);
-      } while (continuationToken);
+      for await (const { name: key, properties } of listBlobs({ prefix }, maxPageSize)) {
+        const { contentLength: size = 0, lastModified: modifiedAt, accessTier, archiveStatus } = properties;
+        const thaw = { ...thawCommands, name: key, isUnderWay: archiveStatus !== undefined };
+        // Azure's tier named Cold is read like any other.
+        yield { key, size, modifiedAt, ...(accessTier === 'Archive' && { isArchived: true, thaw }) };
+      }
     },
     remove: async (key) => void (await sendRequest(() => container.getBlobClient(key).deleteIfExists())),
     // Only the management API shows lifecycle rules, so this looks at the first page for a version that none has removed.
