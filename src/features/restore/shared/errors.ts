@@ -131,10 +131,14 @@ export function assertKnownSigner(signedItemLabel: string, findings: readonly Fi
 }
 
 /** The set could not be verified, and the plan does not accept that. */
-export const SetNotProven = defineError('SetNotProven', 'unknown', (set: string, findings: readonly string[]) => [
-  `backup ${set} cannot be verified: ${findings.join('; ')}`,
-  'Give the public key with --public-key, or make a plan that accepts it: restore plan --accept unproven.',
-]);
+export const SetNotProven = defineError(
+  'SetNotProven',
+  'unknown',
+  (set: string, findings: readonly string[], advice: string = 'Give the public key with --public-key') => [
+    `backup ${set} cannot be verified: ${findings.join('; ')}`,
+    `${advice}, or make a plan that accepts it: restore plan --accept unproven.`,
+  ],
+);
 
 /** The restored data differs from what was captured. */
 export const RestoredDiffers = defineError(

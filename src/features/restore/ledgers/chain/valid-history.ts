@@ -28,6 +28,8 @@ export interface ValidHistory {
   readonly records: readonly ChainRecord[];
   /** Why the history could not be verified; empty if it was. */
   readonly doubts: readonly string[];
+  /** Whether a doubt is what an earlier verification has recorded about the blocks. */
+  readonly hasRecordedDoubt?: boolean;
 }
 
 export interface HistoryOptions {
@@ -117,7 +119,7 @@ export async function readSoundHistory(
       await assertDamageCovered(node, history.records, [{ about, text }], options);
   // A wrong genesis gives this fault too, so the user may accept it.
   const doubts = faults.flatMap(({ about = '', text }) => (isBlockDamage(about) ? text : []));
-  return { ...history, doubts: [...history.doubts, ...doubts] };
+  return { ...history, doubts: [...history.doubts, ...doubts], hasRecordedDoubt: doubts.length > 0 };
 }
 
 async function assertDamageCovered(
@@ -151,7 +153,14 @@ export async function hasPayloadSets(vault: Vault, node: string): Promise<boolea
   return (await listVaultSubfolderNames(vault)).includes(toTesseraNodeName(node));
 }
 
+/** Only a verification that has the signing key can replace the record. */
+const VERIFY_AGAIN =
+  'An earlier verification recorded this, perhaps with a wrong genesis or an older release. Run `ledgerhold verify --all` with the config to check the blocks again';
+
 /** Throws `SetNotProven` if the history could not be verified. */
-export function assertHistoryVerified({ head, doubts }: ValidHistory): void {
-  if (doubts.length > 0) throw new SetNotProven(formatSetId(head.value.node, head.value.seq), doubts);
+export function assertHistoryVerified({ head, doubts, hasRecordedDoubt }: ValidHistory): void {
+  if (doubts.length === 0) return;
+
+  const advice = hasRecordedDoubt === true ? VERIFY_AGAIN : undefined;
+  throw new SetNotProven(formatSetId(head.value.node, head.value.seq), doubts, advice);
 }
