@@ -45,7 +45,7 @@ test('a chain that 0.9.0 recorded as damaged for a block of 11.5 MB is restored 
 
   expect(refused.exit).not.toBe(0);
   expect(refused.stderr).toMatch(/11500550 bytes.*`ledgerhold verify --all`.*--accept unproven/s);
-  expect(refused.stderr).not.toContain('--public-key');
+  expect(refused.stderr).not.toContain('Give the public key');
 
   for (const command of [
     [...plan, '--accept', 'unproven', '--out', 'accepted.json'],
