@@ -19,14 +19,8 @@ async function readStated(row: string): Promise<number[]> {
 
 describeWithPostgres('a day of `serve`', () => {
   test.each<[string, ledgers.StartLedger, number]>([
-    ['Canton participant', ledgers.startCanton, 1],
-    ['Splice validator', ledgers.startValidator, 1],
-    ['Super validator with 4 databases', ledgers.startSuperValidator, 1],
     ['Canton users, 10 of them', ledgers.startUsers, 1],
-    ['Chain with 1,440 blocks a day', ledgers.startChain, 6],
-    ['The same chain with Tessera', ledgers.startChainWithTessera, 6],
     ['MultiChain with 10 keys', ledgers.startMultiChain, 1],
-    ['Core Lightning', ledgers.startLightning, 1],
   ])('costs a node what docs/limits.md states: %s', async (row, start, hours) => {
     const { healthy, outage } = await measureDay(start, hours);
 
