@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { createHash, createPublicKey } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
@@ -27,7 +28,11 @@ async function unpackProject(cwd: string): Promise<void> {
   };
 
   execFileSync('tar', ['-xzf', join(RELEASED, 'eleventh/large-block.tar.gz'), '-C', cwd]);
-  await writeFile(join(cwd, 'key.pem'), generateKeys().privateKey, { mode: 0o600 });
+  const { privateKey, publicKey } = generateKeys();
+  const der = createPublicKey(publicKey).export({ type: 'spki', format: 'der' });
+  await writeFile(join(cwd, 'key.pem'), privateKey, { mode: 0o600 });
+  // Only a key that has written to the vault records what it verifies.
+  await writeFile(join(cwd, 'vault/keys', `${createHash('sha256').update(der).digest('hex')}.pem`), publicKey);
   await writeFile(join(cwd, 'genesis.json'), '{"config":{"chainId":1}}');
   await writeFile(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
 }
