@@ -97,6 +97,7 @@ const WEB_PAGE = /^\s*(<\?xml[^>]*>\s*)?<(!doctype html|!--|html|head|body|title
 /** The plain answers of Envoy, Istio and Traefik. */
 const PROXY_TEXT =
   /^(no healthy upstream|upstream (connect error|request timeout)|RBAC: access denied|local_rate_limited|no available server)/;
+const BESU_HOST_REFUSAL = /"Host not authorized\."/;
 /** An error page or message is short. A longer body may be a secret, which must not be copied into a string. */
 const INSPECTED_BYTES = 512;
 
@@ -117,7 +118,9 @@ function isFromGateway({ status, headers, body }: JsonApiResponse): boolean {
   if (status < 400) return false;
   if (!start.startsWith('{')) return isGatewayStatus(status) || PROXY_TEXT.test(start);
 
-  // Kong and Amazon API Gateway send only a message. The errors of nodes and token servers have other fields.
+  if (BESU_HOST_REFUSAL.test(start)) return false;
+
+  // Kong and Amazon API Gateway send only a message. The other errors of nodes and token servers have more fields.
   const json = tryParseJson(start);
   return isObject(json) && 'message' in json && Object.keys(json).every((key) => /^(message|request_id)$/.test(key));
 }
