@@ -122,7 +122,8 @@ export async function findLeftoversOfUnsealedAttempts(
   node: string,
   { now, cited, keys, snapshots }: LeftoverSearch,
 ): Promise<Leftover<AttemptContents>[]> {
-  const removable = keys.filter((key) => !isKeyOfKind(key, 'receipt'));
+  // A foreign file beside the attempts belongs to none of them.
+  const removable = keys.filter((key) => parseAttempt(key) !== undefined && !isKeyOfKind(key, 'receipt'));
   const keysByRun = Map.groupBy(removable, (key) => `${key.split('/', 5).join('/')}/`);
   const snapshotsByRun = Map.groupBy(snapshots, ({ slot, fence }) => getAttemptPrefix(node, slot, fence));
   const uncited = [...new Set([...keysByRun.keys(), ...snapshotsByRun.keys()])].filter((run) => !cited.has(run));

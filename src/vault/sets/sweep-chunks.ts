@@ -4,7 +4,7 @@ import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault, type VaultJanitor } from '../../core/vault.ts';
 import { type HeldAttempts, removeObject } from '../files/remove.ts';
 import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
-import { parseAttempt } from '../layout/parse-key.ts';
+import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
 import { readAllSetsOrThrow } from '../logs/manifests.ts';
 import { readLatestLease } from '../records/leases.ts';
 import { readChunkList } from '../transfer/artifact.ts';
@@ -28,7 +28,8 @@ export async function deleteUnreferencedChunks(
   janitor: Pick<VaultJanitor, 'remove'>,
   { node, now, summary, kept, held }: ChunkSweep,
 ): Promise<number> {
-  const stored = await Array.fromAsync(vault.list(getChunksPrefix(node)));
+  const listed = await Array.fromAsync(vault.list(getChunksPrefix(node)));
+  const stored = listed.filter(({ key }) => isKeyOfKind(key, 'chunk'));
   if (stored.length === 0) return 0;
   const cited = await listChunksInUse(vault, node, summary, kept);
   if (cited === undefined) return 0;
