@@ -16,11 +16,8 @@ export async function readOrAdaptSummary(
   node: string,
   trust: Trust,
 ): Promise<RetentionSummary | undefined> {
-  const newest = await readRetentionSummary(vault, node, { trust });
+  const newest = await readRetentionSummary(vault, node, { trust, prefersOwn: true });
   if (newest === undefined || isOwnSummary(vault, newest)) return newest;
-
-  const own = await readRetentionSummary(vault, node, { trust, isOwnOnly: true });
-  if (own !== undefined) return own;
 
   const seqs = await mapConcurrent(await listSlotsWithFiles(vault, node), (slot) =>
     readOrAddFinding([], slot, () => findSeqs(vault, node, slot)),

@@ -39,6 +39,8 @@ interface SummaryOptions {
   readonly trust?: Trust | undefined;
   /** Ignores summaries that were written in another copy of the vault. */
   readonly isOwnOnly?: boolean;
+  /** Takes one of another copy only if this vault has none of its own. */
+  readonly prefersOwn?: boolean;
 }
 
 /** The newest summary that is signed by a trusted key, and is about the manifests that the vault has now. */
@@ -47,13 +49,29 @@ export async function readRetentionSummary(
   node: string,
   options: SummaryOptions = {},
 ): Promise<RetentionSummary | undefined> {
+  const read = (key: string) => readSummaryIfValid(vault, node, key, options).catch(ignoreError(ColdObject));
+  const ownEnding = `-${computeVaultDigest(vault).slice(0, 8)}.json`;
+  const postponed: string[] = [];
+
   let tried = 0;
   for await (const { key } of vault.list(getSummariesPrefix(node), '', NEWEST_KEYS)) {
     if (!/\/\d{8}-\d{8}-[0-9a-f]{8}\.json$/.test(key)) continue;
-    const summary = await readSummaryIfValid(vault, node, key, options).catch(ignoreError(ColdObject));
+
+    const isPostponed = options.prefersOwn === true && !key.endsWith(ownEnding);
+    if (isPostponed) postponed.push(key);
+
+    const summary = isPostponed ? undefined : await read(key);
+    if (summary !== undefined) return summary;
+
     tried += 1;
-    if (summary !== undefined || tried === MAX_SUMMARIES_TRIED) return summary;
+    if (tried === MAX_SUMMARIES_TRIED) break;
   }
+
+  for (const key of postponed) {
+    const summary = await read(key);
+    if (summary !== undefined) return summary;
+  }
+
   return undefined;
 }
 
