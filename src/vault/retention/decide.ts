@@ -8,6 +8,7 @@ import type { KeepReason } from '../../core/decision/keep-reasons.ts';
 import { compareWithEarlier, type EarlierEffect, listLongTerm, type Today } from '../../core/decision/long-term.ts';
 import { describeEarlierSettings, pickLongTermPolicy, type RetentionSettings } from '../../core/decision/settings.ts';
 import { isDamaged } from '../../core/decision/view.ts';
+import type { Instant } from '../../core/names.ts';
 import type { EarlierSettings } from '../../core/retention/settings-record.ts';
 import { keepsAll, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import { pickLongRules } from '../../core/sets/retention-state.ts';
@@ -151,8 +152,17 @@ async function listCovered(
   // After the loss of a signing key, the newest backup is the only trusted one, and no earlier pass has kept it.
   if (entry.origin === 'unreadable' && named === undefined) return new Set(all.sort((a, b) => a - b).slice(0, -1));
 
-  return new Set(entry.since === null ? all.filter((seq) => hasNumber(named, seq)) : all);
+  const { since, settings } = entry;
+  if (since === null) return new Set(all.filter((seq) => hasNumber(named, seq)));
+  if (!keepsAll(settings.policy)) return new Set(all);
+
+  // Keeping every new snapshot for a week would use up the quota, and then no backup could be taken.
+  const covered = facts.backups.filter((backup) => !isSnapshotAfter(backup, since));
+  return new Set(covered.map(({ seq }) => seq));
 }
+
+const isSnapshotAfter = ({ readers, sealedAt }: Backup, time: Instant): boolean =>
+  readers?.includes('nobody') === true && Date.parse(sealedAt) > Date.parse(time);
 
 /** The backups that would go without a copy, although the second vault would keep them. The most important first. */
 async function findAwaited(gathered: GatheredNode<Backup>, sets: readonly KeptSet<Backup>[]): Promise<number[]> {

@@ -342,3 +342,30 @@ test('after failover to the off-site vault, retention keeps backups whose snapsh
   expect(result).toMatchObject({ expired: [], damaged: [], bytes: 0 });
   expect(before.filter((key) => !fixture.second.objects.has(key))).toEqual([]);
 });
+
+test('a first policy keeps the earlier snapshots for a week, but not each new one, which would fill the quota', async () => {
+  const retain = async (keep: object) => {
+    fixture.vault.modifiedAt.setTime(fixture.now().getTime());
+    const { expired } = await retainNode(
+      { node: NodeName.parse('toy-1') },
+      {
+        network: 'toy-net',
+        vault: fixture.vault,
+        janitor: fixture.vault,
+        signer: keys.signer,
+        clock: fixture,
+        snapshots: createSnapshotJanitor(fixture.here.client(), 'toy-net'),
+        policy: { keep, timeZone: 'UTC' },
+        lookupProtocol: () => toyProtocol,
+      },
+    );
+    return expired;
+  };
+  await liveDays('manual', 'manual');
+  await retain({});
+  expect(await retain({ keepLast: 1 })).toEqual([]);
+
+  fixture.pass(3600);
+  await liveDays('manual', 'manual');
+  expect(await retain({ keepLast: 1 })).toEqual(['toy-1/3']);
+});
