@@ -21,6 +21,8 @@ const EarlierSettings = z.strictObject({
   since: Instant.nullable(),
   /** The `at` of the notification in `RetentionState`, whose record begins the week. Null until a backup is due. */
   announcedAt: Instant.nullable(),
+  /** The number of the record that has that notification. A pass on another second disk may have ended it since. */
+  announcedIn: z.int().min(1).optional(),
   /** By node: the backups that only these settings keep for the long term. */
   backups: z.record(z.string(), Ranges),
 });

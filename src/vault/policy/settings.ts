@@ -74,8 +74,9 @@ export async function readChanges(logs: SettingsLogs, today: RetentionSettings, 
 }
 
 /** Leaves out the earlier settings whose week is over. A week that is in doubt, or has lost its notification, starts again. */
-export async function omitFinishedWeeks({ state }: SettingsLogs, changes: Changes, now: Date): Promise<Changes> {
-  const weeks = await judgeWeeks(state, changes.announced, now);
+export async function omitFinishedWeeks(logs: SettingsLogs, changes: Changes, now: Date): Promise<Changes> {
+  const announced = await addEndedNotifications(logs, changes);
+  const weeks = await judgeWeeks(logs.state, announced, now);
 
   const earlier = changes.earlier.flatMap((entry): EarlierSettings[] => {
     if (entry.announcedAt === null) return [entry];
@@ -88,7 +89,22 @@ export async function omitFinishedWeeks({ state }: SettingsLogs, changes: Change
     return [{ ...entry, announcedAt: toInstant(now), since: week === undefined ? null : entry.since }];
   });
 
-  return { earlier, announced: changes.announced.filter(({ at }) => weeks.get(at) === 'running') };
+  return { earlier, announced: announced.filter(({ at }) => weeks.get(at) === 'running') };
+}
+
+/** Two disks in turn share one state, so a pass on one ends the notifications of the other. */
+async function addEndedNotifications({ state, role }: SettingsLogs, changes: Changes): Promise<EarlierRules[]> {
+  const announced = [...changes.announced];
+
+  for (const { announcedAt, announcedIn } of changes.earlier) {
+    const isOwn = ({ at }: EarlierRules): boolean => at === announcedAt;
+    if (announcedIn === undefined || announced.some(isOwn)) continue;
+
+    const then = await state.readRecord(announcedIn);
+    announced.push(...(then?.[role].earlier.filter(isOwn) ?? []));
+  }
+
+  return announced;
 }
 
 /** This machine's clock only decides when to ask the store for its time. */
@@ -122,20 +138,31 @@ export async function recordSettings(logs: SettingsLogs, decided: DecidedChanges
     return entry === undefined ? [] : [{ entry, effects }];
   });
 
-  const earlier = entries.map(({ entry }) => entry);
-  await writeRecord(logs, { settings: today, earlier, awaitingCopy: [...awaitingCopy] });
+  const notifications = listNotifications(entries, decided.announced, await logs.state.readNextNumber());
+  const earlier = entries.map(({ entry }) => ({
+    ...entry,
+    announcedIn: notifications.find(({ at }) => at === entry.announcedAt)?.record,
+  }));
+  const isRecorded = await writeRecord(logs, { settings: today, earlier, awaitingCopy: [...awaitingCopy] });
+  const remembered = isRecorded ? entries : entries.map((each) => announceIfEndangered(each, now));
 
   await updateVaultState(logs.state, logs.role, (state, n) => ({
     ...state,
     // Release 0.9.0 compares a policy that follows a time without any with the last one.
     rules: keepsAll(today.policy) ? state.rules : pickLongRules(today.policy),
-    earlier: listNotifications(entries, decided.announced, n),
+    earlier: listNotifications(remembered, decided.announced, n),
   }));
 }
 
 interface Entry {
   readonly entry: EarlierSettings;
   readonly effects: NodeEffects;
+}
+
+/** Without a record, only a notification remembers the earlier rules, so it cannot wait until a backup is due. */
+function announceIfEndangered({ entry, effects }: Entry, now: Date): Entry {
+  const isNeeded = entry.announcedAt === null && countBackups(effects, 'endangered') > 0;
+  return { entry: isNeeded ? { ...entry, announcedAt: toInstant(now) } : entry, effects };
 }
 
 /** Entries that are announced in one pass share a notification. `record`: the number of the state's next record. */
@@ -153,15 +180,19 @@ function listNotifications(
   });
 }
 
-async function writeRecord({ record, isRecordOptional }: SettingsLogs, next: SettingsRecord): Promise<void> {
+/** Resolves to false if the store has refused a record that is optional. */
+async function writeRecord({ record, isRecordOptional }: SettingsLogs, next: SettingsRecord): Promise<boolean> {
   const before = await record.read();
-  if (isSameJson(before, next) && !(await record.isNewestUnusable())) return;
+  if (isSameJson(before, next) && !(await record.isNewestUnusable())) return true;
 
   try {
     await record.replace(next);
+    return true;
   } catch (error) {
     const mayGoOn = isRecordOptional === true && before.settings === null && !(await record.isNewestUnusable());
     if (!(mayGoOn && error instanceof VaultUnavailable)) throw error;
+
+    return false;
   }
 }
 

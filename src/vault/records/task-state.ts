@@ -22,6 +22,10 @@ export interface StatePlace {
 /** The state that a task carries from one run to the next. Each numbered record replaces the one before. */
 export interface TaskState<State> {
   read(): Promise<State>;
+  /** The state of an earlier record. Undefined if that is gone, or cannot be used. */
+  readRecord(n: number): Promise<State | undefined>;
+  /** The number of the next record, unless another writer takes it first. */
+  readNextNumber(): Promise<number>;
   /** Stores the changed state, unless it is the same. `n` is the number of the new record. */
   update(change: (state: State, n: number) => State): Promise<State>;
   /** Whether the newest record is damaged, forged or of a later release. `read` then gives an older state. */
@@ -82,6 +86,8 @@ export function openTaskState<State>(place: StatePlace, schema: z.ZodType<State>
   const readWriteTime = async (n: number) => (await vault.stat(getKey(n)))?.modifiedAt;
   return {
     read: async () => (await readKnown()).state,
+    readRecord,
+    readNextNumber: async () => (await readKnown()).n + 1,
     async update(change) {
       const { n, state } = await readKnown();
       return isDeepStrictEqual(change(state, n + 1), state) ? state : (await append(change)).state;

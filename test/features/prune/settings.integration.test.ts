@@ -1,13 +1,15 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { formatPruneResult } from '../../../src/cli/render/sets/prune.ts';
 import { toInstant } from '../../../src/core/names.ts';
 import { NO_SETTINGS_RECORD, SettingsRecord } from '../../../src/core/retention/settings-record.ts';
+import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { pruneBackups } from '../../../src/features/prune/prune.ts';
 import { expireBackupsInSecondVault } from '../../../src/features/prune/retention.ts';
 import { openVault } from '../../../src/features/shared/vaults.ts';
 import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
+import { forwardVault } from '../../../src/vault/access/forward.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { openTaskState } from '../../../src/vault/records/task-state.ts';
@@ -141,6 +143,53 @@ describe('under serve', () => {
     await expireBackupsInSecondVault(ctx, vault, { folder: './second' }, ctx.signal, { isFull: true });
     expect([site.listStored('second'), await countWaiting(site, 'second')]).toEqual([[2, 3, 4, 6, 7], []]);
   });
+
+  test('a full second folder records the config’s policy, and not the thinned one', async () => {
+    const site = createSite({ retention: 'keepLast: 9, yearly: 7', second: { folder: 'second' } });
+    await site.live(NEW_YEAR.slice(0, 1));
+    const listRecords = () => readdirSync(site.resolve('second/evidence/bank.settings'), { recursive: true });
+    const records = listRecords();
+
+    const ctx = await site.load();
+    const vault = await openVault({ folder: './second' }, ctx);
+    await expireBackupsInSecondVault(ctx, vault, { folder: './second' }, ctx.signal, { isFull: true });
+    expect(listRecords()).toEqual(records);
+  });
+
+  test('with two disks in turn, each has its week, and then the wait ends', async () => {
+    const site = createSite({ retention: 'yearly: 7', second: { folder: 'second' } });
+    await site.live(NEW_YEAR);
+    renameSync(site.resolve('second'), site.resolve('shelf'));
+    await site.runPass();
+
+    const swapAndPass = async (days: readonly string[]) => {
+      for (const day of days) {
+        renameSync(site.resolve('second'), site.resolve('hand'));
+        renameSync(site.resolve('shelf'), site.resolve('second'));
+        renameSync(site.resolve('hand'), site.resolve('shelf'));
+        await site.passAt(`2027-01-${day}T00:00Z`);
+      }
+      return [site.listStored('second'), site.listStored('shelf'), await countWaiting(site, 'second')];
+    };
+
+    site.configure({ retention: 'keepLast: 1' });
+    expect(await swapAndPass(['02', '05', '08'])).toEqual([
+      [2, 3],
+      [2, 3],
+      [1, 1],
+    ]);
+    expect(await swapAndPass(['11', '14', '17'])).toEqual([[3], [3], []]);
+  });
+
+  test.each(['runs', 'pieces'])('a foreign file in a slot’s folder below %s does not stop expiry', async (folder) => {
+    const site = createSite({ retention: 'keepLast: 1' });
+    await site.live(NEW_YEAR.slice(0, 1));
+    const slot = site.dumps[0]?.split('/')[3];
+    await (await site.load()).vault.putOnce(`sets/bank/${folder}/${slot}/notes.txt`, Buffer.of(1));
+
+    await site.live(NEW_YEAR.slice(2));
+    expect(site.listStored()).toEqual([2]);
+  });
 });
 
 describe('the record of settings', () => {
@@ -217,6 +266,39 @@ describe('the record of settings', () => {
 
     rmSync(site.resolve('vault/evidence/bank.settings'), { recursive: true });
     await expectWeek(site, [2, 3], [3]);
+  });
+
+  test('that a second vault refuses is replaced by a notification, even while a short rule keeps the year', async () => {
+    const second = { folder: 'second', retention: 'yearly: 7' };
+    const site = createSite({ retention: 'keepLast: 1', second });
+    await site.live(NEW_YEAR);
+    rmSync(site.resolve('second/evidence'), { recursive: true });
+
+    const passWithoutRecord = async (time: string) => {
+      await site.setTime(time);
+      const ctx = await site.load();
+      const vault = await openVault({ folder: './second' }, ctx);
+      const putOnce: Vault['putOnce'] = (key, body) =>
+        key.startsWith('evidence/')
+          ? Promise.reject(new VaultUnavailable('denied', 'Allow it.'))
+          : vault.putOnce(key, body);
+
+      await expireBackupsInSecondVault(
+        ctx,
+        { ...forwardVault(vault), putOnce },
+        { folder: './second' },
+        ctx.signal,
+        {},
+      );
+      return [site.listStored('second'), await countWaiting(site, 'second')];
+    };
+
+    site.configure({ second: { ...second, retention: 'keepLast: 2' } });
+    expect(await passWithoutRecord('2027-01-02T00:00Z')).toEqual([[2, 3], [2]]);
+
+    site.configure({ second: { ...second, retention: 'keepLast: 1' } });
+    expect(await passWithoutRecord('2027-01-08T23:00Z')).toEqual([[2, 3], [2]]);
+    expect(await passWithoutRecord('2027-01-09T01:00Z')).toEqual([[3], []]);
   });
 
   test('is not copied, and a promoted vault without one keeps its expired backups for a week', async () => {
