@@ -9,6 +9,7 @@ import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
 import { FORGOTTEN_TEXT } from '../../../src/core/decision/keep-reasons.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { HISTORY_GAP_FOUND, POLICY_WAITS } from '../../../src/core/sets/retention-state.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import type { VaultCheckPorts } from '../../../src/vault/checks/ports.ts';
@@ -16,6 +17,7 @@ import { retentionWaitCheck } from '../../../src/vault/checks/retention.ts';
 import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
+import { computeVaultDigest } from '../../../src/vault/sets/summary.ts';
 import { CountingVault } from '../../fakes/counting-vault.ts';
 import { NETWORK } from '../../support/growth/long-histories.ts';
 import { type BackupOptions, backUpParticipant, NODE } from '../../support/retention/site.ts';
@@ -26,6 +28,12 @@ const NEW_YEAR = ['2026-12-30T08:00:00Z', '2026-12-31T20:00:00Z', '2027-01-01T08
 const HALF_DAYS = ['2026-12-31T12:00:00Z', '2027-01-01T00:00:00Z', '2027-01-01T12:00:00Z'];
 const LAST = { keep: { keepLast: 1 }, timeZone: 'UTC' };
 const YEARLY = { keep: { yearly: 7 }, timeZone: 'UTC' };
+
+function denyWrites(vault: CountingVault, prefix: string): void {
+  const putOnce = vault.putOnce.bind(vault);
+  vault.putOnce = (key, body) =>
+    key.startsWith(prefix) ? Promise.reject(new VaultUnavailable('denied', 'Allow it.')) : putOnce(key, body);
+}
 
 function createAccounts() {
   const first = new CountingVault();
@@ -153,6 +161,20 @@ test('the second account keeps the backups of what a node had pruned', async () 
   expect(accounts.listStored(accounts.second)).toEqual([1, 2, 3, 4]);
 });
 
+test('a year that the second account keeps by the times of arrival waits too', async () => {
+  const accounts = createAccounts();
+  await accounts.backUp(['2026-12-24T08:00:00Z']);
+  await accounts.backUp(['2026-12-25T08:00:00Z'], { isCopied: false });
+  accounts.setTime('2027-01-01T04:00:00Z');
+  await accounts.copy();
+  await accounts.backUp(['2027-01-01T08:00:00Z']);
+  await accounts.retain(LAST);
+  await accounts.copy();
+  await accounts.prune(YEARLY);
+
+  expect(await followWeek(accounts, accounts.second, () => accounts.prune(LAST))).toEqual([[1, 2, 3], [1, 2, 3], [3]]);
+});
+
 test('the second account trusts no record of settings that the first account can write', async () => {
   const accounts = await fillSecondAccount(NEW_YEAR);
   await accounts.prune(YEARLY);
@@ -181,6 +203,71 @@ test('the first account keeps a backup for the second until the copy has recorde
   await accounts.copy();
   await accounts.retain(policy);
   expect([accounts.listStored(accounts.first), accounts.listStored(accounts.second)]).toEqual([[3], [2, 3]]);
+});
+
+test('a backup whose copy has failed on a damaged file waits until that is repaired and copied', async () => {
+  const accounts = createAccounts();
+  const { first, second, dumps } = accounts;
+  await accounts.backUp(NEW_YEAR, { isCopied: false });
+  const [, year = ''] = dumps;
+  const bytes = first.objects.get(year) ?? Buffer.of();
+
+  first.objects.set(year, new Uint8Array(bytes.length));
+  await expect(accounts.copy()).rejects.toMatchObject({ name: 'CopyRefused' });
+  first.objects.set(year, bytes);
+
+  await accounts.retain({ ...LAST, second: { yearly: 7 } });
+  expect([accounts.listStored(first), accounts.listStored(second)]).toEqual([
+    [2, 3],
+    [1, 3],
+  ]);
+});
+
+test('a copy that may not record its progress still succeeds, and the first account only keeps more', async () => {
+  const accounts = createAccounts();
+  denyWrites(accounts.first, 'evidence/bank.copied/');
+  await accounts.backUp(NEW_YEAR);
+
+  await accounts.retain({ ...LAST, second: { yearly: 7 } });
+  expect([accounts.listStored(accounts.first), accounts.listStored(accounts.second)]).toEqual([
+    [2, 3],
+    [1, 2, 3],
+  ]);
+});
+
+test('neither account deletes before it has recorded its settings', async () => {
+  const accounts = createAccounts();
+  await accounts.backUp(NEW_YEAR);
+  denyWrites(accounts.first, 'evidence/bank.settings/');
+  await expect(accounts.retain(LAST)).rejects.toThrow('denied');
+  expect(accounts.listStored(accounts.first)).toEqual([1, 2, 3]);
+
+  const copied = await fillSecondAccount(NEW_YEAR);
+  denyWrites(copied.second, 'copy-drills/all.retention/settings/');
+  await expect(copied.prune(LAST)).rejects.toThrow('denied');
+  expect(copied.listStored(copied.second)).toEqual([1, 2, 3]);
+});
+
+test('a node that the second account cannot read in the week of a change gets its own week', async () => {
+  const accounts = await fillSecondAccount(NEW_YEAR);
+  const { first, second, setTime, prune } = accounts;
+  await backUpParticipant(first, keys, accounts.clock.now(), 1, { name: 'other' });
+  await accounts.copy();
+  await prune(YEARLY);
+
+  const list = second.list.bind(second);
+  second.list = (prefix, after) => {
+    if (prefix === 'sets/bank/runs/') throw new VaultUnavailable('denied', 'Allow it.');
+    return list(prefix, after);
+  };
+  for (const time of ['2027-01-02T00:00:00Z', '2027-01-09T01:00:00Z']) {
+    setTime(time);
+    await expect(prune(LAST)).rejects.toThrow('denied');
+  }
+
+  second.list = list;
+  await prune(LAST);
+  expect([accounts.listStored(second), accounts.notes.includes(POLICY_WAITS)]).toEqual([[2, 3], true]);
 });
 
 test('the copy withholds a node’s last tombstone, unless a person has forgotten that backup', async () => {
@@ -245,4 +332,26 @@ test('the first pass after a move reads no expired backup, but deletes the files
   await accounts.retain(LAST, moved);
   expect(accounts.listStored(moved)).toEqual([40]);
   expect(manifests.size).toBeLessThanOrEqual(4);
+});
+
+test('later passes after a move take no more requests than before it, whichever summary is listed first', async () => {
+  const { first, backUp, retain } = createAccounts();
+  const times = Array.from({ length: 34 }, (_, n) => new Date(Date.UTC(2026, 11, 1, 4 * n)).toISOString());
+  await backUp(times, { isCopied: false });
+  await retain(LAST);
+  const usual = await first.count(() => retain(LAST));
+
+  const moveTo = (n: number) => Object.assign(first.copy(), { url: `memory://moved-${n}` });
+  const byOrder = new Map(
+    Array.from({ length: 16 }, (_, n) => moveTo(n)).map((each) => [
+      computeVaultDigest(each) < computeVaultDigest(first),
+      each,
+    ]),
+  );
+  expect(byOrder.size).toBe(2);
+
+  for (const moved of byOrder.values()) {
+    await retain(LAST, moved);
+    expect(await moved.count(() => retain(LAST, moved))).toBe(usual);
+  }
 });
