@@ -63,7 +63,7 @@ ${NODES}`;
 
 test.each([
   ['another network', `network: acme-2\n${NODES}`, 'outputs.json', 'the outputs have no vault of acme-2'],
-  ['a file without outputs', `network: acme\n${NODES}`, 'ledgerhold.yaml', 'the outputs have no vault of acme'],
+  ['a file that is not JSON', `network: acme\n${NODES}`, 'ledgerhold.yaml', 'ledgerhold.yaml is not JSON: line 1'],
   ['a missing file', `network: acme\n${NODES}`, 'missing.json', 'the outputs missing.json cannot be read'],
 ])('`init --outputs` fails for %s, and leaves the config unchanged', async (_, text, outputs, why) => {
   const result = await connect(text, outputs);
