@@ -32,13 +32,15 @@ describe('the role that fills the second vault', () => {
     expect(getSecondVaultRoleName(NetworkName.parse('x'.repeat(40))).length).toBeLessThanOrEqual(64);
   });
 
-  test('the IAM role that copies the vault may only read the main bucket, and add, read and list off-site', () => {
+  test('the IAM role that copies the vault may only read the main bucket, record its progress, and add, read and list off-site', () => {
     expect(listActions(own)).toEqual([
       'kms:Decrypt',
       'kms:Decrypt',
       'kms:GenerateDataKey',
+      'kms:GenerateDataKey',
       'logs:CreateLogStream',
       'logs:PutLogEvents',
+      's3:AbortMultipartUpload',
       's3:AbortMultipartUpload',
       's3:GetObject',
       's3:GetObject',
@@ -47,18 +49,20 @@ describe('the role that fills the second vault', () => {
       's3:ListBucketMultipartUploads',
       's3:ListMultipartUploadParts',
       's3:PutObject',
+      's3:PutObject',
       's3:PutObjectRetention',
       'xray:PutTelemetryRecords',
       'xray:PutTraceSegments',
     ]);
     const writing = own.filter(({ Action }) => [Action].flat().includes('s3:PutObject'));
     expect(writing).toMatchObject([
+      { Resource: '<LedgerBackupStorageVault>/acme/evidence/*.copied/*' },
       { Resource: 'arn:aws:s3:::acme-second/*', Condition: { StringEquals: { 's3:ResourceAccount': '222222222222' } } },
     ]);
   });
 
   test('the IAM role that copies the vault may use off-site KMS keys only through S3, for the off-site bucket', () => {
-    const [sealing] = own.filter(({ Action }) => [Action].flat().includes('kms:GenerateDataKey'));
+    const sealing = own.findLast(({ Action }) => [Action].flat().includes('kms:GenerateDataKey'));
     expect(sealing).toMatchObject({
       Resource: 'arn:aws:kms:eu-west-1:222222222222:key/*',
       Condition: {
