@@ -1,6 +1,6 @@
 import type { DatabaseSync } from 'node:sqlite';
 import { tryOrUndefined } from '../../core/errors.ts';
-import { readWithoutLock } from './read-database.ts';
+import { openWithoutLock, readWithoutLock } from './read-database.ts';
 import { unpackStatements } from './statements.ts';
 
 /** Values from the `vars` table of a lightningd database. */
@@ -16,6 +16,16 @@ const WAIT_MS = 200;
 /** Takes no lock. Undefined if the file is missing, is not a lightningd database, or has an unfinished commit. */
 export const tryReadDatabaseVars = (file: string): DatabaseVars | undefined =>
   tryOrUndefined(() => readWithoutLock(file, queryDatabaseVars, WAIT_MS));
+
+/** For the hook, within lightningd's open transaction. No commit changes the id, so a journal must not hide it. */
+export function tryReadNodeId(file: string): string | undefined {
+  const inMainFile = tryOrUndefined(() => {
+    using database = openWithoutLock(file);
+    return queryDatabaseVars(database).nodeId;
+  });
+
+  return inMainFile ?? tryReadDatabaseVars(file)?.nodeId;
+}
 
 export function queryDatabaseVars(database: DatabaseSync): DatabaseVars {
   const select = database.prepare('SELECT * FROM vars WHERE name = ?');

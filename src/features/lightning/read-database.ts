@@ -64,7 +64,7 @@ function readOnce<T>(file: string, read: (database: DatabaseSync) => T): T {
 }
 
 /** SQLite neither locks such a file nor looks at its journal, so the caller must know that it does not change. */
-const openWithoutLock = (file: string): DatabaseSync =>
+export const openWithoutLock = (file: string): DatabaseSync =>
   new DatabaseSync(`${pathToFileURL(file).href}?immutable=1`, { readOnly: true });
 
 /** Differs after a commit, and after a rollback, which leaves the header as it was. */

@@ -15,21 +15,17 @@ const WRITE_ACCEPTED_ARG = 'compared';
 export async function main([role, state]: readonly string[]): Promise<number> {
   if (role === WORKER) {
     ignoreTerminationSignals();
-    const [
-      { serveDbWriteRequests },
-      { openConfiguredReplica, readSpoolConfig },
-      { Spooling },
-      { tryReadDatabaseVars },
-    ] = await Promise.all([
-      import('./worker.ts'),
-      import('./open-replica.ts'),
-      import('./spooling.ts'),
-      import('../database-vars.ts'),
-    ]);
+    const [{ serveDbWriteRequests }, { openConfiguredReplica, readSpoolConfig }, { Spooling }, { tryReadNodeId }] =
+      await Promise.all([
+        import('./worker.ts'),
+        import('./open-replica.ts'),
+        import('./spooling.ts'),
+        import('../database-vars.ts'),
+      ]);
     const folder = process.cwd();
     const spooling = new Spooling(() => readSpoolConfig(folder), state === WRITE_ACCEPTED_ARG);
     const connectToReplica = (report: NodeReport) => openConfiguredReplica(folder, spooling, report);
-    const readNodeId = () => tryReadDatabaseVars('lightningd.sqlite3')?.nodeId;
+    const readNodeId = () => tryReadNodeId('lightningd.sqlite3');
     await serveDbWriteRequests({
       input: process.stdin,
       output: process.stdout,
