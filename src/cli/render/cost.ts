@@ -1,5 +1,5 @@
 import type { MemberCost } from '../../core/cost/member-cost.ts';
-import { describeRetrievalFee, type RetrievalFee } from '../../features/checks/retrieval-fees.ts';
+import { describeRetrievalFee, type RetrievalFee } from '../../features/checks/vault/retrieval-fees.ts';
 import { formatTable } from '../../features/shared/format.ts';
 import type { MonthlyCost } from '../../features/status/cost/cost.ts';
 

@@ -1,6 +1,6 @@
 import { getErrorMessage } from '../../core/errors.ts';
 import { type ServeResult } from '../../features/serve/serve.ts';
-import { describeOrder, hasRaised, type RunResult, type SlotResult } from '../../features/serve/slot-work.ts';
+import { describeOrder, hasRaised, type RunResult, type SlotResult } from '../../features/serve/slots/slot-work.ts';
 import { describeError } from '../../features/shared/errors/describe-error.ts';
 import type { RenderAdvice } from '../command.ts';
 import { formatFindings } from './assessment.ts';

@@ -17,7 +17,7 @@ import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.t
 import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
 import { readHeartbeat } from '../shared/schedules/schedules.ts';
-import type { LiveNodes } from './live-nodes.ts';
+import type { LiveNodes } from './nodes/live-nodes.ts';
 
 /** Describes the config's nodes, and the private payloads of its chains, for the checks of the vault. */
 export async function listConfiguredCheckedNodes(

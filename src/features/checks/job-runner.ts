@@ -6,8 +6,8 @@ import { commitmentsCheck } from '../../vault/checks/commitments.ts';
 import { type CheckJob, runCheckJob } from '../../vault/checks/run.ts';
 import { schemaCheck } from '../../vault/checks/schema.ts';
 import type { BaseContext } from '../shared/context.ts';
-import { REUSE } from './live-nodes.ts';
-import { positionsCheck } from './positions.ts';
+import { positionsCheck } from './databases/positions.ts';
+import { REUSE } from './nodes/live-nodes.ts';
 
 export interface JobRunnerOptions {
   /** The time limit of each check of a running node. */

@@ -9,7 +9,7 @@ import type { CheckJob } from '../../vault/checks/run.ts';
 import type { Context } from '../shared/context.ts';
 import { isInConfig, listRetiredNodes } from '../shared/inventory/retired-nodes.ts';
 import { type JobFailure, readJobFailures } from '../shared/schedules/job-failures.ts';
-import { secondVaultCheck } from './copies.ts';
+import { secondVaultCheck } from './vault/copies.ts';
 
 export interface RetiredChecks {
   readonly names: readonly string[];

@@ -18,8 +18,8 @@ import {
 import type { ErrorKind } from '../../core/errors.ts';
 import { resumeHaltedNodes } from '../backup/halted-nodes.ts';
 import { createCheckRunner } from '../checks/assess.ts';
-import { haltedCheck } from '../checks/halted.ts';
-import { IDENTITY_HERE } from '../checks/machine.ts';
+import { IDENTITY_HERE } from '../checks/machine/machine.ts';
+import { haltedCheck } from '../checks/nodes/halted.ts';
 import { detectSetup } from '../shared/advice/setup.ts';
 import { describeConfig, requireNamedOrOnlyNode, selectNamedOrEnabledNodes } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';

@@ -11,19 +11,19 @@ import { openOrInitializeMemberRegistry } from '../members/registry.ts';
 import type { Context } from '../shared/context.ts';
 import { openTokenCache } from '../shared/ledgers/ledger-ports.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
-import { createDeadMansSwitchPorts, openAlarmBoard, requireSignerOrPage, watchOutages } from './alarm-setup.ts';
-import { createAuditJob } from './audit.ts';
+import { createDeadMansSwitchPorts, openAlarmBoard, requireSignerOrPage, watchOutages } from './alarms/alarm-setup.ts';
 import type { ServeContext } from './context.ts';
-import { createMembersJob } from './delivery.ts';
 import type { FailureRecorder } from './failures.ts';
-import { createLockRenewal } from './locks.ts';
-import type { ServedNode } from './node-schedule.ts';
-import { readBackServedNode } from './read-back.ts';
-import { createRestoreTests } from './restore-tests.ts';
-import { createRetiredNodeCare } from './retired.ts';
+import { createAuditJob } from './jobs/audit.ts';
+import { createMembersJob } from './jobs/delivery.ts';
+import { createLockRenewal } from './jobs/locks.ts';
+import { readBackServedNode } from './jobs/read-back.ts';
+import { createRestoreTests } from './jobs/restore-tests.ts';
+import { createRetiredNodeCare } from './jobs/retired.ts';
 import type { ServePorts } from './scheduler/ports.ts';
-import { listServedNodes } from './served-nodes.ts';
-import { createSlotSteps } from './steps.ts';
+import type { ServedNode } from './slots/node-schedule.ts';
+import { listServedNodes } from './slots/served-nodes.ts';
+import { createSlotSteps } from './slots/steps.ts';
 
 /** The nodes and ports of `serve`. The config is read only at the start. */
 export interface ServeSetup {

@@ -11,17 +11,17 @@ import type { Context } from '../shared/context.ts';
 import { logProgress, logWarning } from '../shared/log.ts';
 import { probeStateFolder } from '../shared/state.ts';
 import type { ServeFailure } from './failures.ts';
-import { withHeartbeat } from './heartbeat.ts';
 import type { ListenAddress } from './listener.ts';
 import type { ServeMetrics } from './metrics/metrics.ts';
-import { readCurrentSchedule } from './node-schedule.ts';
 import type { NotificationBacklog } from './notifications/dispatcher.ts';
-import { NotificationFailed } from './notify.ts';
+import { NotificationFailed } from './notifications/notify.ts';
 import { withOnceLock } from './once-lock.ts';
 import { prepareServe } from './ports.ts';
 import { runSchedulerOnce } from './scheduler/once.ts';
 import { runScheduler } from './scheduler/scheduler.ts';
-import type { ServedSlot } from './slot-work.ts';
+import { withHeartbeat } from './slots/heartbeat.ts';
+import { readCurrentSchedule } from './slots/node-schedule.ts';
+import type { ServedSlot } from './slots/slot-work.ts';
 
 export interface ServeResult {
   readonly slots: readonly ServedSlot[];

@@ -7,7 +7,7 @@ import { identityToRecipient } from 'age-encryption';
 import { createAsk } from '../../../src/cli/ask.ts';
 import { type ConfigInvalid, parseConfig } from '../../../src/config/parse.ts';
 import { findPlaceholders } from '../../../src/config/placeholders.ts';
-import { checkPasswordCommandsUnderUnit } from '../../../src/features/checks/password-commands.ts';
+import { checkPasswordCommandsUnderUnit } from '../../../src/features/checks/machine/password-commands.ts';
 import { PROTOCOLS_WITH_EXAMPLE } from '../../../src/features/setup/create-config.ts';
 import { writeServiceUnit } from '../../../src/features/setup/service-unit.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { type OpenRegistry, openOrInitializeMemberRegistry } from '../../../src/features/members/registry.ts';
-import { createMembersJob } from '../../../src/features/serve/delivery.ts';
+import { createMembersJob } from '../../../src/features/serve/jobs/delivery.ts';
 import type { Context } from '../../../src/features/shared/context.ts';
 import type { MemberStatus } from '../../../src/vault/members/status.ts';
 import { type ChainCli, startChainCli } from '../../support/chain/cli.ts';

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatServeResult } from '../../../src/cli/render/serve.ts';
 import { toServeJson } from '../../../src/features/serve/json.ts';
-import { type ServedSlot } from '../../../src/features/serve/slot-work.ts';
+import { type ServedSlot } from '../../../src/features/serve/slots/slot-work.ts';
 import { toTestAssessment } from '../../support/alarms/assessment.ts';
 
 const formatServedSlots = (slots: ServedSlot[], assessment = toTestAssessment()) =>

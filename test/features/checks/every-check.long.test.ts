@@ -7,8 +7,8 @@ import { assessBeforeRestore } from '../../../src/features/checks/restore-plan.t
 import type { ViewData } from '../../../src/features/console/contract.ts';
 import { openVaultConsole } from '../../../src/features/console/vault-console.ts';
 import { DoctorJson, RELEASED_CHECK_IDS } from '../../../src/features/doctor/json.ts';
+import { pingIfAllIsWell, refreshAlarms } from '../../../src/features/serve/alarms/monitor.ts';
 import { createServeMetrics } from '../../../src/features/serve/metrics/metrics.ts';
-import { pingIfAllIsWell, refreshAlarms } from '../../../src/features/serve/monitor.ts';
 import { prepareServe } from '../../../src/features/serve/ports.ts';
 import { FAULTS, type Fault } from '../../support/checks/faults.ts';
 import { openFakeSite, type Site } from '../../support/checks/site.ts';

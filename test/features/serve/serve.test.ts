@@ -1,12 +1,12 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
-import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarm-board.ts';
-import { hasBackupForDueSlot } from '../../../src/features/serve/due-slot.ts';
-import type { ServedNode } from '../../../src/features/serve/node-schedule.ts';
+import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarms/alarm-board.ts';
 import { runSchedulerOnce } from '../../../src/features/serve/scheduler/once.ts';
 import type { ServePorts } from '../../../src/features/serve/scheduler/ports.ts';
 import { runScheduler } from '../../../src/features/serve/scheduler/scheduler.ts';
-import type { RunResult, SlotSteps } from '../../../src/features/serve/slot-work.ts';
+import { hasBackupForDueSlot } from '../../../src/features/serve/slots/due-slot.ts';
+import type { ServedNode } from '../../../src/features/serve/slots/node-schedule.ts';
+import type { RunResult, SlotSteps } from '../../../src/features/serve/slots/slot-work.ts';
 import { CopyDamaged, CopyRefused } from '../../../src/vault/copies/copy-vault.ts';
 import { readAllSetsOrThrow } from '../../../src/vault/logs/manifests.ts';
 import { readManifestsNewestFirst } from '../../../src/vault/sets/newest.ts';

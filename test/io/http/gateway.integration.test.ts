@@ -1,7 +1,7 @@
 import '../../support/no-pauses.ts';
 import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { postJson } from '../../../src/features/serve/notify.ts';
+import { postJson } from '../../../src/features/serve/notifications/notify.ts';
 import { createHttpCalls } from '../../../src/features/shared/ledgers/ledger-ports.ts';
 import { diagnoseGatewayAnswer } from '../../../src/io/http/gateway.ts';
 import { createJsonRpcClient } from '../../../src/io/http/json-rpc.ts';

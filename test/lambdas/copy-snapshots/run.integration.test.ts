@@ -5,7 +5,7 @@ import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { CheckContext } from '../../../src/features/checks/check.ts';
-import { secondVaultCheck } from '../../../src/features/checks/copies.ts';
+import { secondVaultCheck } from '../../../src/features/checks/vault/copies.ts';
 import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { inspectSecondVault } from '../../../src/vault/copies/inspect-copy.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, jest, test } from '@jest/globals';
 import { createNotes } from '../../../src/core/restore/notes/notes.ts';
-import { ledgerChecks } from '../../../src/features/checks/ledgers.ts';
+import { ledgerChecks } from '../../../src/features/checks/nodes/ledgers.ts';
 import type { RunState } from '../../../src/features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '../../../src/features/restore/deployment/node.ts';
 import { buildReadinessStep } from '../../../src/features/restore/ledgers/canton/splice-app.ts';

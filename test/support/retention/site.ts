@@ -7,7 +7,7 @@ import { ComponentName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { applyNodeRetention } from '../../../src/features/prune/retention.ts';
-import { syncSecondVault } from '../../../src/features/serve/sync-second-vault.ts';
+import { syncSecondVault } from '../../../src/features/serve/jobs/sync-second-vault.ts';
 import { loadConfig } from '../../../src/features/shared/config.ts';
 import { createContext, type ProgressEvent } from '../../../src/features/shared/context.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';

@@ -18,13 +18,13 @@ import {
 import { createComponentCaptureFactory } from '../../../src/features/backup/node-captures.ts';
 import { listBackupWarnings } from '../../../src/features/backup/warnings.ts';
 import { listConfiguredCheckedNodes } from '../../../src/features/checks/checked-nodes.ts';
-import { askLiveDatabases } from '../../../src/features/checks/live-answers.ts';
-import { positionsCheck } from '../../../src/features/checks/positions.ts';
+import { positionsCheck } from '../../../src/features/checks/databases/positions.ts';
+import { askLiveDatabases } from '../../../src/features/checks/nodes/live-answers.ts';
 import { CHECKS } from '../../../src/features/checks/registry.ts';
 import { assertSeparateFolder } from '../../../src/features/members/folders.ts';
 import { createDestinationOpener } from '../../../src/features/members/open-destination.ts';
 import { readCurrentPosition, withDatabaseSnapshot } from '../../../src/features/restore/survey/parts.ts';
-import { createDeadMansSwitchPorts } from '../../../src/features/serve/alarm-setup.ts';
+import { createDeadMansSwitchPorts } from '../../../src/features/serve/alarms/alarm-setup.ts';
 import { withOnceLock } from '../../../src/features/serve/once-lock.ts';
 import { openVolumeJanitor } from '../../../src/features/shared/inventory/node-snapshots.ts';
 import { createStateStore, probeStateFolder } from '../../../src/features/shared/state.ts';

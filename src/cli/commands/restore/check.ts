@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { Sha256 } from '../../../core/names.ts';
-import { countRestoredCounterparties } from '../../../features/checks/counterparties.ts';
+import { countRestoredCounterparties } from '../../../features/checks/nodes/counterparties.ts';
 import { ChainCheckJson } from '../../../features/restore/ledgers/chain/check.ts';
 import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/run/check-json.ts';

@@ -23,7 +23,7 @@ import { mapNodes } from '../../../vault/access/concurrency.ts';
 import { readBytesAddedByNewestSet } from '../../../vault/sets/newest.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
 import type { Check, CheckContext } from '../check.ts';
-import { type MeasuredNode, measureNodes } from '../read-back-budget.ts';
+import { type MeasuredNode, measureNodes } from '../vault/read-back-budget.ts';
 
 interface NodeLoad extends BackgroundLoad {
   readonly name: string;

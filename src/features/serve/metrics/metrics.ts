@@ -2,9 +2,9 @@ import { Counter, Gauge, Registry } from 'prom-client';
 import { ALARMS } from '../../../core/alarms/alarms.ts';
 import { type Assessment, Recovery } from '../../../core/checks/findings.ts';
 import type { Clock } from '../../../core/ports.ts';
-import type { AlarmBoard } from '../alarm-board.ts';
+import type { AlarmBoard } from '../alarms/alarm-board.ts';
 import type { ServePorts } from '../scheduler/ports.ts';
-import type { SlotSteps } from '../slot-work.ts';
+import type { SlotSteps } from '../slots/slot-work.ts';
 import { METRICS, type MetricLabels, type MetricName, STALE_AFTER_SECONDS, toFullMetricName } from './names.ts';
 
 type ObservedPorts = Pick<ServePorts, 'assess' | 'alarms' | 'steps'>;

@@ -3,9 +3,9 @@ import type { NodemailerError } from 'nodemailer';
 import type { Smtp } from '../../../config/sections/smtp.ts';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
-import type { Receiver } from '../notify.ts';
 import { NotificationFailed, NotificationRefused } from './channel.ts';
 import { toEmail } from './formats.ts';
+import type { Receiver } from './notify.ts';
 
 const IMPLICIT_TLS_PORT = 465;
 const SUBMISSION_PORT = 587;

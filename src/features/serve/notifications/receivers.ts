@@ -6,10 +6,10 @@ import { pause } from '../../../local/timers.ts';
 import { type Secret, ServiceUrl } from '../../../protocols/schema/values.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolveProgramPath } from '../../shared/system/paths.ts';
-import { createCommandChannel, createWebhookChannel, postJson, type Receiver } from '../notify.ts';
 import { NotificationRefused } from './channel.ts';
 import { createEmailReceiver } from './email.ts';
 import { type Message, toPagerDutyEvent, toSlackMessage, toTeamsMessage } from './formats.ts';
+import { createCommandChannel, createWebhookChannel, postJson, type Receiver } from './notify.ts';
 
 const PAGERDUTY_URL = 'https://events.pagerduty.com/v2/enqueue';
 

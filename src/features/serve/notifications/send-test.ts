@@ -6,8 +6,8 @@ import { describeError } from '../../shared/errors/describe-error.ts';
 import { ErrorJson } from '../../shared/errors/error-json.ts';
 import type { Json } from '../../shared/json.ts';
 import { UsageError } from '../../shared/usage-error.ts';
-import type { Receiver } from '../notify.ts';
 import type { Message } from './formats.ts';
+import type { Receiver } from './notify.ts';
 import { createReceivers } from './receivers.ts';
 
 export const NotifyTestJson = z.object({

@@ -1,6 +1,6 @@
 import { settlesWithin } from '../../../io/async/time-limit.ts';
-import { type ServedSlot, updateSecondVault } from '../slot-work.ts';
-import { type RunQueue } from '../turns.ts';
+import { type ServedSlot, updateSecondVault } from '../slots/slot-work.ts';
+import { type RunQueue } from '../slots/turns.ts';
 import type { ServePorts } from './ports.ts';
 import { computeBackoffSeconds, createRepeatableEvent } from './waiting.ts';
 

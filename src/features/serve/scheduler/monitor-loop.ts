@@ -1,6 +1,6 @@
 import { settlesWithin } from '../../../io/async/time-limit.ts';
-import { pingIfAllIsWell, refreshAlarms } from '../monitor.ts';
-import { type RunQueue } from '../turns.ts';
+import { pingIfAllIsWell, refreshAlarms } from '../alarms/monitor.ts';
+import { type RunQueue } from '../slots/turns.ts';
 import type { ServePorts } from './ports.ts';
 import { createRepeatableEvent } from './waiting.ts';
 

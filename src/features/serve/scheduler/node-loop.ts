@@ -1,9 +1,15 @@
 import { isUnanswered } from '../../../core/sets/unanswered.ts';
 import { isInFuture } from '../../../core/time/future.ts';
 import { toSlot } from '../../../core/time/schedule.ts';
-import { chooseWorkSlot, readCurrentSchedule, type ServedNode } from '../node-schedule.ts';
-import { isPostponed, isSealedWithMoreToExport, runSlotWork, type ServedSlot, type SlotResult } from '../slot-work.ts';
-import type { RunQueue } from '../turns.ts';
+import { chooseWorkSlot, readCurrentSchedule, type ServedNode } from '../slots/node-schedule.ts';
+import {
+  isPostponed,
+  isSealedWithMoreToExport,
+  runSlotWork,
+  type ServedSlot,
+  type SlotResult,
+} from '../slots/slot-work.ts';
+import type { RunQueue } from '../slots/turns.ts';
 import type { ServePorts } from './ports.ts';
 import { computeBackoffSeconds } from './waiting.ts';
 

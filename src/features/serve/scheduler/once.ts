@@ -1,8 +1,8 @@
 import type { Assessment } from '../../../core/checks/findings.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { CopyDamaged, CopyRefused } from '../../../vault/copies/copy-vault.ts';
-import { pingIfAllIsWell, refreshAlarms } from '../monitor.ts';
-import type { ServedNode } from '../node-schedule.ts';
+import { pingIfAllIsWell, refreshAlarms } from '../alarms/monitor.ts';
+import type { ServedNode } from '../slots/node-schedule.ts';
 import {
   getSlotRun,
   isSealedWithMoreToExport,
@@ -10,8 +10,8 @@ import {
   type SlotResult,
   type SlotSteps,
   updateSecondVault,
-} from '../slot-work.ts';
-import { createRunQueue } from '../turns.ts';
+} from '../slots/slot-work.ts';
+import { createRunQueue } from '../slots/turns.ts';
 import { CHECK_SECONDS } from './monitor-loop.ts';
 import { runNewestDueSlot } from './node-loop.ts';
 import type { ServePorts } from './ports.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../core/ports.ts';
-import type { MonitorPorts } from '../monitor.ts';
-import type { RetiredNodeCare } from '../retired.ts';
-import type { SlotPorts } from '../slot-work.ts';
+import type { MonitorPorts } from '../alarms/monitor.ts';
+import type { RetiredNodeCare } from '../jobs/retired.ts';
+import type { SlotPorts } from '../slots/slot-work.ts';
 
 /** The ports that `serve` needs. */
 export interface ServePorts extends SlotPorts, MonitorPorts {

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
-import type { ServedNode } from '../node-schedule.ts';
-import { getSlotRun, type ServedSlot } from '../slot-work.ts';
-import { createRunQueue } from '../turns.ts';
+import type { ServedNode } from '../slots/node-schedule.ts';
+import { getSlotRun, type ServedSlot } from '../slots/slot-work.ts';
+import { createRunQueue } from '../slots/turns.ts';
 import { createCopyLoop } from './copy-loop.ts';
 import { runDeliveryLoop } from './delivery-loop.ts';
 import { createEvidenceLoop } from './evidence-loop.ts';

@@ -1,6 +1,6 @@
 import { settlesWithin } from '../../../io/async/time-limit.ts';
-import type { AlarmBoard } from '../alarm-board.ts';
-import { type MonitorPorts, refreshAlarms } from '../monitor.ts';
+import type { AlarmBoard } from '../alarms/alarm-board.ts';
+import { type MonitorPorts, refreshAlarms } from '../alarms/monitor.ts';
 
 /** The longest time for which the startup check and its receivers delay the first backup. */
 const HEAD_START_SECONDS = 15;

@@ -17,7 +17,7 @@ import { type Dumper, PG_DUMP } from '../../backup/capture/database-capture.ts';
 import { readChainBackupStatus } from '../../backup/chain/status.ts';
 import { type CheckedBudget, computeRdsSnapshotBudgets } from '../../backup/snapshot-budget.ts';
 import { undeployedVault } from '../../backup/undeployed-vault.ts';
-import { measureRetrievalFees, type RetrievalFee } from '../../checks/retrieval-fees.ts';
+import { measureRetrievalFees, type RetrievalFee } from '../../checks/vault/retrieval-fees.ts';
 import { selectNamedOrEnabledNodes } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { estimateNetworkCost, type MonthlyCost } from '../cost/cost.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { listNodeConfigRisks } from '../../../../src/features/backup/warnings.ts';
 import type { CheckContext } from '../../../../src/features/checks/check.ts';
-import { ledgerChecks } from '../../../../src/features/checks/ledgers.ts';
+import { ledgerChecks } from '../../../../src/features/checks/nodes/ledgers.ts';
 import type { LoadedConfig } from '../../../../src/features/shared/config.ts';
 import type { PreparedNode } from '../../../../src/features/shared/nodes.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';

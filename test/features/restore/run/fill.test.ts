@@ -15,7 +15,7 @@ import {
 } from '../../../../src/features/restore/records/fills.ts';
 import { createSlowFillWarning, fillFirstVault } from '../../../../src/features/restore/run/fill.ts';
 import { chooseRecoveryVault } from '../../../../src/features/restore/run/vaults.ts';
-import { continueOpenFill } from '../../../../src/features/serve/fill.ts';
+import { continueOpenFill } from '../../../../src/features/serve/jobs/fill.ts';
 import { askForScheduler } from '../../../../src/features/setup/scheduler-advice.ts';
 import type { Context, ProgressEvent } from '../../../../src/features/shared/context.ts';
 import { openHeartbeat } from '../../../../src/features/shared/schedules/schedules.ts';

@@ -1,0 +1,45 @@
+import type { EthereumNode } from '../../../config/nodes.ts';
+import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { sealsWithClique } from '../../../protocols/ethereum/restore/besu-versions.ts';
+import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
+import {
+  CONSENSUS_CLIENT_ADVICE,
+  describeConsensusClientGap,
+} from '../../../protocols/ethereum/restore/proof-of-stake.ts';
+import { listStorageHazards } from '../../../protocols/ethereum/restore/storage-hazards.ts';
+import { askClientIfInstalled, describeIncompatibility } from '../../restore/ledgers/chain/compatible-client.ts';
+import { resolveProgramPath } from '../../shared/system/paths.ts';
+import type { CheckContext } from '../check.ts';
+
+/** For `doctor`: what a restore needs of the chain's clients, besides the blocks. `genesis` is undefined if unknown. */
+export async function checkChainClient(
+  ctx: Pick<CheckContext, 'path' | 'childEnv'>,
+  node: EthereumNode,
+  genesis: unknown,
+  clientVersion: string | undefined,
+): Promise<CheckFinding[]> {
+  const { name, client, restore } = node;
+  const findings: CheckFinding[] = [];
+
+  // These two are notes, because a correct setup has them too.
+  const gap = describeConsensusClientGap({ client, clientVersion }, genesis);
+  if (gap !== undefined) findings.push({ ...toOkFinding(`${name}: ${gap}`), remedy: CONSENSUS_CLIENT_ADVICE });
+
+  const hazards = listStorageHazards(client, restore?.args ?? []);
+  if (hazards.length > 0)
+    findings.push({
+      ...toOkFinding(`${name}: the node’s storage options cannot be checked`),
+      remedy: hazards.join(' '),
+    });
+
+  if (client === 'quorum' || !sealsWithClique(genesis)) return findings;
+
+  const binary = resolveProgramPath(restore?.binary ?? CLIENT_COMMANDS[client].program, ctx.path);
+  const { version } = await askClientIfInstalled(client, binary, ctx.childEnv);
+  const problem = describeIncompatibility(client, genesis, { binary, version });
+  if (problem === undefined) return findings;
+
+  const warning = toWarnFinding(`${name}: ${problem}`, 'Keep that version, and name its program as `restore.binary`.');
+  // Without a client here, restores run on another machine, which may have the right one.
+  return [...findings, version === undefined ? { ...warning, level: 'ok' } : warning];
+}

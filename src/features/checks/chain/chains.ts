@@ -1,0 +1,154 @@
+import type { EthereumNode } from '../../../config/nodes.ts';
+import { describeReplacedFinalBlocks } from '../../../core/chain/observations.ts';
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
+import { formatSetId } from '../../../core/names.ts';
+import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
+import { BlockMissing, HistoryPruned } from '../../../protocols/ethereum/nodes/errors.ts';
+import { type FoundEnd, findCanonicalEnd, RECONNECT_REMEDY } from '../../../vault/chain/find-end.ts';
+import { describeDissentingValidators } from '../../backup/chain/run-warnings.ts';
+import { openChainClients, openConfiguredChain } from '../../backup/chain/source.ts';
+import type { Check, CheckContext } from '../check.ts';
+import { checkGenesis } from './genesis.ts';
+
+/** Checks that a chain's nodes share a genesis and agree, and that the monitor has the blocks for the next run. */
+export const chainsCheck: Check = {
+  id: 'chains',
+  title: 'chains',
+  // The running chain shows replaced blocks before a run records them.
+  otherAlarm: 'BLOCKS_REPLACED',
+  run: async (ctx) => (await Array.fromAsync(ctx.chains, (node) => checkChain(ctx, node))).flat(),
+};
+
+/** After a restart a node reports a height about 13 blocks behind for a while. */
+const MAX_LAG_BLOCKS = 30;
+
+async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckFinding[]> {
+  const { vault, signal } = ctx;
+  const { name } = node;
+  const onWarning = (message: string) => ctx.report({ type: 'warning', message });
+  const { monitor, validators } = await openChainClients(ctx, node, onWarning);
+  const findings: CheckFinding[] = [];
+  const addFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
+    for (const finding of await catchErrorAsFinding(find)) {
+      // An error's message does not name the chain.
+      const text = finding.text.startsWith(`${name}: `) ? finding.text : `${name}: ${finding.text}`;
+      findings.push({ ...finding, text });
+    }
+  };
+  let head: number | undefined;
+  let genesis: string | undefined;
+  await addFindings(async () => {
+    [genesis] = await monitor.fetchHashes([0], signal);
+    head = await monitor.fetchHead(signal);
+    return [toOkFinding(`${name}: ${monitor.name} is at block ${head}`)];
+  });
+  for (const each of validators) await addFindings(() => checkValidator(name, each, { genesis, height: head }, signal));
+  // Without the monitor nothing else can be checked.
+  if (head === undefined) return findings;
+  const height = head;
+  let found: FoundEnd | undefined;
+  await addFindings(async () => {
+    const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
+    found = await findCanonicalEnd(vault, name, source, signal, ctx.reads.readChainState(name));
+    return evaluateValidatorAgreement(name, found, height);
+  });
+  await addFindings(async () => [
+    await checkMonitorHasNeededBlocks(name, monitor, (found?.base?.number ?? -1) + 1, height, signal),
+  ]);
+  return [...findings, ...(await checkGenesis(ctx, node, monitor))];
+}
+
+async function checkValidator(
+  name: string,
+  validator: ChainNode,
+  monitor: { readonly genesis: string | undefined; readonly height: number | undefined },
+  signal: AbortSignal,
+): Promise<CheckFinding[]> {
+  const [validatorGenesis] = await validator.fetchHashes([0], signal);
+  const head = await validator.fetchHead(signal);
+  const { genesis, height = head } = monitor;
+  if (genesis !== undefined && validatorGenesis !== genesis) {
+    const text = `${name}: ${validator.name} is on another chain: its genesis is ${validatorGenesis ?? 'missing'}, not ${genesis}`;
+    return [toFailFinding(text, 'Correct its address: a validator of another chain never agrees.')];
+  }
+  const at = `${name}: ${validator.name} is at block ${head}`;
+  if (height - head > MAX_LAG_BLOCKS) {
+    const remedy = 'Check that it catches up: it cannot agree to blocks that it does not have.';
+    return [toWarnFinding(`${at}, ${height - head} behind the monitor`, remedy)];
+  }
+  if (head - height <= MAX_LAG_BLOCKS) return [toOkFinding(at)];
+  return [toWarnFinding(`${at}, and the monitor is ${head - height} behind it`, 'Check that the monitor catches up.')];
+}
+
+/** Turns the agreed end block into findings: the same warnings that the next run would give. */
+function evaluateValidatorAgreement(
+  name: string,
+  { evidence, after, observed: { backlog, replaced } }: FoundEnd,
+  monitorHead: number,
+): CheckFinding[] {
+  const end = evidence.end.number;
+  const text = `${name}: the validators agree on block ${end}`;
+  const isHeldBack = backlog !== undefined && backlog.causes.length > 0;
+  const findings = [
+    isHeldBack
+      ? toWarnFinding(
+          `${text}, but the ${backlog.newest === monitorHead ? 'monitor' : 'network'} is at ${backlog.newest}: ${backlog.causes.join('; ')}`,
+          RECONNECT_REMEDY,
+        )
+      : toOkFinding(text),
+    ...describeDissentingValidators(evidence).map((each) => toWarnFinding(`${name}: ${each}`, RECONNECT_REMEDY)),
+  ];
+  if (replaced === undefined) return findings;
+  const what = describeReplacedFinalBlocks({ ...replaced, set: formatSetId(name, after) });
+  return [
+    ...findings,
+    { ...toFailFinding(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.'), alarm: 'BLOCKS_REPLACED' },
+  ];
+}
+
+/** Finds the monitor's oldest complete block, and compares it with the first block of the next run. */
+async function checkMonitorHasNeededBlocks(
+  name: string,
+  monitor: ChainNode,
+  nextBlock: number,
+  head: number,
+  signal: AbortSignal,
+): Promise<CheckFinding> {
+  const hasBlock = (blockNumber: number) => hasCompleteBlock(monitor, blockNumber, signal);
+  const prefix = `${name}: ${monitor.name} has complete blocks`;
+  // Pruning never removes block 0.
+  if (head === 0 ? await hasBlock(0) : (await hasBlock(0)) && (await hasBlock(1)))
+    return toOkFinding(`${prefix}, from genesis on`);
+  let missing = head === 0 ? 0 : 1;
+  let available = head + 1;
+  while (available - missing > 1) {
+    const middle = Math.floor((missing + available) / 2);
+    if (await hasBlock(middle)) available = middle;
+    else missing = middle;
+  }
+  const reach =
+    available > head ? `${name}: ${monitor.name} has no complete block` : `${prefix} from block ${available} on`;
+  if (available <= nextBlock) return toOkFinding(`${reach}; the history has the older ones`);
+  return toFailFinding(
+    `${reach}, but the next run begins with block ${nextBlock}`,
+    'Use a monitor that has every block since then: a node with a full sync and without pruning.',
+  );
+}
+
+async function hasCompleteBlock(monitor: ChainNode, number: number, signal: AbortSignal): Promise<boolean> {
+  try {
+    for await (const _ of monitor.streamBlocks(number, number, signal)) break;
+    return true;
+  } catch (error) {
+    const cause = error instanceof LedgerholdError ? (error.cause ?? error) : error;
+    if (cause instanceof HistoryPruned || cause instanceof BlockMissing) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,107 @@
+import { chooseNodeId, formatNodeId } from '../../../core/chain/identity.ts';
+import { describeSplit, SPLIT_REMEDY } from '../../../core/chain/observations.ts';
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toFailFinding,
+  toOkFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
+import { fetchHeadsOfRespondingNodes } from '../../../protocols/ethereum/nodes/agreement.ts';
+import type { NodeHead } from '../../../protocols/ethereum/nodes/chain-source.ts';
+import { fetchConsensusHeader } from '../../../protocols/ethereum/nodes/consensus-header.ts';
+import { fetchNodeIds, fetchValidatorTest } from '../../../protocols/ethereum/nodes/node-id.ts';
+import { findSplit } from '../../../protocols/ethereum/nodes/split.ts';
+import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
+import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
+import { decryptNodeFile, formatOtherKeyRemedy, type OwnNode, readOwnNode } from '../../backup/chain/own-node.ts';
+import { openChainClients } from '../../backup/chain/source.ts';
+import type { Check, CheckContext } from '../check.ts';
+
+/** Checks that the nodes that answer are on one final branch, and that our own has its key, and the vault too. */
+export const validatorsCheck: Check = {
+  id: 'validators',
+  title: 'validators',
+  otherAlarm: 'BLOCKS_REPLACED',
+  run: async (ctx) => (await Promise.all(ctx.chains.map((chain) => checkValidators(ctx, chain)))).flat(),
+};
+
+/** A silent node must not use up the time of the check. `chainsCheck` reports it. */
+const PATIENCE_MS = 5000;
+
+async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<CheckFinding[]> {
+  const { monitor, validators } = await openChainClients(ctx, chain, () => {});
+  const heads = await fetchHeadsOfRespondingNodes([monitor, ...validators], { ...ctx, patienceMs: PATIENCE_MS });
+  const split = await findSplit(heads, ctx.signal);
+  const ofOwnNode = await catchErrorAsFinding(async () => {
+    const own = await readOwnNode(ctx.vault, chain, await ctx.readTrustedKeys());
+    return [...(await checkNodeId(ctx, chain, own, heads)), ...(await checkStoredFiles(ctx, chain, own, heads))];
+  });
+  const ofNetwork: CheckFinding[] = split
+    ? [{ ...toFailFinding(describeSplit(split), SPLIT_REMEDY), alarm: 'BLOCKS_REPLACED', code: 'SPLIT' }]
+    : [];
+  return [...ofNetwork, ...ofOwnNode].map((finding) => ({ ...finding, text: `${chain.name}: ${finding.text}` }));
+}
+
+async function checkNodeId(
+  { signal }: CheckContext,
+  { restore }: EthereumNode,
+  { name, id }: OwnNode,
+  heads: readonly NodeHead[],
+): Promise<CheckFinding[]> {
+  const own = heads.find(({ node }) => node.name === name);
+  if (own === undefined) return [];
+  const seen = (await fetchNodeIds([own.node], signal)).get(name);
+  if (seen === undefined) return [toOkFinding(`${name} does not tell its id (net_enode or admin_nodeInfo)`)];
+  const text = `${name} has the id ${formatNodeId(seen)}`;
+  if (id === undefined || id === seen) return [toOkFinding(text)];
+  const highest = heads.reduce((one, other) => (other.head > one.head ? other : one));
+  const isValidator = await fetchValidatorTest(highest.node, highest.head, signal);
+  if ((restore?.nodeId ?? chooseNodeId(id, seen, isValidator)) === seen) return [toOkFinding(text)];
+  const problem = `${text} instead of ${formatNodeId(id)}`;
+  if (isValidator(id) === true && isValidator(seen) === false)
+    return [toFailFinding(`${problem}, so it is no validator any more`, formatOtherKeyRemedy(seen))];
+  // A monitor that the config does not claim may be a provider's, with many nodes behind one address.
+  const isClaimed = (restore?.validator ?? restore?.datadir ?? restore?.keyFile ?? restore?.nodeId) !== undefined;
+  return [isClaimed ? toWarnFinding(problem, formatOtherKeyRemedy(seen)) : toOkFinding(text)];
+}
+
+async function checkStoredFiles(
+  ctx: CheckContext,
+  chain: EthereumNode,
+  own: OwnNode,
+  heads: readonly NodeHead[],
+): Promise<CheckFinding[]> {
+  const { reads, decrypt } = ctx;
+  const { name, stored } = own;
+  const missing = listOwnFiles(chain).filter((path) => !stored.has(path));
+  if (missing.length > 0) {
+    const remedy = `Run \`ledgerhold backup --node ${chain.name}\` on the machine of ${name}, and read its warnings.`;
+    const hasBackup = (await reads.readChainState(chain.name)).head !== undefined;
+    return [(hasBackup ? toFailFinding : toWarnFinding)(`no backup has ${missing.join(', ')}`, remedy)];
+  }
+  if (decrypt !== undefined) for (const record of stored.values()) await decryptNodeFile(record, decrypt);
+  const { keyFile, keyKeptElsewhere = false } = chain.restore ?? {};
+  if (keyFile !== undefined) return [toOkFinding(`the vault has the key of ${name}`)];
+  // A member's copy cannot hold a key.
+  if (keyKeptElsewhere || ctx.config.vault.readOnly === true || !(await maySign(ctx, chain, own, heads)))
+    return [toOkFinding(`the key of ${name} is kept by you; \`restore.keyFile\` would back it up`)];
+  const remedy =
+    'Name its file as `restore.keyFile`, which needs `encryption`. If you keep it safe yourself, set `restore.keyKeptElsewhere: true`.';
+  return [toWarnFinding(`no backup has the key of ${name}, without which a restored validator signs nothing`, remedy)];
+}
+
+/** Whether nodes sign blocks with their node key, and the own node is among them by the headers, or else by the config. */
+async function maySign(
+  { signal }: CheckContext,
+  chain: EthereumNode,
+  { name, id }: OwnNode,
+  heads: readonly NodeHead[],
+): Promise<boolean> {
+  const own = heads.find(({ node }) => node.name === name);
+  const header = own && (await ignoreNodeError(fetchConsensusHeader(own.node, own.head, signal)));
+  if (own === undefined || header?.isFinal !== true) return false;
+  const known = id ?? (await fetchNodeIds([own.node], signal)).get(name);
+  const isValidator = known === undefined ? undefined : (await fetchValidatorTest(own.node, own.head, signal))(known);
+  return isValidator ?? chain.validators.some((each) => each.name === name);
+}

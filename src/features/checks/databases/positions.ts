@@ -1,0 +1,115 @@
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toUnreadDatabaseFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
+import { buildReaderSourceLinks, type Part } from '../../../core/restore/fit.ts';
+import type { ComponentReading } from '../../../core/sets/positions.ts';
+import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '../../../core/sets/positions.ts';
+import type { Protocol } from '../../../protocols/protocol.ts';
+import type { SetNode } from '../../../protocols/schema/node-schema.ts';
+import { describeConflictWithAllSources } from '../../../vault/checks/fit.ts';
+import type { LivePosition } from '../../../vault/checks/ports.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+} from '../../restore/survey/parts.ts';
+import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
+import { formatComparison } from '../../shared/format.ts';
+import type { Check } from '../check.ts';
+
+/** Compares the positions of the running databases, within and across nodes. A forked node does not notice it itself. */
+export const positionsCheck: Check = {
+  id: 'positions',
+  title: 'fork check',
+  reportsOnNodes: true,
+  otherAlarm: 'ORDER_VIOLATED',
+  run: async (ctx) => {
+    const live = await ctx.readLivePositions();
+    const missing = await ctx.listMissingDatabases();
+    const configured = listConfiguredDatabasesWithInvariants(ctx);
+    const withinNodes = ctx.nodes.flatMap(({ node, protocol, components, databases }) => {
+      const readings = components.flatMap(({ component, role }) => {
+        const reading = live.get(`${node.name}/${component}`)?.reading;
+        return reading === undefined ? [] : [{ component, role, reading }];
+      });
+      const unread =
+        protocol.laws.length === 0
+          ? []
+          : [...openLiveDatabases(ctx, { node, databases }).keys()].filter((name) => !live.has(`${node.name}/${name}`));
+      return [
+        ...checkPositionInvariants({ name: node.name, protocol }, readings),
+        ...unread
+          .map((name) => `${node.name}/${name}`)
+          .map((id) => (missing.has(id) ? toMissingFinding(id, node.name) : toUnreadFinding(id))),
+      ].map((finding) => ({ ...finding, subject: node.name }));
+    });
+    return [...withinNodes, ...checkAcrossNodes(configured, live, ctx.setNodes)];
+  },
+};
+
+/** `doctor` has the cause from its check of the databases, so this adds no exit code. */
+const toUnreadFinding = (id: string): CheckFinding =>
+  toUnreadDatabaseFinding(`${id} is not compared with its backup: its ledger offset could not be read`);
+
+/** No alarm, because a restore renames databases. The next backup fails, and raises one. */
+const toMissingFinding = (id: string, node: string): CheckFinding => ({
+  ...toWarnFinding(
+    `the database of ${id} does not exist`,
+    `If it is lost, run \`ledgerhold restore run --node ${node}\`. Otherwise correct its address in the config.`,
+  ),
+  followsDatabaseError: true,
+});
+
+const FORK_REMEDY =
+  'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
+  'wrong order: restore the newest backup from before.';
+const PRUNED_REMEDY =
+  'Reset the database that is behind, or onboard it again, or take it out of the config. Until then the order of new backups is unknown.';
+/** After a migration the app's offsets start again, far below those of the participant's old database. */
+const MIGRATED_REMEDY =
+  'After a migration of the network the participant has a new database: write that one into the config, and change no ' +
+  'database. If the config has it already, the app is too old for its participant: restore both from one backup.';
+
+/** Compares the positions of one node's databases. */
+export function checkPositionInvariants(
+  { name, protocol: { laws, sameIdentity } }: { readonly name: string; readonly protocol: Protocol },
+  readings: readonly ComponentReading[],
+): CheckFinding[] {
+  const verdict = evaluateInvariants({ laws, sameIdentity, readings, allowsLead: true });
+  // The next run fails for the same reason, so both raise one alarm.
+  if (verdict.status === 'violated')
+    return verdict.violations.map((text) => ({
+      ...toFailFinding(`${name}: ${text}`, FORK_REMEDY),
+      alarm: 'ORDER_VIOLATED',
+    }));
+  // Unreadable positions have findings of their own.
+  const pruned = describeReadersBehindPruning(verdict.comparisons, readings);
+  if (pruned.length === 0) return verdict.comparisons.map((each) => toOkFinding(`${name}: ${formatComparison(each)}`));
+  const hasMigrated = readings.some(({ reading }) => (getReadingIfKnown(reading)?.migration ?? 0) > 0);
+  return pruned.map((text) => toFailFinding(`${name}: ${text}`, hasMigrated ? MIGRATED_REMEDY : PRUNED_REMEDY));
+}
+
+function checkAcrossNodes(
+  configured: readonly ConfiguredPart[],
+  live: ReadonlyMap<string, LivePosition>,
+  selected: readonly SetNode[],
+): CheckFinding[] {
+  const parts = configured.flatMap(({ id, node, role, reads }): Part[] => {
+    const { at, reading } = live.get(id) ?? {};
+    if (at === undefined || reading?.status !== 'known') return [];
+    return [{ id, node, role, reads, states: [{ choice: { kind: 'stay' }, at: at.getTime(), reading }] }];
+  });
+  const links = buildReaderSourceLinks(parts, listInvariants(configured));
+  return selected.flatMap(({ name }): CheckFinding[] => {
+    const own = links.filter(({ lower, upper }) => parts[lower]?.node === name && parts[upper]?.node !== name);
+    if (own.length === 0) return [];
+    const conflict = describeConflictWithAllSources(parts, own, 0, () => true);
+    if (conflict === undefined) return [toOkFinding(`${name} fits the nodes that it reads from`)];
+    const remedy = `Stop ${name}. \`ledgerhold restore plan --lost ${name}\` finds a backup of it that fits.`;
+    return [{ ...toFailFinding(conflict, remedy), subject: name }];
+  });
+}

@@ -1,0 +1,174 @@
+import { isSetNode } from '../../../config/order.ts';
+import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import type { Commitments } from '../../../core/sets/commitments.ts';
+import { type LedgerCopy } from '../../../core/sets/ledger-copies.ts';
+import { createCache } from '../../../io/async/cache.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { withTimeLimit } from '../../../io/async/time-limit.ts';
+import { parseConnection } from '../../../io/postgres/connection.ts';
+import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
+import { SCHEMA_ROLES } from '../../../protocols/canton/schema-reads.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
+import type { SetNode } from '../../../protocols/schema/node-schema.ts';
+import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
+import type { ComponentNotes, LivePosition } from '../../../vault/checks/ports.ts';
+import { readReplicaCopy } from '../../lightning/use-cases/replica-copy.ts';
+import { readStandbyCopy } from '../../lightning/wallet/copy.ts';
+import {
+  type ConfiguredPart,
+  listConfiguredDatabasesWithInvariants,
+  listInvariants,
+  readCurrentPosition,
+} from '../../restore/survey/parts.ts';
+import type { Context } from '../../shared/context.ts';
+import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
+import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
+import { omitNotStarted } from '../../shared/ledgers/successors.ts';
+import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
+import { readLiveCommitments } from './counterparties.ts';
+import { askLiveDatabases } from './live-answers.ts';
+
+/** What several checks ask of the running nodes. Each answer has a time limit, and is shared. */
+export interface LiveNodes {
+  /** Resolves a node's addresses. */
+  readonly prepare: (node: SetNode) => Promise<PreparedNode>;
+  /** The positions of the databases that answer, by `<node>/<component>`. */
+  readonly readPositions: () => Promise<ReadonlyMap<string, LivePosition>>;
+  /** The ids of the databases whose server answers that they do not exist. */
+  readonly listMissingDatabases: () => Promise<ReadonlySet<string>>;
+  /** The ACS commitments of the participants that answer, by component. */
+  readonly readCommitments: (node: SetNode) => Promise<ReadonlyMap<string, Commitments>>;
+  /** What a backup would note now about the Canton databases that answer, by component. */
+  readonly readNotes: (node: SetNode) => Promise<ReadonlyMap<string, ComponentNotes>>;
+  /** Where the parts of a node are that no backup holds. Empty if nothing answers. */
+  readonly readCopies: (node: SetNode) => Promise<readonly LedgerCopy[]>;
+}
+
+export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
+  const cache = createCache(ctx.clock);
+  const prepare = (node: SetNode) =>
+    cache.read(`prepare ${node.name}`, REUSE, async () => {
+      const prepared = await withTimeLimit(timeoutSeconds, ctx.signal, () => prepareSetNode(ctx, node));
+      // A silent database must leave the checks time for the node's other databases.
+      const started = withTimeLimit(timeoutSeconds / 4, ctx.signal, () => omitNotStarted(ctx, prepared));
+      return (await started.catch(ignoreError(LedgerholdError))) ?? prepared;
+    });
+  const askedAt = new Map<string, number>();
+  const read = () => readLivePositions(ctx, prepare, timeoutSeconds, askedAt);
+  const briefly = { ...REUSE, maxAgeMs: REUSE.failureMs };
+  return {
+    prepare,
+    readPositions: async () => (await cache.read('positions', briefly, read)).positions,
+    listMissingDatabases: async () => (await cache.read('positions', briefly, read)).missing,
+    readCommitments: (node) =>
+      cache.read(`commitments ${node.name}`, REUSE_LONG, () => readLiveCommitments(ctx, node, prepare, timeoutSeconds)),
+    readNotes: (node) =>
+      cache.read(`notes ${node.name}`, REUSE_LONG, () =>
+        askLiveDatabases(ctx, node, {
+          roles: SCHEMA_ROLES,
+          ask: async (database, role) => ({ role, notes: await database.readNotes() }),
+          prepare,
+          seconds: timeoutSeconds,
+        }),
+      ),
+    readCopies: (node) => cache.read(`copies ${node.name}`, briefly, () => readLiveCopies(ctx, node, timeoutSeconds)),
+  };
+}
+
+/** These queries read whole tables. A mismatch counts only after hours, and a schema rarely changes. */
+const REUSE_LONG = { maxAgeMs: 600_000 };
+
+/** The vault's checks wait for this, and `restore plan` gives them ten seconds. */
+const COPIES_TIMEOUT_SECONDS = 8;
+
+async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: number): Promise<readonly LedgerCopy[]> {
+  const ledger = getSetLedger(node.protocol);
+  const others = ctx.config.nodes.filter(isSetNode).filter(({ protocol }) => protocol === node.protocol);
+  const seconds = Math.min(timeoutSeconds, COPIES_TIMEOUT_SECONDS);
+  const now = () => ctx.clock.now();
+  const askNode = async (signal: AbortSignal) => ledger.readCopies?.(node, createNodePorts(ctx, now, signal), others);
+  const folder = ledger.getReplicationFolder?.(node);
+  const [copies = [], replica] = await Promise.all([
+    ignoreNodeError(withTimeLimit(seconds, ctx.signal, askNode)),
+    folder === undefined ? undefined : readReplicaCopy(folder, now(), seconds),
+  ]);
+  if (folder !== undefined && copies.some(({ isExternal }) => isExternal)) {
+    const standby = await readStandbyCopy(folder, ctx.childEnv, ctx.signal);
+    return standby === undefined ? copies : [standby];
+  }
+  // A replica does not know that its node runs without the plugin.
+  return replica === undefined || copies.some(({ state }) => state === 'missing') ? copies : [replica];
+}
+
+/** Few, for servers with few connections. */
+const READS_PER_SERVER = 4;
+
+/**
+ * Each server has its own time limit, so that any number of silent ones delays the others only once. `askedAt` has the
+ * time of each database's last query: those for which the time did not suffice come first in the next call.
+ */
+async function readLivePositions(
+  ctx: Context,
+  prepare: LiveNodes['prepare'],
+  timeoutSeconds: number,
+  askedAt: Map<string, number>,
+) {
+  const parts = listConfiguredDatabasesWithInvariants(ctx);
+  const resolved = await Promise.allSettled(
+    parts.map(async (part) => {
+      const prepared = await prepare(part.config);
+      const database = openLiveDatabases(ctx, prepared).get(part.component);
+      if (database === undefined) return [];
+      const source = prepared.databases.get(part.component);
+      const address = source && parseConnection(source);
+      const server = address === undefined ? part.id : [...address.via, address.host, address.port].join(' ');
+      return [{ part, prepared, database, server }];
+    }),
+  );
+  const databases = resolved.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
+  databases.sort((a, b) => (askedAt.get(a.part.id) ?? 0) - (askedAt.get(b.part.id) ?? 0));
+
+  const positions = new Map<string, LivePosition>();
+  const missing = new Set<string>();
+  const readServer = (ofServer: typeof databases, signal: AbortSignal) =>
+    mapConcurrent(
+      ofServer,
+      async ({ part, prepared, database }) => {
+        signal.throwIfAborted();
+        const at = ctx.clock.now();
+        askedAt.set(part.id, at.getTime());
+        const reading = await readCurrentPosition(part, prepared, database.readPositions).catch((error: unknown) => {
+          if (error instanceof NoSuchDatabase) missing.add(part.id);
+          return undefined;
+        });
+        // A late answer may be newer than that of its source.
+        if (reading !== undefined && !signal.aborted) positions.set(part.id, { reading, at });
+      },
+      READS_PER_SERVER,
+    );
+  for (const turn of groupReadersBeforeSources(parts)) {
+    const due = databases.filter(({ part }) => turn.includes(part));
+    await Promise.allSettled(
+      [...Map.groupBy(due, ({ server }) => server).values()].map((ofServer) =>
+        withTimeLimit(timeoutSeconds, ctx.signal, (signal) => readServer(ofServer, signal)),
+      ),
+    );
+  }
+  ctx.signal.throwIfAborted();
+  return { positions, missing };
+}
+
+/** A running network advances between the reads, so a reader that is read last would seem to be ahead. */
+function* groupReadersBeforeSources(
+  parts: readonly ConfiguredPart[],
+  invariants = listInvariants(parts),
+): Generator<readonly ConfiguredPart[]> {
+  const hasReader = ({ role }: ConfiguredPart) =>
+    invariants.some(({ lower, upper }) => upper.role === role && parts.some((each) => each.role === lower.role));
+  const { sources = [], readers } = Object.groupBy(parts, (part) => (hasReader(part) ? 'sources' : 'readers'));
+  yield readers ?? sources;
+  if (readers !== undefined) yield* groupReadersBeforeSources(sources, invariants);
+}
+
+/** How long a caller that polls reuses the answers of running nodes and of AWS. A failure is checked again sooner. */
+export const REUSE = { maxAgeMs: 55_000, failureMs: 20_000 };

@@ -1,0 +1,52 @@
+import { getObjectives } from '../../../config/reports/objectives.ts';
+import { getIntervalSeconds } from '../../../config/sets/every.ts';
+import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import type { NodeObjectives } from '../../../core/reports/report.ts';
+import { formatSeconds } from '../../../core/time/format-seconds.ts';
+import { mapNodes } from '../../../vault/access/concurrency.ts';
+import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
+import { findNewestPassedDrill } from '../../../vault/sets/drills.ts';
+import type { Check, CheckContext } from '../check.ts';
+
+/** Warns of objectives that the report will find unmet. */
+export const objectivesCheck: Check = {
+  id: 'objectives',
+  title: 'objectives',
+  run: async (ctx) => {
+    const nodes = [...ctx.setNodes, ...ctx.chains].filter(({ enabled }) => enabled);
+    const findings = await mapNodes(nodes, async (node) => {
+      const objectives = getObjectives(ctx.config, node) ?? {};
+      const ofLoss = checkDataLoss(node.name, objectives, getIntervalSeconds(node));
+      if (objectives.recoveryTime === undefined) return ofLoss;
+      return [...ofLoss, await checkRecoveryTime(ctx, node.name, objectives.recoveryTime)];
+    });
+    return findings.flat();
+  },
+};
+
+/** A backup takes time too, so an interval that equals the objective exceeds it. */
+function checkDataLoss(node: string, { dataLoss, isContinuous }: NodeObjectives, everySeconds: number): CheckFinding[] {
+  if (dataLoss === undefined) return [];
+  const schedule = `${node} is backed up every ${formatSeconds(everySeconds)}`;
+  const objective = `a data loss of at most ${formatSeconds(dataLoss)}`;
+  if (everySeconds < dataLoss) return [toOkFinding(`${schedule}, which allows ${objective}`)];
+  const text = isContinuous
+    ? `${schedule}, so only its transaction log or replica can ensure ${objective}, and the report cannot show that`
+    : `${schedule}, which cannot ensure ${objective}`;
+  return [toWarnFinding(text, 'Back it up more often, or raise `objectives.dataLoss`.')];
+}
+
+async function checkRecoveryTime(ctx: CheckContext, node: string, limitSeconds: number): Promise<CheckFinding> {
+  const trust = await resolveTrustedKeys(ctx.vault, await ctx.readTrustedKeys());
+  const test = await findNewestPassedDrill(ctx.vault, node, trust);
+  const objective = `the objective is ${formatSeconds(limitSeconds)}`;
+  if (test === undefined)
+    return toWarnFinding(
+      `no restore test has measured the recovery time of ${node}; ${objective}`,
+      `Run \`ledgerhold restore test --node ${node}\`.`,
+    );
+  const text = `the recovery of ${test.set} took ${formatSeconds(test.rtoMilliseconds / 1000)} in a test; ${objective}`;
+  return test.rtoMilliseconds <= limitSeconds * 1000
+    ? toOkFinding(text)
+    : toWarnFinding(text, 'Choose a faster kind of backup (docs/kinds.md), or raise `objectives.recoveryTime`.');
+}

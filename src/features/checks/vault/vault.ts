@@ -1,0 +1,158 @@
+import { access, constants } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
+import type { VaultLocation } from '../../../config/schema.ts';
+import { AUDITS_PREFIX } from '../../../core/audit/audit.ts';
+import { advise, setting } from '../../../core/checks/remedy.ts';
+import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { ForeignVault } from '../../../core/storage/foreign-vault.ts';
+import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { VaultUnavailable } from '../../../core/vault.ts';
+import { readFreeBytes } from '../../../local/disk/disk.ts';
+import { ignoreOrTranslateDiskErrors } from '../../../local/disk/disk-errors.ts';
+import { getBucketSettings } from '../../../stores/kinds.ts';
+import { mapNodes } from '../../../vault/access/concurrency.ts';
+import { FORMAT_KEY } from '../../../vault/layout/layout.ts';
+import { readFormatBytes, readVaultFormat } from '../../../vault/logs/format.ts';
+import { readBytesAddedByNewestSet } from '../../../vault/sets/newest.ts';
+import { isReadOnly, openStore } from '../../shared/vaults.ts';
+import { toEndlessVersionsFinding } from '../aws/bucket.ts';
+import type { Check, CheckContext } from '../check.ts';
+import { checkTransfers } from './store-transfers.ts';
+
+export const networkCheck: Check = {
+  id: 'vault-network',
+  title: 'vault',
+  run: async ({ vault, config }) => {
+    const { network = config.network } = (await readVaultFormat(vault)) ?? {};
+    if (network === config.network) return [];
+    const { name, message, remedy, kind } = new ForeignVault(
+      `the vault ${vault.url} belongs to network ${network}, not ${config.network}`,
+      'Name another vault, or correct `network`.',
+    );
+    return [{ ...toFailFinding(`${name}: ${message}`, remedy), kind }];
+  },
+};
+
+/** Checks that the vault is reachable, and refuses to overwrite objects. */
+export const vaultCheck: Check = {
+  id: 'vault',
+  title: 'vault',
+  run: async (ctx) => {
+    const { vault, config } = ctx;
+    const store = await openStore(config.vault, ctx);
+    if (config.vault.readOnly === true)
+      return [toOkFinding(`${vault.url} is only read`), ...(await checkTransfers(ctx, store, false))];
+    const isProbed = await store.probe(true);
+    const versions = (await store.hasEndlessVersions?.()) === true ? [toEndlessVersionsFinding(vault.url)] : [];
+    const format = await readVaultFormat(vault);
+    // `networkCheck` reports it.
+    if (format !== undefined && format.network !== config.network) return [];
+
+    // A deployment uploads with its own roles.
+    const transfers = await checkTransfers(ctx, store, mayUpload(ctx, config.vault) && config.aws === undefined);
+    const risks = [...transfers, ...versions, ...checkOutlivesNamespace(ctx)];
+    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...risks];
+
+    // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
+    const bytes = (await readFormatBytes(vault)) ?? new Uint8Array();
+    return (await vault.putOnce(FORMAT_KEY, bytes))
+      ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
+      : [
+          toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`),
+          ...risks,
+          ...(await checkAuditRecords(ctx)),
+        ];
+  },
+};
+
+const mayUpload = ({ isRehearsal }: CheckContext, location: VaultLocation): boolean =>
+  isRehearsal !== true && !isReadOnly(location);
+
+/** No audit has this role or number, so readers ignore it. */
+const AUDIT_PROBE_KEY = `${AUDITS_PREFIX}probe/00000000.audit.json`;
+
+/** A policy or a folder's owner may allow every write but the audit's. A deployed stack has its own role for that. */
+async function checkAuditRecords({ vault, config, path }: CheckContext): Promise<CheckFinding[]> {
+  if (config.aws !== undefined) return [];
+
+  const { folder } = config.vault;
+  try {
+    if (folder === undefined) await vault.putOnce(AUDIT_PROBE_KEY, Buffer.from('{}'));
+    else await assertAuditFoldersWritable(join(path(folder), AUDITS_PREFIX));
+    return [];
+  } catch (error) {
+    if (!(error instanceof VaultUnavailable)) throw error;
+
+    const remedy = `Let Ledgerhold write to the whole vault, including ${AUDITS_PREFIX}.`;
+    return [
+      { ...toFailFinding(`the daily audit cannot store its results: ${error.message}`, remedy), kind: error.kind },
+    ];
+  }
+}
+
+async function assertAuditFoldersWritable(audits: string): Promise<void> {
+  for (const folder of [dirname(audits), audits, join(audits, 'first'), join(audits, 'second')])
+    await ignoreOrTranslateDiskErrors(folder, ['ENOENT'], access(folder, constants.W_OK | constants.X_OK));
+}
+
+/** Kubernetes sets this variable in every pod. */
+function checkOutlivesNamespace({ config: { vault, secondVault }, childEnv }: CheckContext): CheckFinding[] {
+  const isInPod = childEnv['KUBERNETES_SERVICE_HOST'] !== undefined;
+  if (!isInPod || (secondVault ?? vault).folder === undefined || vault.folder === undefined) return [];
+  const text = 'the vault is a folder of this pod, so deleting its namespace may delete every backup';
+  return [toWarnFinding(text, 'Put `vault` or `secondVault` into a bucket outside the cluster.')];
+}
+
+/** Tests the second vault with the writes of a copy, if this machine makes the copies. */
+export const secondStoreCheck: Check = {
+  id: 'second-store',
+  title: 'second vault',
+  run: async (ctx) => {
+    const { secondVault } = ctx.config;
+    if (secondVault === undefined || isSecondVaultCopiedOnAws(ctx.config)) return [];
+    if (getBucketSettings(secondVault)?.asOf !== undefined) return [];
+    const store = await openStore(secondVault, ctx);
+    const isProbed = await store.probe(true);
+    const writable = isProbed ? [toOkFinding(`${store.vault.url} can be written to, and refuses to overwrite`)] : [];
+    return [...writable, ...(await checkTransfers(ctx, store, mayUpload(ctx, secondVault)))];
+  },
+};
+
+const toEmptyVaultFinding = (url: string, isWritable: boolean): CheckFinding =>
+  isWritable
+    ? toOkFinding(`${url} is empty, and can be written to`)
+    : toWarnFinding(`${url} is empty. The first run shows if it can be written to`, 'Run `ledgerhold backup`.');
+
+/** Checks that the vault's disk has room for the next set. */
+export const diskCheck: Check = {
+  id: 'disk',
+  title: 'free disk',
+  run: async (ctx) => {
+    const { folder } = ctx.config.vault;
+    if (folder === undefined) return [];
+    const free = await readFreeBytes(ctx.path(folder));
+    const last = await sumNewestSetSizes(ctx);
+    const room = `${formatBytes(free)} free for the vault`;
+    if (last === undefined) return [toOkFinding(`${room}; the size of a backup is known after the first one`)];
+    const text = `${room}; the newest backups need ${formatBytes(last)}`;
+    if (free < last)
+      return [
+        toFailFinding(text, advise`Free space, move the vault, or keep fewer backups (${setting('retention')}).`),
+      ];
+    return [
+      free < last * 3
+        ? toWarnFinding(text, 'Three more backups do not fit: free space, or keep fewer backups.')
+        : toOkFinding(text),
+    ];
+  },
+};
+
+/** The size of the newest sets of all nodes together; undefined if there is none. */
+async function sumNewestSetSizes({ vault, nodes }: CheckContext): Promise<number | undefined> {
+  let bytes: number | undefined;
+  for (const size of await mapNodes(nodes, ({ node }) => readBytesAddedByNewestSet(vault, node.name))) {
+    if (size !== undefined) bytes = (bytes ?? 0) + size;
+  }
+  return bytes;
+}

@@ -1,0 +1,74 @@
+import { expect, test } from '@jest/globals';
+import { fetchSnapshotQuotas } from '../../../../src/aws/snapshots/quotas.ts';
+import { parseConfig } from '../../../../src/config/parse.ts';
+import { describeShortHistory } from '../../../../src/core/retention/snapshot-budget.ts';
+import { createSnapshotQuotaCheck } from '../../../../src/features/checks/aws/snapshot-quota.ts';
+import type { CheckContext } from '../../../../src/features/checks/check.ts';
+import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
+
+const config = (components: string, more = '') =>
+  parseConfig(
+    'ledgerhold.yaml',
+    `
+network: acme
+vault: { folder: ./vault }
+encryption: none
+signing: { keyFile: ./key.pem }
+nodes: [{ name: p-1, protocol: canton, enabled: true, components: { participant: ${components} } }]
+${more}`,
+  );
+
+async function found(...given: Parameters<typeof config>) {
+  const context = { config: config(...given) } as unknown as CheckContext;
+  const client = createFakeRds({ now: () => new Date(0) }).client({ maxAttempts: 1 });
+  return createSnapshotQuotaCheck(() => fetchSnapshotQuotas(client)).run(context);
+}
+
+test('`doctor` confirms that the RDS snapshot quota is enough for the default retention', async () => {
+  expect(await found('{ rds: ledger-1 }')).toMatchObject([
+    { level: 'ok', text: 'at most 27 manual snapshots of instances at a time; the quota is 100' },
+  ]);
+});
+
+test('`doctor` warns on which day the configured retention will exceed the RDS snapshot quota, with a fix', async () => {
+  const [finding] = await found('{ rdsCluster: ledger-1 }', 'retention: { keepLast: 150 }');
+  expect(finding).toMatchObject({ level: 'warn', text: expect.stringContaining('from day 17 on every run fails') });
+  expect(finding?.remedy).toContain('a quota of 216');
+});
+
+test('the default retention of ten nodes is reported as short, with the quota that a week needs', () => {
+  const nodes = Array(10).fill({ everySeconds: 4 * 3600, instance: 2, cluster: 0 });
+  expect(describeShortHistory(nodes.slice(3))).toBeUndefined();
+  expect(describeShortHistory(nodes)).toEqual({
+    text: expect.stringContaining('at most 8 hours of history'),
+    remedy: expect.stringContaining('for 372 manual snapshots'),
+  });
+});
+
+test('the snapshot quota is not queried if no database is in RDS', async () => {
+  const never = () => Promise.reject(new Error('RDS was asked'));
+  const context = { config: config('{ postgres: { url: postgres://db/p } }') } as unknown as CheckContext;
+  expect(await createSnapshotQuotaCheck(never).run(context)).toEqual([]);
+});
+
+test('`doctor` reports that every backup will fail if the RDS snapshot quota is zero', async () => {
+  const context = { config: config('{ rds: ledger-1 }') } as unknown as CheckContext;
+  const rds = createFakeRds({ now: () => new Date(0) });
+  rds.state.quota = 0;
+  const check = createSnapshotQuotaCheck(() => fetchSnapshotQuotas(rds.client({ maxAttempts: 1 })));
+  expect(await check.run(context)).toMatchObject([
+    { level: 'fail', text: expect.stringMatching(/^from day 1 on every run fails: .* the quota is 0$/) },
+    { alarm: 'SNAPSHOT_QUOTA' },
+  ]);
+});
+
+test('`doctor` reports a `snapshotQuota` that the account does not have, for the kinds of snapshots in use', async () => {
+  const check = (quota: string) =>
+    found('{ rds: ledger-1 }', `aws: { account: '111111111111', region: eu-central-1, snapshotQuota: ${quota} }`);
+
+  expect(await check('300')).toMatchObject([
+    { level: 'ok', text: expect.stringContaining('the quota is 100') },
+    { level: 'warn', alarm: 'SNAPSHOT_QUOTA', remedy: expect.stringContaining('L-272F1212 --desired-value 300') },
+  ]);
+  expect(await check('{ clusters: 300 }')).toMatchObject([{ level: 'ok' }]);
+});

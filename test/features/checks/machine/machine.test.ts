@@ -1,0 +1,22 @@
+import { expect, test } from '@jest/globals';
+import type { CheckContext } from '../../../../src/features/checks/check.ts';
+import { machineCheck } from '../../../../src/features/checks/machine/machine.ts';
+
+test('doctor reports a risk once, listing all affected nodes', async () => {
+  const nodeNamed = (name: string, host: string) => ({
+    node: { name, protocol: 'canton', components: {} },
+    components: [],
+    protocol: { laws: [] },
+    databases: new Map([['participant', { url: `postgres://u@${host}:5432/d` }]]),
+  });
+  const context = {
+    config: { vault: { folder: '/tmp' }, encryption: 'none', timeZone: 'UTC' },
+    path: (name: string) => name,
+    nodes: [nodeNamed('one', 'localhost'), nodeNamed('away', '192.0.2.8'), nodeNamed('two', 'localhost')],
+    clock: { now: () => new Date('2026-11-01T00:00:00Z') },
+  } as unknown as CheckContext;
+  const warnings = (await machineCheck.run(context)).filter(({ level }) => level === 'warn');
+  expect(warnings).toEqual([
+    { level: 'warn', text: expect.stringMatching(/^one, two: \/tmp is on the node’s own host/) },
+  ]);
+});
