@@ -1,20 +1,20 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { EXIT_CODES } from '../../../../src/cli/exit-codes.ts';
 import { quoteShellArg } from '../../../../src/core/text/shell-quote.ts';
 import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { runProgram } from '../../../../src/io/process/program.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { startTestPostgres } from '../../../support/postgres/test-server.ts';
-import { createSeededRandom } from '../../../support/seeded-random.ts';
+import { backUpAtRandomMoment, createSeriesRandom } from '../../campaign/moments.ts';
 import { formatLiveConfig, formatRestoreTestConfig, type NetworkPlan, NODE_ROLES, type Role } from './canton-config.ts';
 import { type CantonConsole, startConsole } from './console.ts';
 import { sendPingOrParty } from './load.ts';
 import { foundNetwork } from './network.ts';
-import { backUpAtEpochEnd, backUpAtRandomMoment, formatRound, type Round, tryBackup } from './rounds.ts';
-import { createSite, type RunLedgerhold, type Site } from './site.ts';
+import { backUpAtEpochEnd, expectBackupToComeBack } from './rounds.ts';
+import { createSite, type RunLedgerhold } from './site.ts';
 
 /** The `bin/canton` of Canton 3.5. */
 const CANTON = process.env['LEDGERHOLD_CANTON'];
@@ -43,20 +43,6 @@ const runBackupProgram: RunLedgerhold = async (args, { cwd, env }) => {
   return { exit, stdout: String(stdout), stderr };
 };
 
-/** A gap fails the round also if the recovery has outlasted the silence. */
-function expectToComeBack({ plan }: Site['network'], round: Round): void {
-  process.stderr.write(`${plan.name} ${formatRound(round)}\n`);
-
-  const { failure, warnings, verdict, heights } = round;
-  const missingBlocks = heights && Math.max(0, heights.sequencer - heights.completed);
-  expect({ failure, warnings, verdict, missingBlocks }).toEqual({
-    failure: undefined,
-    warnings: [],
-    verdict: 'proven',
-    missingBlocks: 0,
-  });
-}
-
 (CANTON === undefined ? describe.skip : describe)(
   'backups of a busy Canton network come back, and carry a ping and a new party (needs LEDGERHOLD_CANTON)',
   () => {
@@ -71,7 +57,7 @@ function expectToComeBack({ plan }: Site['network'], round: Round): void {
 
       const programs = { backup: runBackupProgram, restore: runCli };
       const site = await createSite(network, roles ?? network.roles, join(folder, plan.name), programs);
-      const random = createSeededRandom(jest.getSeed() + plan.firstPort);
+      const random = createSeriesRandom(plan.name);
       // A failure to stop a hung node would hide the test's own failure.
       const stop = () => network.stop(NODE_ROLES).catch(() => {});
       return { site, network, random, [Symbol.asyncDispose]: stop };
@@ -82,8 +68,12 @@ function expectToComeBack({ plan }: Site['network'], round: Round): void {
       const { site, network, random } = opened;
 
       for (let round = 0; round < count; round += 1) {
-        const backup = await backUpAtRandomMoment(site, () => sendPingOrParty(network, random), random);
-        expectToComeBack(network, await tryBackup(site, backup));
+        const backup = await backUpAtRandomMoment(
+          () => site.backUp(),
+          () => sendPingOrParty(network, random),
+          random,
+        );
+        await expectBackupToComeBack(site, backup);
       }
     }
 
@@ -112,14 +102,11 @@ function expectToComeBack({ plan }: Site['network'], round: Round): void {
 
       // A recovery ends with a new party, so all backups come first.
       const backups = [];
-      while (backups.length < 4) backups.push(await backUpAtRandomMoment(site, network.ping, random));
+      while (backups.length < 4) backups.push(await backUpAtRandomMoment(() => site.backUp(), network.ping, random));
       backups.push(await backUpAtEpochEnd(site));
 
-      for (const backup of backups.toReversed()) {
-        const round = await tryBackup(site, backup);
-        expectToComeBack(network, round);
-        expect(round.heights).toMatchObject({ hasOwnEvent: false });
-      }
+      for (const backup of backups.toReversed())
+        expect(await expectBackupToComeBack(site, backup)).toMatchObject({ hasOwnEvent: false });
     });
 
     series('five with the orderer in the sequencer’s database', () => playRounds(5, PLANS.shared));
@@ -129,7 +116,11 @@ function expectToComeBack({ plan }: Site['network'], round: Round): void {
     series('one passes a restore test that starts the whole synchronizer', async () => {
       await using opened = await openSite(PLANS.tested);
       const { site, network, random } = opened;
-      const backup = await backUpAtRandomMoment(site, () => sendPingOrParty(network, random), random);
+      const backup = await backUpAtRandomMoment(
+        () => site.backUp(),
+        () => sendPingOrParty(network, random),
+        random,
+      );
       expect(backup.warnings).toEqual([]);
 
       // The tested nodes use the same ports.

@@ -4,30 +4,7 @@ import type { SeededRandom } from '../../../support/seeded-random.ts';
 import type { Network } from './network.ts';
 import { readHeights } from './orderer-rows.ts';
 
-/** One piece of activity, which is repeated while a backup runs. */
-export type Activity = () => Promise<void>;
-
-/** Several epochs pass in this time, so a backup may meet any place in one. */
-const MAX_DELAY_MS = 4000;
-
 const PINGS_PER_PARTY = 4;
-
-/** Repeats `activity` until `work` has ended. */
-export async function runDuring<T>(activity: Activity, work: () => Promise<T>): Promise<T> {
-  const state = { isOver: false };
-  const repeat = async () => {
-    while (!state.isOver) await activity();
-  };
-  const working = work().finally(() => Object.assign(state, { isOver: true }));
-
-  // A failed activity must not leave the work running.
-  const repeating = repeat();
-  await Promise.allSettled([working, repeating]);
-  await repeating;
-  return working;
-}
-
-export const waitForRandomMoment = (random: SeededRandom): Promise<void> => sleep(random.below(MAX_DELAY_MS));
 
 /** A ping, and at random a new party beside it. */
 export async function sendPingOrParty(network: Network, random: SeededRandom): Promise<void> {

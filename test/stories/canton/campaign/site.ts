@@ -4,6 +4,7 @@ import { SetBackupJson } from '../../../../src/features/backup/sets/json.ts';
 import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import type { CliResult } from '../../../support/cli/cli.ts';
 import { type Operator, recover } from '../../../support/restore/recover.ts';
+import type { Backup } from '../../campaign/rounds.ts';
 import { NODE_ROLES, type Role } from './canton-config.ts';
 import type { Network } from './network.ts';
 import type { OrdererRows } from './orderer-rows.ts';
@@ -12,14 +13,6 @@ export type RunLedgerhold = (
   args: readonly string[],
   options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },
 ) => Promise<Pick<CliResult, 'exit' | 'stdout' | 'stderr'>>;
-
-export interface Backup {
-  /** `<node>/<seq>`. */
-  readonly set: string;
-  readonly verdict: string;
-  readonly warnings: readonly string[];
-  readonly seconds: number;
-}
 
 /** Ledgerhold's config and vault for one node, which consists of some of a network's databases. */
 export interface Site {
