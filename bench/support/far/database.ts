@@ -19,7 +19,6 @@ import { BYTES_PER_SECOND, type Comparison } from './site.ts';
 // The database is behind capped connections, and the vault is a folder. The stock tool runs at the same time as
 // Ledgerhold, because each waits only for its own connections.
 
-/** Below 0.3, the smaller tables are not read by ranges. */
 const GIGABYTES = Number(process.env['GIGABYTES'] ?? chooseSize(0.4, 0.002));
 const CONNECTIONS = 8;
 

@@ -7,6 +7,7 @@ import type { ComponentConfig, PostgresConfig, SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { findArchiveSource } from '../sets/archives.ts';
+import { countConcurrentDumps } from '../sets/concurrent-dumps.ts';
 import { toProbedDatabase } from './probes.ts';
 
 /** Size and network of a node's dump tasks. */
@@ -43,30 +44,35 @@ function getNodeCaptureSources(config: Config, node: SetNode): CaptureSources[st
   const archived = node.archiveOf === undefined ? undefined : findArchiveSource(config, node.name);
   const databases = Object.entries(node.components).map(([name, component]) => [
     name,
-    archived === undefined ? toDatabaseSource(component, node) : toArchiveSource(name, archived, node),
+    archived === undefined ? toDatabaseSource(name, component, node) : toArchiveSource(name, archived, node),
   ]);
   const fetched = listNonDatabaseComponents(node);
   return Object.fromEntries([...fetched.map(({ component, onAws }) => [component, onAws]), ...databases]);
 }
 
-function toDatabaseSource({ postgres, rds, rdsCluster }: ComponentConfig, node: SetNode): CaptureSource {
+function toDatabaseSource(
+  component: string,
+  { postgres, rds, rdsCluster }: ComponentConfig,
+  node: SetNode,
+): CaptureSource {
   if (rds !== undefined) return { rds: { instance: rds } };
   if (rdsCluster !== undefined) return { rds: { cluster: rdsCluster } };
   if (postgres === undefined) throw new TypeError('a component has no source');
   const at = typeof postgres.url === 'string' ? stripUsername(postgres.url) : 'an address that is a secret';
   const address = node.fargate === undefined ? undefined : getLoginIfUsableByDumpTask(postgres);
-  return address === undefined ? { elsewhere: { kind: 'postgres', at } } : toDumpSource(at, address, node);
+  return address === undefined ? { elsewhere: { kind: 'postgres', at } } : toDumpSource(component, at, address, node);
 }
 
 function toArchiveSource(component: string, { name, components }: SetNode, archive: SetNode): CaptureSource {
   const rds = toProbedDatabase(component, components[component as ComponentName] ?? {});
   if (rds === undefined) throw new TypeError('an archive has no credentials');
-  return toDumpSource(`the RDS ${rds.kind} ${rds.id}`, { rds: { ...rds, node: name } }, archive);
+  return toDumpSource(component, `the RDS ${rds.kind} ${rds.id}`, { rds: { ...rds, node: name } }, archive);
 }
 
-function toDumpSource(at: string, address: DumpSource, node: SetNode): CaptureSource {
+function toDumpSource(component: string, at: string, address: DumpSource, node: SetNode): CaptureSource {
   const participant = getSetLedger(node.protocol).getIdentity?.(node);
   const { rateLimit: bytesPerSecond, dumpJobs: jobs } = node;
+  const concurrent = countConcurrentDumps(node, component);
   const verifyTls = node.fargate?.verifyTls;
   return {
     dump: {
@@ -77,6 +83,7 @@ function toDumpSource(at: string, address: DumpSource, node: SetNode): CaptureSo
         ...(participant && { participant }),
         ...(bytesPerSecond && { bytesPerSecond }),
         ...(jobs !== undefined && { jobs }),
+        ...(concurrent && { concurrent }),
       },
     },
   };

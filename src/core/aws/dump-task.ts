@@ -37,6 +37,8 @@ export const DumpSource = z
     bytesPerSecond: z.int().min(1).optional(),
     /** The node's `dumpJobs`. */
     jobs: z.int().min(1).optional(),
+    /** The other dumps of its wave that may use its server, and its role. */
+    concurrent: z.strictObject({ server: z.int().min(0), role: z.int().min(0) }).optional(),
   })
   .refine(({ url, urlSecretArn, rds }) => [url, urlSecretArn, rds].filter((each) => each !== undefined).length === 1, {
     error: 'give exactly one of url, urlSecretArn, rds',

@@ -1,8 +1,51 @@
 /** With more, the ranges in progress would not fit into a dump's buffers. */
 export const MAX_DUMP_JOBS = 16;
 
-/** The smallest table that `dumpJobs` reads by ranges, including its TOASTed values. */
-export const MIN_RANGED_TABLE_BYTES = 32e6;
+/** The smallest table that `dumpJobs` reads by ranges, including its TOASTed values. Its text fills about one range. */
+export const MIN_RANGED_TABLE_BYTES = 2e6;
+
+/** Ranges repay the start of their programs if such tables together have this many times the smallest size. */
+export const MIN_RANGED_TABLE_MULTIPLE = 16;
+
+/** The other dumps that run at the same time on a dump's server, and those of them that use its role. */
+export interface ConcurrentDumps {
+  readonly server: number;
+  readonly role: number;
+}
+
+/** What is left of one limit of connections. */
+export interface ConnectionLimit {
+  readonly scope: 'server' | 'role' | 'database';
+  readonly free: number;
+  /** The connections of Ledgerhold that count against it. */
+  readonly ours: number;
+}
+
+/** A backup must not take the last connections from the node. */
+const SPARE_CONNECTIONS = 5;
+
+/** The snapshot, the first `pg_dump` and the first reader. The other readers and the second `pg_dump` add `jobs`. */
+const FIRST_CONNECTIONS = 3;
+
+/** Says why a dump that has its first connections may not open the others. Undefined if it may. */
+export function findConnectionShortage(
+  limits: readonly ConnectionLimit[],
+  jobs: number,
+  concurrent: ConcurrentDumps = { server: 0, role: 0 },
+): string | undefined {
+  for (const { scope, free, ours } of limits) {
+    const otherDumps = scope === 'database' ? 0 : concurrent[scope];
+    // The other dumps may have opened all of their connections, or none.
+    const stillToOpen = Math.max(jobs, (1 + otherDumps) * (FIRST_CONNECTIONS + jobs) - ours);
+    const needed = stillToOpen + SPARE_CONNECTIONS;
+    if (free >= needed) continue;
+
+    const subject = otherDumps === 0 ? 'it needs' : `the ${1 + otherDumps} dumps of its wave need`;
+    return `${subject} ${needed} free connections, and the ${scope} has ${Math.max(0, free)}`;
+  }
+
+  return undefined;
+}
 
 /** A dump's receipt has at most one of these notes. */
 export interface DumpJobNotes {

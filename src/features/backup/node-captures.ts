@@ -1,4 +1,5 @@
 import { omitSecretVariables } from '../../config/secrets.ts';
+import { countConcurrentDumps } from '../../config/sets/concurrent-dumps.ts';
 import type { DatabaseReader } from '../../core/aws/probe.ts';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import { LedgerholdError } from '../../core/errors.ts';
@@ -91,12 +92,14 @@ export function createComponentCaptureFactory(
 function createDatabaseCapture(
   component: string,
   source: PostgresSource,
-  { node, protocol }: PreparedNode,
+  { node, protocol, databases }: PreparedNode,
   ports: CapturePorts,
   { quiesce, pairs }: { readonly quiesce: Quiesce | undefined; readonly pairs: PairedDumps },
 ): LocalCapture {
   const registered = getSetLedger(node.protocol).getIdentity?.(node);
-  const database = { source, protocol, registered, bytesPerSecond: node.rateLimit, jobs: node.dumpJobs, pairs };
+  const { rateLimit: bytesPerSecond, dumpJobs: jobs } = node;
+  const concurrent = countConcurrentDumps(node, component, databases);
+  const database = { source, protocol, registered, bytesPerSecond, jobs, concurrent, pairs };
   const options = { environment: ports.env };
   const volume = ports.dumper === undefined ? getDatabaseVolumes(node).get(component) : undefined;
   const checkDumpToolOrVolume = async (signal: AbortSignal): Promise<void> => {

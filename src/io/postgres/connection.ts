@@ -53,6 +53,8 @@ export interface Connection extends Server, Login, Pick<PostgresSource, 'readLog
   /** Argv of the command that runs PostgreSQL's programs; empty if there is none. */
   readonly via: readonly string[];
   readonly tools: string | undefined;
+  /** Set for a program that may take no data for a long time. The server's `tcp_user_timeout` would drop it. */
+  readonly mayStall?: boolean;
 }
 
 /** Parses a configured database URL. Throws `BadPostgresSource`, which omits the URL because of its password. */
@@ -249,6 +251,7 @@ export function buildPasswordlessConnectionString(connection: Connection): strin
     ...(sslRootCert === undefined ? {} : { sslrootcert: sslRootCert }),
     ...(clientCertificate && { sslcert: clientCertificate.cert, sslkey: clientCertificate.key }),
     application_name: 'ledgerhold',
+    ...(connection.mayStall === true && { options: '-c tcp_user_timeout=0' }),
     connect_timeout: String(CONNECT_TIMEOUT_SECONDS),
     // A lost server is noticed within two minutes instead of two hours.
     keepalives_idle: String(KEEPALIVE_SECONDS),

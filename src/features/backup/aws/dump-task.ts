@@ -81,7 +81,7 @@ async function runDumpAttempt(task: DumpTask, signal: AbortSignal): Promise<void
 
 async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: CaptureControl) {
   const { node, slot, fence, component, protocol, source } = task.order;
-  const { participant, bytesPerSecond, jobs } = source;
+  const { participant, bytesPerSecond, jobs, concurrent } = source;
   const resolved = await resolveDumpSource(source, task.env);
   // The address is checked against the restore log here, because only this task can read the secret that holds it.
   const getAddressIfDumpedComponent = (componentName: string) =>
@@ -92,7 +92,14 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
     deriveBackupRestrictions(await readRestoreLog(task.vault, node)),
     getAddressIfDumpedComponent,
   );
-  const database = { source: resolved, protocol: getProtocol(protocol), registered: participant, bytesPerSecond, jobs };
+  const database = {
+    source: resolved,
+    protocol: getProtocol(protocol),
+    registered: participant,
+    bytesPerSecond,
+    jobs,
+    concurrent,
+  };
   const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
   const captured = await captureDatabase(database, order, task, { signal, progress });
   // The node in RDS reports its commitments itself, and more often.

@@ -1,5 +1,6 @@
 import type { CaptureOrder, Clock, Encryption } from '../../../core/ports.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
+import type { ConcurrentDumps } from '../../../core/sets/dump-jobs.ts';
 import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { formatSourceWithoutCredentials, type PostgresSource } from '../../../io/postgres/connection.ts';
@@ -55,6 +56,7 @@ export interface CapturedDatabase {
   readonly bytesPerSecond: number | undefined;
   /** The node's `dumpJobs`. */
   readonly jobs?: number | undefined;
+  readonly concurrent?: ConcurrentDumps | undefined;
   /** An already open transaction snapshot to dump from. Default: the dump opens its own. */
   readonly opened?: OpenedSnapshot;
   /** The run's pairs of an orderer and its sequencer, if one process takes all of its dumps. */
@@ -66,7 +68,7 @@ export interface CapturedDatabase {
  * backups and by the Fargate task.
  */
 export async function captureDatabase(
-  { source, protocol, registered, bytesPerSecond, jobs, opened, pairs }: CapturedDatabase,
+  { source, protocol, registered, bytesPerSecond, jobs, concurrent, opened, pairs }: CapturedDatabase,
   order: StorageOrder,
   ports: CapturePorts,
   { signal, progress }: CaptureControl,
@@ -87,6 +89,7 @@ export async function captureDatabase(
     clock,
     signal,
     jobs,
+    concurrent,
     onProgress: progress,
     ...(opened && { opened }),
     chooseSnapshot,

@@ -1,12 +1,25 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { getErrorMessage, ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
 import type { Clock, Progress, ReadPositions } from '../../../core/ports.ts';
-import { type DumpJobNotes, isLimitedByConnection, MIN_RANGED_TABLE_BYTES } from '../../../core/sets/dump-jobs.ts';
-import type { Artifact, Captured } from '../../../core/sets/receipts.ts';
+import {
+  type ConcurrentDumps,
+  type DumpJobNotes,
+  isLimitedByConnection,
+  MIN_RANGED_TABLE_BYTES,
+  MIN_RANGED_TABLE_MULTIPLE,
+} from '../../../core/sets/dump-jobs.ts';
+import { type Artifact, type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
 import { escapeInvisible } from '../../../core/text/printable.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
-import { DumpCutShort, DumpDamaged, TableChanged, UnsupportedDump } from '../errors.ts';
+import {
+  DatabaseUnavailable,
+  DumpCutShort,
+  DumpDamaged,
+  PostgresToolFailed,
+  TableChanged,
+  UnsupportedDump,
+} from '../errors.ts';
 import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
 import { extractVersion } from '../tool-folder.ts';
 import type { ToolOptions } from '../tools.ts';
@@ -53,6 +66,8 @@ export interface DumpOptions extends ToolOptions {
   readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<Artifact>;
   /** The number of connections that read large tables by ranges. Default: 1, with which `pg_dump` reads everything. */
   readonly jobs?: number | undefined;
+  /** The other dumps for which connections must remain. Default: none. */
+  readonly concurrent?: ConcurrentDumps | undefined;
   /** Default: sizes that suit tables of gigabytes. */
   readonly rangeSizes?: Partial<RangeSizes>;
   /** The pause before each restart after `TableChanged`. Default: 1, 2 and 4 seconds. */
@@ -62,33 +77,58 @@ export interface DumpOptions extends ToolOptions {
   readonly onProgress?: (progress: Progress) => void;
 }
 
+/** What the attempts of one dump know about its ranges. */
+interface RangeState {
+  /** Whether the current attempt reads by ranges. */
+  isInUse: boolean;
+  /** Why they have failed. All later attempts use one connection. */
+  failure?: string;
+}
+
+/** The loss of a connection or a program. `pg_dump` alone has fewer of both, and none of them waits. */
+const RANGE_ERRORS = [DatabaseUnavailable, PostgresToolFailed, DumpCutShort, DumpDamaged];
+
+/** A program's output can be long, and the manifest repeats each note. */
+const MAX_REASON_LENGTH = 600;
+
+/** Makes one line for a receipt's note. */
+export const toReasonNote = (reason: string): string =>
+  escapeInvisible([...reason.replace(/\s+/g, ' ')].slice(0, MAX_REASON_LENGTH).join(''));
+
 /**
  * Dumps a database and reads its positions, in one snapshot. Rejects with `BadPostgresSource`, `NoPostgresTools`,
  * `ReplicaSource`, a subclass of `CaptureFailed`, the error of `readPositions` or `store`, or the signal's reason.
  * Gives way to a statement that waits for its locks. No process is left running after a rejection.
- * Starts again with a new snapshot if a table has changed, so `readPositions` and `store` may be called again.
+ * Starts again if a table has changed, or with one connection if ranges have failed, so `readPositions` and `store` may
+ * be called again.
  */
 export async function dumpDatabase(source: PostgresSource, options: DumpOptions): Promise<Captured> {
   const { opened, signal, restartPausesMs = RESTART_PAUSES_MS } = options;
+  const ranges: RangeState = { isInUse: false };
 
   // A given snapshot shares its moment with those of other databases, so only the whole backup can start again.
-  if (opened !== undefined) return attemptDump(source, options);
+  if (opened !== undefined) return attemptDump(source, options, ranges);
 
   for (const pauseMs of restartPausesMs) {
     try {
-      return await attemptDump(source, options);
+      return await attemptDump(source, options, ranges);
     } catch (error) {
-      if (!(error instanceof TableChanged)) throw error;
-      options.onProgress?.({ bytes: 0, message: `starting again: ${error.message}` });
+      // Ranges are still in use only if their snapshot was lost with them.
+      const needsNewSnapshot = error instanceof TableChanged || (ranges.isInUse && isRangeError(error));
+      if (!needsNewSnapshot) throw error;
+      options.onProgress?.({ bytes: 0, message: `starting again: ${getErrorMessage(error)}` });
     }
 
     await sleep(pauseMs, undefined, { signal }).catch(() => signal?.throwIfAborted());
   }
 
-  return attemptDump(source, options);
+  return attemptDump(source, options, ranges);
 }
 
-async function attemptDump(source: PostgresSource, options: DumpOptions): Promise<Captured> {
+const isRangeError = (error: unknown): boolean => RANGE_ERRORS.some((type) => error instanceof type);
+
+async function attemptDump(source: PostgresSource, options: DumpOptions, ranges: RangeState): Promise<Captured> {
+  ranges.isInUse = false;
   options.signal?.throwIfAborted();
   const opened = options.opened ?? (await options.chooseSnapshot?.());
   const startedAt = opened?.at ?? toInstant(options.clock.now());
@@ -101,7 +141,7 @@ async function attemptDump(source: PostgresSource, options: DumpOptions): Promis
 
     try {
       const reading = await options.readPositions(snapshot.queryFacts);
-      const artifact = await storePgDumpOutput(tool.connection, snapshot, options, notes);
+      const artifact = await storeWithFallback({ connection: tool.connection, snapshot, notes, ranges }, options);
       return { reading, artifacts: [artifact], notes, versions };
     } catch (error) {
       options.signal?.throwIfAborted();
@@ -112,11 +152,45 @@ async function attemptDump(source: PostgresSource, options: DumpOptions): Promis
   return { startedAt, ...captured, endedAt: toInstant(options.clock.now()) };
 }
 
+interface Attempt {
+  /** Names the folder of the programs. */
+  readonly connection: Connection;
+  readonly snapshot: Snapshot;
+  readonly notes: Record<string, string>;
+  readonly ranges: RangeState;
+}
+
+/** If ranges fail, one connection dumps the same snapshot, which may share its moment with those of other databases. */
+async function storeWithFallback(attempt: Attempt, options: DumpOptions): Promise<Artifact> {
+  const { snapshot, notes, ranges } = attempt;
+
+  if (ranges.failure === undefined) {
+    try {
+      return await storePgDumpOutput(attempt, options);
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      if (!ranges.isInUse || !isRangeError(error)) throw error;
+      ranges.failure = `the dump by ranges failed: ${getErrorMessage(error)}`;
+
+      const isSnapshotOpen = await snapshot.findChange('schemas').then(() => true, ignoreError(CaptureFailed));
+      if (!isSnapshotOpen) throw error;
+      options.onProgress?.({ bytes: 0, message: `starting again with one connection: ${getErrorMessage(error)}` });
+    }
+  }
+
+  ranges.isInUse = false;
+  const artifact = await storePgDumpOutput(attempt, { ...options, jobs: 1 });
+
+  // These would advise `dumpJobs`, or claim that it was used.
+  delete notes['limitedBy'];
+  delete notes['dumpJobs'];
+  Object.assign(notes, { dumpJobsUnused: toReasonNote(ranges.failure) } satisfies DumpJobNotes);
+  return artifact;
+}
+
 async function storePgDumpOutput(
-  connection: Connection,
-  snapshot: Snapshot,
+  { connection, snapshot, notes, ranges }: Attempt,
   options: DumpOptions,
-  notes: Record<string, string>,
 ): Promise<Artifact> {
   const watch = new AbortController();
   void snapshot.watchForWaiter(watch.signal).then(async (gaveWay) => {
@@ -127,8 +201,10 @@ async function storePgDumpOutput(
   });
   const signal = AbortSignal.any([watch.signal, ...(options.signal ? [options.signal] : [])]);
 
-  const { environment, jobs = 1, rangeSizes: sizes } = options;
-  const target = { connection, snapshotId: snapshot.id, environment };
+  const { environment, jobs = 1, concurrent, rangeSizes: sizes } = options;
+  // With ranges, every program waits while the output of another is stored.
+  const mayStall = jobs > 1 && findRangeObstacle(snapshot) === undefined;
+  const target = { connection: { ...connection, mayStall }, snapshotId: snapshot.id, environment };
   const firstPgDump = createDumpPrograms(target);
   const rangePrograms = createDumpPrograms(target);
   const close = async () => void (await Promise.all([firstPgDump.close(), rangePrograms.close()]));
@@ -137,10 +213,11 @@ async function storePgDumpOutput(
     const output = await startPgDump(firstPgDump);
     const started: StartedDump =
       jobs > 1
-        ? await switchToRanges(output, { jobs, sizes, snapshot, programs: rangePrograms })
+        ? await switchToRanges(output, { jobs, concurrent, sizes, snapshot, programs: rangePrograms })
         : { archive: noteIfLimitedByConnection(output, snapshot, notes), usesRanges: false };
     signal.throwIfAborted();
 
+    ranges.isInUse = started.usesRanges;
     if (started.usesRanges) await firstPgDump.close();
     Object.assign(notes, buildJobNotes(started, jobs));
 
@@ -153,7 +230,7 @@ async function storePgDumpOutput(
 
 function buildJobNotes({ usesRanges, obstacle }: StartedDump, jobs: number): DumpJobNotes {
   if (usesRanges) return { dumpJobs: String(jobs) };
-  return obstacle === undefined ? {} : { dumpJobsUnused: escapeInvisible(obstacle.replace(/\s+/g, ' ')) };
+  return obstacle === undefined ? {} : { dumpJobsUnused: toReasonNote(obstacle) };
 }
 
 /** Passes the archive on, and measures how long its consumer waits for it. `doctor` bases its advice on the note. */
@@ -173,7 +250,8 @@ async function* noteIfLimitedByConnection(
     requestedAt = readSeconds();
   }
 
-  const canUseRanges = snapshot.bytes >= MIN_RANGED_TABLE_BYTES && findRangeObstacle(snapshot) === undefined;
+  const isLarge = snapshot.bytes >= MIN_RANGED_TABLE_BYTES * MIN_RANGED_TABLE_MULTIPLE;
+  const canUseRanges = isLarge && findRangeObstacle(snapshot) === undefined;
   if (canUseRanges && isLimitedByConnection(waitedSeconds, readSeconds() - startedAt)) {
     Object.assign(notes, { limitedBy: 'connection' } satisfies DumpJobNotes);
   }

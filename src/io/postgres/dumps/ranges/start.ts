@@ -1,5 +1,9 @@
 import { getErrorMessage, ignoreError } from '../../../../core/errors.ts';
-import { MIN_RANGED_TABLE_BYTES } from '../../../../core/sets/dump-jobs.ts';
+import {
+  type ConcurrentDumps,
+  MIN_RANGED_TABLE_BYTES,
+  MIN_RANGED_TABLE_MULTIPLE,
+} from '../../../../core/sets/dump-jobs.ts';
 import { prependChunk, type RemainingBytes } from '../../../streams/chunks.ts';
 import { UnsupportedDump } from '../../errors.ts';
 import type { Snapshot } from '../../sessions/snapshot.ts';
@@ -7,6 +11,7 @@ import { parseMajorVersion } from '../../tool-folder.ts';
 import { type ArchiveHead, findRawEncodingSql } from '../archive-toc.ts';
 import { openCustomFormatArchive } from '../open-archive.ts';
 import { type DumpPrograms, startPgDump } from '../programs.ts';
+import { assertConnectionsFree } from './connections.ts';
 import { type RangeBuffers, type RangeReader, readRangesInOrder } from './in-order.ts';
 import { matchEntries, mergeArchive } from './merge.ts';
 import { planRanges } from './plan.ts';
@@ -30,14 +35,9 @@ const DEFAULT_SIZES: RangeSizes = {
 /** Earlier versions read the whole table for each range. */
 const MIN_SERVER_VERSION = 14;
 
-/** A backup must not take the last connections from the node. */
-const SPARE_CONNECTIONS = 5;
-
-const FREE_CONNECTIONS = `SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
-  - coalesce(current_setting('reserved_connections', true)::int, 0) - sum(numbackends) FROM pg_stat_database;`;
-
 export interface RangeOptions {
   readonly jobs: number;
+  readonly concurrent: ConcurrentDumps | undefined;
   readonly sizes: Partial<RangeSizes> | undefined;
   readonly snapshot: Snapshot;
   /** Starts the further programs. They are closed here if ranges are not used, and otherwise by the caller. */
@@ -100,11 +100,11 @@ async function readHead(pgDump: RemainingBytes): Promise<{ head: ArchiveHead | u
   return { head: opened?.head, bytes: Buffer.concat(chunks) };
 }
 
-/** Resolves to undefined if no table is large. An error's message becomes the dump's obstacle. */
+/** Resolves to undefined if the large tables have too little data. An error's message becomes the dump's obstacle. */
 async function startRanges(
   head: ArchiveHead,
   firstBytes: Buffer,
-  { jobs, programs, sizes: givenSizes }: RangeOptions,
+  { jobs, concurrent, programs, sizes: givenSizes }: RangeOptions,
 ): Promise<AsyncIterable<Uint8Array> | undefined> {
   const sizes = { ...DEFAULT_SIZES, ...givenSizes };
   const entries = head.entries.filter(({ hasData }) => hasData);
@@ -112,9 +112,10 @@ async function startRanges(
 
   const leader = await openSnapshotReader(programs);
   const tables = await listLargeTables(leader, entries, { minBytes: sizes.minTableBytes, jobs });
-  if (tables.length === 0) return undefined;
+  const rangedBytes = tables.reduce((sum, { bytes }) => sum + bytes, 0);
+  if (rangedBytes < sizes.minTableBytes * MIN_RANGED_TABLE_MULTIPLE) return undefined;
 
-  await assertConnectionsFree(leader, jobs);
+  await assertConnectionsFree(leader, jobs, concurrent);
   await lockTables(leader, tables);
   await assertScannedByRange(leader, tables);
 
@@ -133,13 +134,6 @@ async function startRanges(
   const readNextTable = readRangesInOrder(readers, planRanges(tables, sizes.rangeBytes), sizes);
   const headBytes = firstBytes.subarray(0, head.entries.at(-1)?.at.end);
   return mergeArchive({ headBytes, entries, rest, restEntries, readNextTable });
-}
-
-/** The other readers and the second `pg_dump` need `jobs` more connections. */
-async function assertConnectionsFree(leader: SnapshotReader, jobs: number): Promise<void> {
-  const free = Number(await leader.query(FREE_CONNECTIONS));
-  const needed = jobs + SPARE_CONNECTIONS;
-  if (free < needed) throw new Error(`it needs ${needed} free connections, and the server has ${Math.max(0, free)}`);
 }
 
 async function assertScannedByRange(leader: SnapshotReader, tables: readonly LargeTable[]): Promise<void> {

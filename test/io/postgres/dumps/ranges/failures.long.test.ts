@@ -5,9 +5,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import type { Client } from 'pg';
-import { type Artifact, CaptureFailed } from '../../../../../src/core/sets/receipts.ts';
+import type { Artifact } from '../../../../../src/core/sets/receipts.ts';
+import type { PostgresSource } from '../../../../../src/io/postgres/connection.ts';
 import type { DumpOptions } from '../../../../../src/io/postgres/dumps/dump.ts';
 import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
+import { readAllBytes } from '../../../../../src/io/streams/chunks.ts';
 import { compareWithPgDump, dumpByRanges, toScript } from '../../../../support/postgres/ranged-dumps.ts';
 import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../../support/postgres.ts';
@@ -70,8 +72,23 @@ describeWithPostgres('a dump by ranges', () => {
 
     test('if its user may not have enough connections', async () => {
       const limited = await createLogin('limited', 'CONNECTION LIMIT 4');
-      await expectFallback(compareWithPgDump(server, { url: limited }), /too many connections/);
+      await expectFallback(compareWithPgDump(server, { url: limited }), /the role has 1$/);
     });
+
+    test('if its database may not have enough connections', async () => {
+      await node.query('CREATE DATABASE crowded CONNECTION LIMIT 8');
+      const crowded = await connectPostgres(server.url('crowded'));
+      await crowded.query('CREATE TABLE events AS SELECT 1');
+      await crowded.end();
+
+      await expectFallback(compareWithPgDump(server, { url: server.url('crowded') }), /the database has \d$/);
+    });
+
+    test('if the other dumps of its wave need the connections', () =>
+      expectFallback(
+        compareWithPgDump(server, { url }, { concurrent: { server: 2, role: 0 } }),
+        /3 dumps of its wave/,
+      ));
 
     test('if it would take the server’s last connections', () =>
       expectFallback(compareWithPgDump(server, { url }, { jobs: 10 }), /needs 15 free connections/));
@@ -115,6 +132,72 @@ describeWithPostgres('a dump by ranges', () => {
     });
   });
 
+  describe('starts again with one connection, and says why,', () => {
+    /** Calls `disturb` once, while the first table is being stored. */
+    async function dumpDisturbed(disturb: () => unknown, source: PostgresSource = { url }) {
+      let chunks = 0;
+      let snapshots = 0;
+      let archive: Buffer = Buffer.alloc(0);
+      async function* passOn(dump: AsyncIterable<Uint8Array>) {
+        for await (const chunk of dump) {
+          if (++chunks === 20) await disturb();
+          yield chunk;
+        }
+      }
+
+      const { notes } = await dumpByRanges(source, {
+        restartPausesMs: [0],
+        readPositions: async () => ({ status: 'unknown', reason: `snapshot ${++snapshots}` }),
+        async store(dump) {
+          archive = await readAllBytes(passOn(dump));
+          return {} as Artifact;
+        },
+      });
+
+      const rows = (await toScript(server, archive)).match(/^\d+\t[\da-f]{1600}$/gm)?.length;
+      expect(rows).toBe(16_000);
+      expect(notes).not.toHaveProperty('dumpJobs');
+      return { snapshots, why: notes['dumpJobsUnused'] };
+    }
+
+    test('in the same snapshot if a reader is killed', async () => {
+      const kill = () =>
+        process.kill(parseInt(listOurPrograms().find((line) => line.includes('/psql')) ?? ''), 'SIGKILL');
+      expect(await dumpDisturbed(kill)).toEqual({ snapshots: 1, why: expect.stringMatching(/psql was killed/) });
+    });
+
+    test('in the same snapshot if the second pg_dump fails at its end', async () => {
+      const tools = await createTools({ pg_dump: '[ $# = 6 ] || { "$REAL" "$@"; exit 1; }' });
+      const result = await dumpDisturbed(() => {}, { url, tools });
+      expect(result).toEqual({ snapshots: 1, why: expect.stringMatching(/pg_dump exited with status 1/) });
+    });
+
+    test('in a new snapshot if the server ends all of its sessions', async () => {
+      const terminate = () => node.query(`SELECT pg_terminate_backend(pid, 5000) ${OUR_SESSIONS}`);
+      expect(await dumpDisturbed(terminate)).toEqual({ snapshots: 2, why: expect.stringMatching(/by ranges failed/) });
+    });
+  });
+
+  test('is not dropped by `tcp_user_timeout` while its programs wait', async () => {
+    await node.query(
+      `CREATE TABLE packages AS SELECT repeat(md5(i::text), 50) AS body FROM generate_series(1, 11000) i`,
+    );
+    const impatient = await createLogin('impatient');
+    await node.query("ALTER ROLE impatient SET tcp_user_timeout = '1s'");
+    // Only `events` is large, so the second `pg_dump` blocks in `packages`.
+    const tools = await createTools({ psql: `sed -u 's/bytes >= 1 /bytes >= 22000000 /' | "$REAL" "$@"; exit` });
+
+    const store: DumpOptions['store'] = async (dump) => {
+      let chunks = 0;
+      for await (const _ of dump) if (++chunks === 20) await sleep(5000);
+      return {} as Artifact;
+    };
+    const { notes } = await dumpByRanges({ url: impatient, tools }, { store });
+
+    await node.query('DROP TABLE packages');
+    expect(notes).toMatchObject({ dumpJobs: '3' });
+  });
+
   describe('fails, and leaves no process or lock,', () => {
     /** Calls `disturb` while the first table is being stored. */
     const dumpWith = (disturb: () => unknown, options: Partial<DumpOptions> = {}) =>
@@ -129,23 +212,6 @@ describeWithPostgres('a dump by ranges', () => {
           },
         },
       );
-
-    test('if a reader is killed', async () => {
-      const kill = () =>
-        process.kill(parseInt(listOurPrograms().find((line) => line.includes('/psql')) ?? ''), 'SIGKILL');
-      await expect(dumpWith(kill)).rejects.toThrow(/psql was killed by SIGKILL/);
-    });
-
-    test('if the server ends a reader’s session', async () => {
-      const readers = `${OUR_SESSIONS} AND pid IN (SELECT pid FROM pg_locks WHERE relation = 'events'::regclass)`;
-      const terminate = () => node.query(`SELECT pg_terminate_backend(max(pid)) ${readers}`);
-      await expect(dumpWith(terminate)).rejects.toBeInstanceOf(CaptureFailed);
-    });
-
-    test('if a migration waits for a table that is still to be read', () =>
-      expect(dumpWith(() => node.query('BEGIN; TRUNCATE states; ROLLBACK'))).rejects.toMatchObject({
-        name: 'DumpGaveWay',
-      }));
 
     test('if the disk is full', () =>
       expect(dumpWith(() => Promise.reject(new Error('ENOSPC')))).rejects.toThrow('ENOSPC'));
@@ -166,8 +232,8 @@ describeWithPostgres('a dump by ranges', () => {
       await expect(dump).rejects.toThrow('cancelled');
     });
 
-    test('if the second pg_dump fails at its end', async () => {
-      const tools = await createTools({ pg_dump: '[ $# = 6 ] || { "$REAL" "$@"; exit 1; }' });
+    test('if one connection fails too', async () => {
+      const tools = await createTools({ pg_dump: '"$REAL" "$@"; exit 1' });
       await expect(dumpByRanges({ url, tools })).rejects.toThrow(/pg_dump exited with status 1/);
     });
 
