@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { formatSetId, Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { tryParseJson } from '../parsing/json.ts';
+import { Comparison } from './comparison.ts';
 import { Fingerprint, type Manifest } from './manifest.ts';
 
 /**
@@ -107,6 +108,27 @@ export const describeCoverage = ({ ran, leftOut }: Coverage): string =>
 export function splitCoverage(all: readonly Step[]): { steps: Step[]; coverage?: Coverage } {
   const coverage = Coverage.safeParse(tryParseJson(all.find(({ name }) => name === COVERAGE_STEP)?.data ?? '')).data;
   return { steps: all.filter(({ name }) => name !== COVERAGE_STEP), ...(coverage && { coverage }) };
+}
+
+/** Stores what a test has compared next to its coverage, where earlier releases ignore it. */
+export function addComparison(steps: readonly Step[], compared: Comparison): Step[] {
+  const { coverage } = splitCoverage(steps);
+  const data = JSON.stringify({ ...coverage, compared });
+  return steps.map((step) => (step.name === COVERAGE_STEP ? { ...step, data } : step));
+}
+
+export const CHECK_POSITIONS_STEP = 'check positions and identity';
+
+/** What a passed test of databases has compared. The Lambdas and earlier releases have compared only the positions. */
+export function findComparison({ outcome, steps }: Pick<DrillRecord, 'outcome' | 'steps'>): Comparison | undefined {
+  if (outcome !== 'passed') return undefined;
+
+  const data = tryParseJson(steps.find(({ name }) => name === COVERAGE_STEP)?.data ?? '');
+  const stored = z.object({ compared: Comparison }).safeParse(data).data?.compared;
+  if (stored !== undefined) return stored;
+
+  const hasLoaded = steps.some(({ kind }) => kind === 'load');
+  return hasLoaded && steps.some(({ name }) => name === CHECK_POSITIONS_STEP) ? { positions: true } : undefined;
 }
 
 const OPEN = 'open ';

@@ -1,4 +1,5 @@
 import { defineError } from '../../core/errors.ts';
+import { formatLargeCount } from '../../core/sets/comparison.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
 import { FEATURE_NOT_SUPPORTED, type SqlRejection, SYNTAX_ERROR } from './sql-state.ts';
 
@@ -73,6 +74,16 @@ export const ObjectRefused = defineError(
     const remedy = findMissingFeatureRemedy(rejection) ?? usual;
     return [`${what} cannot be created, but rows need it: ${rejection.why}`, `${remedy}; ${refused}`];
   },
+);
+
+/** The loader has lost or repeated rows. The dump was read to its end without damage, so the backup is not at fault. */
+export const RowCountDiffers = defineError(
+  'RowCountDiffers',
+  'unknown',
+  (database: string, table: string, { dumped, accepted }: Readonly<Record<'dumped' | 'accepted', number>>) => [
+    `database ${database}: table ${table} has ${formatLargeCount(dumped, 'row')} in the dump, but the server has accepted ${formatLargeCount(accepted, 'row')}`,
+    'This is a bug in Ledgerhold, not damage to the backup: please report it. Run again with LEDGERHOLD_COPY_FORMAT=text and --jobs 1.',
+  ],
 );
 
 /** A restore test has got all rows back, but the server refused objects that the node needs. */

@@ -1,6 +1,7 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import type { LeftOut } from '../../core/restore/left-out.ts';
 import type { LoadProgress } from '../../core/restore/progress.ts';
+import type { RowCounts } from '../../core/sets/comparison.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { type Connection, type PostgresSource, parseConnection } from './connection.ts';
 import { findRawEncodingSql, type TocEntry } from './dumps/archive-toc.ts';
@@ -16,6 +17,7 @@ import { listObjectOwnerRoles } from './restores/expected.ts';
 import { DatabaseFiller, EMPTY_PATH } from './restores/fill.ts';
 import { DatabaseLoader } from './restores/load.ts';
 import { restorePlainDump } from './restores/plain.ts';
+import { compareRowCounts } from './restores/row-counts.ts';
 import { type DumpedDatabase, parseDumpedDatabase, replaceDatabaseName } from './servers/database-options.ts';
 import { LIFT_TEMP_FILE_LIMIT, queryDatabaseOwner, queryServerFacts } from './servers/facts.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from './sessions/query-facts.ts';
@@ -31,6 +33,8 @@ export interface RestoreOptions extends ToolOptions {
   /** Limits how many statements run at once. Restores into the same server share it. Default: one. */
   readonly jobLimit?: LimitFunction;
   readonly onProgress?: (progress: LoadProgress) => void;
+  /** Called when the server has accepted as many rows as the dump has. Not for a dump in plain SQL. */
+  readonly onCounted?: (counts: RowCounts) => void;
   /** Called last, with the load's own connections. A crash that keeps what they write has kept every row too. */
   readonly onLoaded?: (leftOut: readonly LeftOut[], runner: StatementRunner) => Promise<void>;
   /** What an earlier restore into this database left out. Only that is restored. */
@@ -78,7 +82,7 @@ export async function openDumpForRestore(
 /**
  * Restores a dump into `database`, which must be empty, and collects its statistics. Objects retain their original
  * owners, as far as the source's user is allowed to assign them. Resolves to what was left out. Rejects with the error
- * of the dump, `ObjectRefused` or a subclass of `CaptureFailed`; the database is then incomplete.
+ * of the dump, `ObjectRefused`, `RowCountDiffers` or a subclass of `CaptureFailed`; the database is then incomplete.
  */
 export async function restoreOpenedDump(
   source: PostgresSource,
@@ -102,9 +106,9 @@ export async function restoreOpenedDump(
   const setup = buildSessionSetupSql(archive?.head.entries ?? [], jobLimit.concurrency);
   const openRunner = () => createStatementRunner(connection, role, { ...options, setup });
   await using runner = openRunner();
-  const finish = async (leftOut: LeftOut[]) => {
-    await options.onLoaded?.(leftOut, runner);
-    return leftOut;
+  const finish = async (omissions: LeftOut[]) => {
+    await options.onLoaded?.(omissions, runner);
+    return omissions;
   };
   if (archive === undefined) {
     await restorePlainDump(connection, owner === facts.user ? undefined : owner, dump.bytes, options);
@@ -122,7 +126,10 @@ export async function restoreOpenedDump(
   const steps = filler.listLoadSteps();
   const copyFormat = chooseCopyFormat(connection, options.environment);
   const loadOptions = { database, runner, runStep, checks, jobLimit, copyFormat, onProgress };
-  await new DatabaseLoader(archive, steps, loadOptions).load();
+  const acceptedRows = await new DatabaseLoader(archive, steps, loadOptions).load();
+  const { leftOut } = filler;
+  const counts = await compareRowCounts({ database: finalName, archive, entries, acceptedRows, leftOut, runner });
+  options.onCounted?.(counts);
   filler.leftOut.push(...(await checks.restore(filler.buildSearchPathSql() ?? '', EMPTY_PATH)));
   await filler.createDeferredObjects();
   if (retry !== undefined) {

@@ -66,6 +66,7 @@ describeWithPostgres('restore apply', () => {
         keptAs: 'plain_app_before_validator-1-1',
         lost: [],
         leftOut: [],
+        compared: { positions: true, tables: expect.any(Number), rows: expect.any(Number) },
       },
       {
         component: 'participant',
@@ -73,6 +74,7 @@ describeWithPostgres('restore apply', () => {
         lost: [],
         leftOut: [],
         keptAs: 'plain_participant_before_validator-1-1',
+        compared: { positions: true, tables: expect.any(Number), rows: expect.any(Number) },
       },
     ]);
     expect(seen.filter(({ kind }) => kind !== 'restoring').map(({ kind }) => kind)).toEqual([
@@ -435,7 +437,7 @@ describeWithPostgres('restore apply', () => {
     await client.query('UPDATE participant.lapi_parameters SET ledger_end = ledger_end + 100');
     const { at } = parseRestoreMark(await commentOf('again_app_before_validator-1-1')) ?? {};
     const second = await restorePlannedDatabases(plan, options);
-    expect(second.map(({ inPlaceSince: _, ...rest }) => rest)).toEqual(first);
+    expect(second.map(({ inPlaceSince: _, ...rest }) => rest)).toEqual(first.map(({ compared: _, ...rest }) => rest));
     expect([first[0]?.inPlaceSince, second[0]?.inPlaceSince]).toEqual([undefined, at]);
     await client.end();
   });

@@ -1,6 +1,7 @@
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
+import { type Comparison, describeComparison } from '../../../core/sets/comparison.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
@@ -69,8 +70,9 @@ export function renderRestoredDatabases(
       ? [`${node} is restored from ${set}${isIncomplete ? ', but not complete' : ''}.`]
       : alreadyRestored),
     ...(isIncomplete ? ['Before you start it, run the SQL below as a superuser, in the database above it.'] : []),
-    ...databases.flatMap(({ component, database, keptAs, lost, leftOut }) => [
+    ...databases.flatMap(({ component, database, keptAs, compared, lost, leftOut }) => [
       `  ${component}: restored into database ${database}${keptAs === null ? '' : `; the old one is kept as ${keptAs}`}`,
+      ...formatComparison(compared),
       ...lost
         .filter((setting) => !leftOut.some(({ what }) => what.endsWith(` setting ${setting}`)))
         .map((setting) => `    not copied: its setting ${setting}; only a superuser can make it`),
@@ -104,6 +106,11 @@ export function renderRestoredDatabases(
       toCommandListIfDefined(removeCommand, 'remove the old databases; after that you cannot go back'),
     ),
   ];
+}
+
+function formatComparison(compared: Comparison | undefined): string[] {
+  const matches = compared && describeComparison(compared);
+  return matches === undefined ? [] : [`    ${matches}`];
 }
 
 /** Longer SQL statements are cut off. `--json` has them in full. */

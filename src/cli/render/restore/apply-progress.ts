@@ -7,7 +7,7 @@ import { type ShownProgress } from '../../command.ts';
 import { computeRate } from '../progress.ts';
 
 const STEP_TEXTS: Readonly<Record<Exclude<RestoreStep['kind'], 'restoring'>, string>> = {
-  checked: 'restored under a temporary name, and matches the backup',
+  checked: 'restored under a temporary name, and checked',
   'found-checked': 'found restored by an earlier attempt',
   'found-in-place': 'already restored',
   'in-place': 'restored',

@@ -1,4 +1,11 @@
-import { describeCoverage, listUnopenedComponents, splitCoverage } from '../../../core/sets/drill.ts';
+import { describeComparison } from '../../../core/sets/comparison.ts';
+import {
+  CHECK_POSITIONS_STEP,
+  describeCoverage,
+  findComparison,
+  listUnopenedComponents,
+  splitCoverage,
+} from '../../../core/sets/drill.ts';
 import { getStepLabel, ORDERING_STEP } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
@@ -6,7 +13,7 @@ import { formatMilliseconds, formatTable } from '../../../features/shared/format
 import type { RenderAdvice } from '../../command.ts';
 
 const VERDICTS: Readonly<Record<DrillResult['outcome'], string>> = {
-  passed: 'passed its restore test: the restored data matches the backup',
+  passed: 'passed its restore test',
   failed: 'FAILED its restore test',
   unknown: 'could not be tested',
 };
@@ -32,14 +39,16 @@ export function formatDrillReport(
   const omitted = coverage && outcome === 'passed' ? [...coverage.leftOut, ...(coverage.unchecked ?? [])] : [];
   const unopened = listUnopenedComponents(result);
   const isComplete = isVerbose || outcome !== 'passed';
-  const last = steps.slice(-1).filter(({ name }) => name !== 'check positions and identity');
+  const last = steps.slice(-1).filter(({ name }) => name !== CHECK_POSITIONS_STEP);
   const shown = isComplete ? steps : steps.filter((step) => step.name === ORDERING_STEP || last.includes(step));
+  const compared = findComparison(result);
+  const matches = compared && describeComparison(compared);
   const saved =
     unrecorded === undefined
       ? `The result is saved in the vault${isComplete ? `: ${record}` : '.'}`
       : `The result was not saved: ${render(unrecorded.reason)}`;
   return [
-    `${set} ${VERDICTS[outcome]}.`,
+    `${set} ${VERDICTS[outcome]}${matches === undefined ? '' : `: ${matches}`}.`,
     ...formatTable(
       shown.map(({ name, outcome: how, milliseconds, text }) => [
         `  ${getStepLabel(name)}`,

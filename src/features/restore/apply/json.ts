@@ -16,7 +16,7 @@ import {
 
 const Texts = z.array(z.string());
 
-const DatabaseInPlace = RestoredDatabase.pick({ component: true, database: true, keptAs: true });
+const DatabaseInPlace = RestoredDatabase.pick({ component: true, database: true, keptAs: true, compared: true });
 
 const Copy = RestoredCopy.omit({ endpoint: true });
 

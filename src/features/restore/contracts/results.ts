@@ -94,7 +94,7 @@ export interface VolumesPreviewed extends Result<'volumes-previewed', 'previewed
 }
 
 export interface VolumesRestored extends Result<'volumes-restored', 'restored'> {
-  readonly databases: readonly Pick<RestoredDatabase, 'component' | 'database' | 'keptAs'>[];
+  readonly databases: readonly Pick<RestoredDatabase, 'component' | 'database' | 'keptAs' | 'compared'>[];
 }
 
 export interface NodePreviewed extends Result<'node-previewed', 'previewed' | 'blocked'> {

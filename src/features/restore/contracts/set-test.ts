@@ -3,6 +3,7 @@ import type { DrillNetwork } from '../../../core/drills/copies.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { LoadProgress } from '../../../core/restore/progress.ts';
+import type { RowCounts } from '../../../core/sets/comparison.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
 import type { DatabaseLogin, IsolatedServer } from '../../../io/postgres/servers/isolated.ts';
@@ -55,6 +56,8 @@ export interface SetTest {
   readonly runStep: RunStep;
   /** A kind adds the login of each restored database, for the node that is started on them. */
   readonly logins: Map<string, DatabaseLogin>;
+  /** A kind adds, by component, the rows that it has counted. */
+  readonly rowCounts: Map<string, RowCounts>;
   /** A kind adds what the steps that it leaves out would need. They are read at the end. */
   readonly conditions: RunCondition[];
   /** When it is opened, a kind adds where the list is to restore whole servers. */

@@ -5,7 +5,9 @@ import { formatSetId, toInstant } from '../../../core/names.ts';
 import { getIfChecked } from '../../../core/restore/faults.ts';
 import { buildRestorePlan, type PlannedTarget, type RestorePlan } from '../../../core/restore/plan.ts';
 import { isAbsentIdentitiesArtifact } from '../../../core/sets/absent-identities.ts';
-import { buildDrillRecord } from '../../../core/sets/drill.ts';
+import { type Comparison, sumRowCounts } from '../../../core/sets/comparison.ts';
+import { addComparison, buildDrillRecord, CHECK_POSITIONS_STEP } from '../../../core/sets/drill.ts';
+import { getReadingIfKnown } from '../../../core/sets/positions.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
 import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { listBackedUpParts } from '../../../protocols/canton/orderer/outlook.ts';
@@ -48,10 +50,11 @@ export async function drillSet(node: string, seq: number, options: DrillOptions)
     text: 'its signature, metadata and database order are valid',
   });
   const protocol = await runStep('prove the set', runSetValidationStep, { kind: 'verify', began });
-  if (protocol !== undefined) await testRecovery({ ...set, protocol }, steps, options);
+  const compared = protocol && (await testRecovery({ ...set, protocol }, steps, options));
   steps.push(...(RESTORE_LEDGERS[set.manifest.value.protocol]?.listUnreached?.(set.manifest.value, steps) ?? []));
   const timed = steps.filter(({ name }) => name !== STAY_HEALTHY_STEP);
-  return buildDrillRecord(set.manifest, { startedAt, endedAt: toInstant(options.clock.now()), steps }, timed);
+  const stored = compared === undefined ? steps : addComparison(steps, compared);
+  return buildDrillRecord(set.manifest, { startedAt, endedAt: toInstant(options.clock.now()), steps: stored }, timed);
 }
 
 /** Reads a set as a plan does. Warns if it is of a replaced source: it may pass the test, but no plan chooses it. */
@@ -76,7 +79,8 @@ function assertNotExpired({ report }: VerifiedSet): void {
   );
 }
 
-async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: DrillOptions): Promise<void> {
+/** Resolves to what it has compared, provided that all steps have passed. */
+async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: DrillOptions): Promise<Comparison> {
   const ctx = createTestContext(options, set.manifest.value.network);
   const { config, need } = await readTestedConfig(set.manifest.value, options);
   const testConfig = config && { ...ctx, config };
@@ -90,7 +94,14 @@ async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: 
   const isImport = [...set.proof.receipts.values()].some(({ start }) => start?.value.source.kind === 'import');
   const conditions = isImport ? [] : [need];
   const given = { set, parts: listParts(set), plan, options, runStep };
-  const test: SetTest = { ...given, conditions, logins: new Map(), copies: new Map(), started: [] };
+  const test: SetTest = {
+    ...given,
+    conditions,
+    logins: new Map(),
+    rowCounts: new Map(),
+    copies: new Map(),
+    started: [],
+  };
   const kinds = openKinds(test);
   const source = { ctx, vault: await ctx.openVault(), testFolder, testConfig, testCopies: test.copies };
   const { steps } = await buildRecovery(source, plan, 'plan.json');
@@ -107,6 +118,15 @@ async function testRecovery(set: RestorableSet, recorded: DrillStep[], options: 
     await Promise.allSettled(stops);
     await Promise.all(stops);
   }
+  return summarizeComparison(test);
+}
+
+function summarizeComparison({ set, parts, rowCounts }: SetTest): Comparison {
+  const readings = [...set.proof.receipts.values()].map(({ end }) => getReadingIfKnown(end?.value.reading));
+  const databases = parts.filter((part) => !isFile(set, part));
+  const counts = sumRowCounts(new Map(databases.map(({ component }) => [component, rowCounts.get(component)])));
+
+  return { positions: readings.some((reading) => reading !== undefined), ...counts };
 }
 
 const listParts = ({ proof }: RestorableSet): TestPart[] =>
@@ -160,7 +180,7 @@ function openTemporaryServers(
         reading: await part.kind?.restore(part),
         absent: isAbsentIdentitiesArtifact(part.artifact),
       });
-    if (restored.length === parts.length) await runStep('check positions and identity', compare, { kind: 'check' });
+    if (restored.length === parts.length) await runStep(CHECK_POSITIONS_STEP, compare, { kind: 'check' });
     return TESTED;
   };
   const findHealthProblem = (body: string, url: string): string | undefined =>

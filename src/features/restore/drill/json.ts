@@ -1,10 +1,13 @@
 import * as z from 'zod';
-import { Coverage, DrillRecord, splitCoverage } from '../../../core/sets/drill.ts';
+import { Comparison } from '../../../core/sets/comparison.ts';
+import { Coverage, DrillRecord, findComparison, splitCoverage } from '../../../core/sets/drill.ts';
 import type { Json } from '../../shared/json.ts';
 import type { DrillReport } from './run-drill.ts';
 
 export const DrillJson = DrillRecord.omit({ format: true, network: true, node: true, signer: true }).extend({
   coverage: Coverage.optional(),
+  /** What a passed test of databases has compared with the backup. */
+  compared: Comparison.optional(),
   record: z.string().nullable(),
   unrecorded: z.string().optional(),
   execution: z.string().optional(),
@@ -17,6 +20,7 @@ export const toDrillJson = ({ result, record, unrecorded, execution, gaps }: Dri
   manifest: result.manifest,
   outcome: result.outcome,
   ...splitCoverage(result.steps),
+  compared: findComparison(result),
   rtoMilliseconds: result.rtoMilliseconds,
   startedAt: result.startedAt,
   endedAt: result.endedAt,

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { LeftOut } from '../../../core/restore/left-out.ts';
 import type { CopyStep } from '../../../core/restore/rds.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
+import { Comparison } from '../../../core/sets/comparison.ts';
 import { Reading } from '../../../core/sets/positions.ts';
 import { SnapshotKind } from '../../../core/snapshots/snapshots.ts';
 import type { Json } from '../../shared/json.ts';
@@ -49,6 +50,8 @@ export const RestoredDatabase = z.strictObject({
   lost: Texts,
   /** What differs from the captured database, and the statement that corrects it. */
   leftOut: z.array(LeftOut),
+  /** What this call has compared with the backup. It counts only the rows that it loads itself. */
+  compared: Comparison.optional(),
   /** When an earlier call of `restorePlannedDatabases` put the database in place. Absent if this call did. */
   inPlaceSince: z.string().optional(),
 });

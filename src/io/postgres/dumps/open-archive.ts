@@ -6,6 +6,7 @@ import { DumpDamaged } from '../errors.ts';
 import { type ByteSink, readBlocks } from './archive.ts';
 import { type ArchiveHead, readArchiveHead, type TocEntry } from './archive-toc.ts';
 import type { Input, Parser } from './parser.ts';
+import { CopyRowCounter } from './row-counter.ts';
 
 /** The rows of a table, or the bytes of one large object. */
 export interface DataBlock {
@@ -20,6 +21,8 @@ export interface OpenedArchive {
   readonly head: ArchiveHead;
   /** Reads the rest of the archive. Rejects with `DumpDamaged` or the error of the source. Call it once. */
   readBlocks(): AsyncIterable<DataBlock>;
+  /** The rows of a table, once all blocks were read. Undefined for INSERT statements, which are not counted. */
+  getRowCount(entry: TocEntry): number | undefined;
   /** Closes the source. Always call it, even if nothing more is read. */
   close(): Promise<void>;
 }
@@ -29,6 +32,9 @@ interface Piece extends Omit<DataBlock, 'bytes'> {
   readonly bytes: Buffer;
   readonly isLast: boolean;
 }
+
+/** By entry with COPY data. */
+type RowCounters = ReadonlyMap<TocEntry, CopyRowCounter>;
 
 /** Reads only the head. Rejects with `DumpDamaged`, `UnsupportedDump`, or the error of the source. */
 export async function openCustomFormatArchive(source: AsyncIterable<Uint8Array>): Promise<OpenedArchive> {
@@ -44,24 +50,51 @@ export async function openCustomFormatArchive(source: AsyncIterable<Uint8Array>)
     let step = parser.next();
     while (step.done !== true) step = parser.next(await readChunk());
     const head = step.value;
-    return { head, close, readBlocks: () => joinPieces(readPieces(input, head, readChunk), head) };
+    return { head, close, ...openBlocks(input, head, readChunk) };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-/** `pg_dump` puts a length before each row. This copies the rows together, so that they can be sent in bulk. */
+function openBlocks(
+  input: Input,
+  head: ArchiveHead,
+  readChunk: () => Promise<Buffer | undefined>,
+): Pick<OpenedArchive, 'readBlocks' | 'getRowCount'> {
+  const copied = head.entries.filter(({ copy }) => copy !== '');
+  const counters: RowCounters = new Map(copied.map((entry) => [entry, new CopyRowCounter()]));
+  let hasEnded = false;
+
+  return {
+    async *readBlocks() {
+      yield* joinPieces(readPieces(input, head, readChunk, counters), head, counters);
+      hasEnded = true;
+    },
+    getRowCount(entry) {
+      // A table that was not read would count as empty.
+      if (!hasEnded) throw new TypeError(`the rows of ${entry.tag} were counted before the end of the dump`);
+      return counters.get(entry)?.rows;
+    },
+  };
+}
+
+/**
+ * `pg_dump` puts a length before each row. This copies the rows together, so that they can be sent in bulk.
+ * Uncompressed rows are counted before that, as the parser finds them.
+ */
 async function* readPieces(
   input: Input,
   head: ArchiveHead,
   readChunk: () => Promise<Buffer | undefined>,
+  counters: RowCounters,
 ): AsyncGenerator<Piece, void> {
   const pieces: Piece[] = [];
   let buffer = Buffer.alloc(0);
   let start = 0;
   let end = 0;
   let block: Omit<DataBlock, 'bytes'> | undefined;
+  let counter: CopyRowCounter | undefined;
   const endPiece = (isLast: boolean) => {
     if (block !== undefined) pieces.push({ ...block, bytes: buffer.subarray(start, end), isLast });
     if (isLast) block = undefined;
@@ -69,6 +102,7 @@ async function* readPieces(
   };
   const sink: ByteSink = {
     write(bytes) {
+      counter?.add(bytes);
       if (end + bytes.length > buffer.length) buffer = Buffer.concat([buffer], 2 * (end + bytes.length));
       buffer.set(bytes, end);
       end += bytes.length;
@@ -77,6 +111,7 @@ async function* readPieces(
   };
   const parser: Parser<void> = readBlocks(input, head, (entry, largeObject) => {
     block = { entry, largeObject };
+    counter = head.compression === 'none' ? counters.get(entry) : undefined;
     return sink;
   });
   for (let step = parser.next(); ; step = parser.next(await readChunk())) {
@@ -87,7 +122,11 @@ async function* readPieces(
   }
 }
 
-async function* joinPieces(pieces: AsyncGenerator<Piece, void>, head: ArchiveHead): AsyncGenerator<DataBlock, void> {
+async function* joinPieces(
+  pieces: AsyncGenerator<Piece, void>,
+  head: ArchiveHead,
+  counters: RowCounters,
+): AsyncGenerator<DataBlock, void> {
   for await (const first of pieces) {
     let hasEnded = false;
     const readBytes = async function* (): AsyncGenerator<Buffer, void> {
@@ -97,14 +136,26 @@ async function* joinPieces(pieces: AsyncGenerator<Piece, void>, head: ArchiveHea
         if (hasEnded) return;
       }
     };
-    yield { entry: first.entry, largeObject: first.largeObject, bytes: decompress(readBytes(), head) };
-    if (!hasEnded) throw new DumpDamaged(`more bytes follow the data of ${first.entry.tag}`);
+    const { entry, largeObject } = first;
+    const isCompressed = head.compression !== 'none';
+    const bytes = isCompressed ? countRows(decompress(readBytes(), head), counters.get(entry)) : readBytes();
+    yield { entry, largeObject, bytes };
+    if (!hasEnded) throw new DumpDamaged(`more bytes follow the data of ${entry.tag}`);
+  }
+}
+
+async function* countRows(
+  source: AsyncIterable<Buffer>,
+  counter: CopyRowCounter | undefined,
+): AsyncGenerator<Buffer, void> {
+  for await (const bytes of source) {
+    counter?.add(bytes);
+    yield bytes;
   }
 }
 
 /** Only imported dumps are compressed inside. */
 async function* decompress(source: AsyncIterable<Buffer>, { compression }: ArchiveHead): AsyncGenerator<Buffer, void> {
-  if (compression === 'none') return yield* source;
   if (compression === 'lz4') return yield decompressLz4(Buffer.concat(await Array.fromAsync(cloneChunks(source))));
   const decoder = (compression === 'gzip' ? createInflate : createZstdDecompress)({ chunkSize: 256 * 1024 });
   try {

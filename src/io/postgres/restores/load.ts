@@ -53,6 +53,7 @@ export class DatabaseLoader {
   private readonly waiting: Set<LoadStep>;
   /** The batches that are queued or running. */
   private readonly batches = new Set<Promise<void>>();
+  private readonly acceptedRows = new Map<TocEntry, number>();
   private readonly indexBuilds: Promise<void>[] = [];
   /** Rejects with the first failure of any job. */
   private readonly failed = Promise.withResolvers<never>();
@@ -70,9 +71,13 @@ export class DatabaseLoader {
     this.progress = { indexes: 0, allIndexes: steps.filter(isIndex).length, unindexedBytes: 0 };
   }
 
-  /** Rejects at the first failure. Closing the runner then ends the jobs that still run. */
-  async load(): Promise<void> {
+  /**
+   * Resolves to the server's count of each entry's rows. Rejects at the first failure. Closing the runner then ends the
+   * jobs that still run.
+   */
+  async load(): Promise<ReadonlyMap<TocEntry, number>> {
     await Promise.race([this.loadAll().catch((error: unknown) => this.fail(error)), this.failed.promise]);
+    return this.acceptedRows;
   }
 
   private async loadAll(): Promise<void> {
@@ -138,8 +143,17 @@ export class DatabaseLoader {
     const encoding = /'(\w+)'/.exec(setting)?.[1] ?? 'UTF8';
     // An extension's table may already have triggers, and a foreign table may keep the rows of a refused batch.
     const copyFormat = table === undefined ? 'text' : this.options.copyFormat;
+    const onAccepted = (rows: number): void => {
+      this.acceptedRows.set(step.entry, (this.acceptedRows.get(step.entry) ?? 0) + rows);
+    };
 
-    return new TableSender(step, { runner: this.options.runner, memory: this.memory, encoding, copyFormat });
+    return new TableSender(step, {
+      runner: this.options.runner,
+      memory: this.memory,
+      encoding,
+      copyFormat,
+      onAccepted,
+    });
   }
 
   /** Only a batch that is next in line is converted while it waits, so a long queue takes no further memory. */

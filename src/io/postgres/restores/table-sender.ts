@@ -16,6 +16,8 @@ interface SenderOptions {
   readonly copyFormat: CopyFormat;
   /** The dump's encoding, such as `UTF8`. */
   readonly encoding: string;
+  /** Called with the server's count for each COPY that it has committed. */
+  readonly onAccepted: (rows: number) => void;
 }
 
 /** A smaller table saves less than the query for its types and the start of a thread cost. */
@@ -100,7 +102,7 @@ export class TableSender {
 
   private copy(option: string, data: Buffer): Promise<SqlRejection | undefined> {
     const statement = this.step.entry.copy.replace(/;\s*$/, ` (${option})`);
-    return this.runWithSearchPath((session) => session.copyIn(statement, data));
+    return this.runWithSearchPath(async (session) => this.options.onAccepted(await session.copyIn(statement, data)));
   }
 
   private async runWithSearchPath(send: (session: Session) => Promise<void>): Promise<SqlRejection | undefined> {

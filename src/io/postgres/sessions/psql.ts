@@ -33,6 +33,9 @@ export const PSQL_SCRIPT_ARGS: readonly string[] = [
 const MARK = '"\\."';
 const SEND_MARK = "COPY (SELECT E'\\\\.') TO STDOUT (FORMAT csv);";
 
+/** `psql` keeps the count of the last statement in a variable. `\echo` is not allowed after `\restrict`. */
+const SEND_ROW_COUNT = 'COPY (SELECT :ROW_COUNT) TO STDOUT;';
+
 const EXIT_TIMEOUT_MS = 1000;
 
 /** An exit status of `psql`. */
@@ -62,7 +65,10 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
   const session: Session = {
     run: async (command) => void (await enqueueQuery(`${command};`)),
     queryRows: async (query) => (await enqueueQuery(`COPY (${query}) TO STDOUT;`)).map(parseCopyLine),
-    copyIn: async (statement, rows) => void (await oneAtATime(exchange, `${statement};\n`, rows, '\\.')),
+    copyIn: async (statement, rows) => {
+      const response = await oneAtATime(exchange, `${statement};\n`, rows, `\\.\n${SEND_ROW_COUNT}`);
+      return Number(response.at(-1));
+    },
     close: async () => {
       // An idle psql ends with its input. After a signal, `runuser` and `su` wait for two seconds.
       if (oneAtATime.activeCount === 0 && psql.stdin.writable) {

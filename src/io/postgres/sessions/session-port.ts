@@ -8,9 +8,9 @@ export interface Session {
   queryRows(query: string): Promise<SqlRow[]>;
   /**
    * Runs a `COPY … FROM stdin` without a semicolon. `rows` must not change until it resolves. They are whole lines, or,
-   * except behind a `via` command, in the binary format.
+   * except behind a `via` command, in the binary format. Resolves to the number of rows that the server has accepted.
    */
-  copyIn(statement: string, rows: Buffer): Promise<void>;
+  copyIn(statement: string, rows: Buffer): Promise<number>;
   /** Never rejects. The server rolls back an open transaction. May be called again. */
   close(): Promise<void>;
 }

@@ -28,7 +28,7 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
       throw createClassifiedPostgresError(getErrorMessage(cause), connection, { code, cause });
     });
   const session: Session = {
-    run: (command) => withClassifiedErrors(() => runCommand(client, command)),
+    run: async (command) => void (await withClassifiedErrors(() => runCommand(client, command))),
     queryRows: async (query) => {
       const { rows } = await withClassifiedErrors(() =>
         client.query<string[]>({ text: query, rowMode: 'array', types: AS_TEXT }),
@@ -63,10 +63,10 @@ const COPY_MESSAGE_BYTES = 256 * 1024;
 
 /**
  * Writes the messages itself, because `pg` sends only UTF-8 and leaves COPY's data to a handler. Source: PostgreSQL's
- * protocol, Query (`Q`), CopyData (`d`) and CopyDone (`c`).
+ * protocol, Query (`Q`), CopyData (`d`) and CopyDone (`c`). Resolves to the count of rows in the server's answer, or 0.
  */
-function runCommand(client: pg.Client, statement: string, rows: Buffer = Buffer.alloc(0)): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
+function runCommand(client: pg.Client, statement: string, rows: Buffer = Buffer.alloc(0)): Promise<number> {
+  const { promise, resolve, reject } = Promise.withResolvers<number>();
   const submit = (connection: pg.Connection) => sendMessage(connection, 'Q', encodeRawText(`${statement}\0`));
   const handleCopyInResponse = (connection: pg.Connection) => {
     connection.stream.cork();
@@ -75,7 +75,7 @@ function runCommand(client: pg.Client, statement: string, rows: Buffer = Buffer.
     sendMessage(connection, 'c', Buffer.alloc(0));
     connection.stream.uncork();
   };
-  const query = new pg.Query(statement).on('error', reject).on('end', () => resolve());
+  const query = new pg.Query(statement).on('error', reject).on('end', ({ rowCount }) => resolve(rowCount ?? 0));
   client.query(Object.assign(query, { submit, handleCopyInResponse }));
   return promise;
 }

@@ -3,6 +3,7 @@ import { createAdviceRenderer } from '../../../../src/cli/render/advice.ts';
 import { formatDrillReport } from '../../../../src/cli/render/restore/drill.ts';
 import { createDrillProgress } from '../../../../src/cli/render/restore/drill-progress.ts';
 import { Instant, NetworkName, NodeName, Sha256 } from '../../../../src/core/names.ts';
+import { addComparison, toCoverageStep } from '../../../../src/core/sets/drill.ts';
 
 function buildPassedResult(...names: string[]) {
   const at = Instant.parse('2026-11-21T08:00:00Z');
@@ -29,12 +30,31 @@ function buildPassedResult(...names: string[]) {
 test('the restore test report for a keys-only backup mentions no database server', () => {
   const result = buildPassedResult('prove the set', 'open keys');
   const text = formatDrillReport({ result, record: 'drills/master/1.json' }, false, createAdviceRenderer());
-  expect(text[0]).toBe('master/1 passed its restore test: the restored data matches the backup.');
+  expect(text[0]).toBe('master/1 passed its restore test.');
   expect(text.filter((line) => line.startsWith('  '))).toEqual([expect.stringMatching(/^ {2}open keys +passed/)]);
   expect(formatDrillReport({ result, record: 'drills/master/1.json' }, true, createAdviceRenderer())[1]).toMatch(
     /^ {2}verify the backup +passed/,
   );
   expect(text.join('\n')).not.toContain('server');
+});
+
+test.each([
+  [{ positions: true, tables: 412, rows: 60_000 }, ': 412 tables, 60,000 rows and all positions match'],
+  [{ positions: true }, ': all positions match'],
+  [{ positions: false, tables: 1, rows: 1 }, ': 1 table and 1 row match'],
+  [
+    { positions: true, tables: 2, rows: 0, uncounted: ['a', 'b', 'c', 'd'] },
+    ': 2 tables, 0 rows and all positions match; the rows of a, b, c and 1 more could not be counted',
+  ],
+  [{ positions: false }, ''],
+])('a passed restore test says what it has compared (%j)', (compared, expected) => {
+  const passed = buildPassedResult('check positions and identity');
+  const steps = addComparison([toCoverageStep({ ran: [], leftOut: [] }), ...passed.steps], compared);
+  const getVerdict = (outcome: 'passed' | 'unknown') =>
+    formatDrillReport({ result: { ...passed, steps, outcome }, record: null }, false, createAdviceRenderer())[0];
+
+  expect(getVerdict('passed')).toBe(`master/1 passed its restore test${expected}.`);
+  expect(getVerdict('unknown')).toBe('master/1 could not be tested.');
 });
 
 test('a routine restore test that passed is reported in two lines', () => {

@@ -1,4 +1,5 @@
 import { DUMP } from '../../../../core/kinds/dump.ts';
+import { describeComparison } from '../../../../core/sets/comparison.ts';
 import type { RestoreKind } from '../../contracts/kind.ts';
 import { listDumpComponents } from './dumps.ts';
 import { assertNoForeignDatabases } from './load/other-node.ts';
@@ -20,7 +21,16 @@ export const dumpKind: RestoreKind = {
   }),
   data: databasesTarget,
   reportResult: (result, { ctx }) => {
-    if (result.kind !== 'databases-restored' && result.kind !== 'rds-restored') return;
+    const hasDatabases =
+      result.kind === 'databases-restored' || result.kind === 'rds-restored' || result.kind === 'volumes-restored';
+    if (!hasDatabases) return;
+
+    for (const { component, compared } of result.databases) {
+      const matches = compared && describeComparison(compared);
+      if (matches !== undefined) ctx.report({ type: 'progress', message: `      ${component}: ${matches}` });
+    }
+    if (result.kind === 'volumes-restored') return;
+
     const omissions = result.databases.flatMap(({ database, leftOut, lost }) => [
       ...leftOut.map(({ what, why, make }) => `${database} lacks ${what}: ${why}. A superuser adds it with: ${make}`),
       ...lost.map((setting) => `${database} lacks its setting ${setting}, which only a superuser can make`),

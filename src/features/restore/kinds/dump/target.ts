@@ -118,6 +118,7 @@ async function undoDatabases(job: SetJob): Promise<DatabasesUndone> {
 /** The errors by which our loader gives up on a whole dump, and which `pg_restore` may get past. */
 const LOADER_REFUSALS = [
   'ObjectRefused',
+  'RowCountDiffers',
   'NotReadyToRestore',
   'UnsupportedDump',
   'PostgresToolFailed',

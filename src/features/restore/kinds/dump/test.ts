@@ -47,7 +47,7 @@ export function openDumpTest(test: SetTest): Required<KindTest> {
  * `restore run` would meet on a new server.
  */
 function createDumpLoader(
-  { set, plan, options }: SetTest,
+  { set, plan, options, rowCounts }: SetTest,
   component: string,
   onProgress: (progress: LoadProgress) => void,
 ): LoadDump {
@@ -63,6 +63,8 @@ function createDumpLoader(
       acceptsLockout: true,
       onStep: (step) => step.kind === 'restoring' && onProgress(step),
     });
+
+    for (const { compared } of restored) if (compared !== undefined) rowCounts.set(component, compared);
     return restored.flatMap(({ leftOut }) => leftOut);
   };
 }

@@ -1,5 +1,6 @@
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
+import { getReadingIfKnown } from '../../../../core/sets/positions.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
 import { queryDatabaseFacts } from '../../../../io/postgres/restore.ts';
 import { createTargetInUseError, withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
@@ -44,7 +45,14 @@ async function finishVolumeRestore(job: SetJob): Promise<ApplyResult> {
   const databases = volumes.map(({ component, database }) => ({ component, database, keptAs: null }));
   if (!hasOnlyVolumeOrFileTargets(plan)) return applyDatabases(prepareDumpJob(job, volumes), databases);
   await tryRecordJob(job, 'restored', databases);
-  return { kind: 'volumes-restored', status: 'restored', plan, databases };
+
+  const compared = volumes.map(({ component, database, reading }) => ({
+    component,
+    database,
+    keptAs: null,
+    compared: { positions: getReadingIfKnown(reading) !== undefined },
+  }));
+  return { kind: 'volumes-restored', status: 'restored', plan, databases: compared };
 }
 
 const hasOnlyVolumeOrFileTargets = ({ components }: RestorePlan): boolean =>

@@ -2,8 +2,9 @@ import { LedgerholdError } from '../../../../../core/errors.ts';
 import type { ByteFilter, Clock } from '../../../../../core/ports.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { LoadProgress } from '../../../../../core/restore/progress.ts';
-import { matchesRecordedReading, type Reading } from '../../../../../core/sets/positions.ts';
-import { DatabaseUnavailable } from '../../../../../io/postgres/errors.ts';
+import type { Comparison, RowCounts } from '../../../../../core/sets/comparison.ts';
+import { getReadingIfKnown, matchesRecordedReading, type Reading } from '../../../../../core/sets/positions.ts';
+import { DatabaseUnavailable, RowCountDiffers } from '../../../../../io/postgres/errors.ts';
 import {
   openDumpForRestore,
   queryDatabaseFacts,
@@ -106,11 +107,14 @@ export async function restoreDatabasesOfSet(
   await options.assertNoFork?.();
   await options.onBegin?.();
   await using watch = await watchWriters(destinations.all, options);
-  await prepareStagingDatabases(destinations, set, fenced);
+  const comparisons = await prepareStagingDatabases(destinations, set, fenced);
   await assertNodeKeepsPermissions(destinations.all, set, options);
   const applied = await swapInRestoredDatabases(destinations, fenced, watch);
   await watch.poll();
-  return applied;
+  return applied.map((database) => {
+    const compared = comparisons.get(database.component);
+    return compared === undefined ? database : { ...database, compared };
+  });
 }
 
 async function listUnfinishedTargets({ all }: Destinations): Promise<[TargetDatabase, UsableState][]> {
@@ -121,16 +125,23 @@ async function listUnfinishedTargets({ all }: Destinations): Promise<[TargetData
 
 type FencedOptions = ApplyOptions & { readonly fencedBy: string };
 
-/** Restores and checks the databases that are missing. Does not touch the databases in use. */
+/** Restores and checks the missing databases, and resolves to what it has compared. Does not touch those in use. */
 async function prepareStagingDatabases(
   destinations: Destinations,
   set: RestorableSet,
   options: FencedOptions,
-): Promise<void> {
+): Promise<ReadonlyMap<string, Comparison>> {
   const readings = new Map(options.readings);
+  const comparisons = new Map<string, Comparison>();
   await runSideBySide(destinations.all, options, async (destination, jobLimit, signal) => {
-    const reading = await prepareStagingDatabase(destination, set, { ...options, jobLimit, signal });
-    readings.set(destination.component.component, reading);
+    const { component } = destination.component;
+    let counts: RowCounts = {};
+    const onCounted = (counted: RowCounts): void => void (counts = counted);
+    const reading = await prepareStagingDatabase(destination, set, { ...options, jobLimit, signal, onCounted });
+
+    const attested = set.proof.receipts.get(component)?.end?.value.reading;
+    readings.set(component, reading);
+    comparisons.set(component, { positions: getReadingIfKnown(attested) !== undefined, ...counts });
   });
   const restored = destinations.plan.components.map(({ component, role }): RestoredReading => {
     const captured = getAttestedPositions(set.proof.receipts.get(component)?.end?.value);
@@ -156,6 +167,7 @@ async function prepareStagingDatabases(
     await finishStagingDatabase(destination, state.names, options);
     options.onStep?.({ kind: 'checked', component: destination.component.component });
   }
+  return comparisons;
 }
 
 /** Runs a check of loaded databases. If it fails, the next attempt loads them again: somebody may have changed them. */
@@ -192,7 +204,7 @@ const listReadingsOfOmittedComponents = (
 async function prepareStagingDatabase(
   destination: TargetDatabase,
   { proof, protocol }: RestorableSet,
-  options: FencedOptions & Pick<StagingOptions, 'jobLimit'>,
+  options: FencedOptions & Pick<StagingOptions, 'jobLimit' | 'onCounted'>,
 ): Promise<Reading> {
   const { component, role, artifact } = destination.component;
   const receipt = proof.receipts.get(component)?.end?.value;
@@ -271,7 +283,7 @@ async function retryRefusedExtensions(
   destination: TargetDatabase,
   marked: string,
   openDump: () => AsyncIterable<Uint8Array>,
-  options: RestoreOptions,
+  options: RestoreOptions & Pick<ApplyOptions, 'onWarning'>,
 ): Promise<void> {
   const { component, target, source, server } = destination;
   const mark = await readMark(destination, marked);
@@ -287,5 +299,6 @@ async function retryRefusedExtensions(
     }
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
+    if (error instanceof RowCountDiffers) options.onWarning?.(`${error.message}. ${error.remedy}`);
   }
 }
