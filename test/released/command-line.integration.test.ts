@@ -97,7 +97,7 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test.each(['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh'])(
+  test.each(['third', 'fourth', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh', 'twelfth'])(
     'an off-site vault written by an earlier release (%s) still verifies',
     async (release) => {
       expect((await verify(release, 'second')).json()).toMatchObject({ code: 'PROVEN' });
@@ -114,6 +114,7 @@ describe('what the releases stored', () => {
     ['ninth', 'reports/report-20270101T021348Z-5bc763e7.html'],
     ['tenth', 'reports/report-20270102T053832Z-2668cdff.html'],
     ['eleventh', 'reports/report-20270103T042913Z-08620e2c.html'],
+    ['twelfth', 'reports/report-20270104T023640Z-83718f04.html'],
   ])('a signed compliance report from an earlier release (%s) still verifies', async (release, report) => {
     const args = ['verify', '--report', report, '--public-key', 'public-key.pem'];
     expect((await runCli(args, { cwd: join(folder, release), now })).exit).toBe(0);
@@ -154,6 +155,11 @@ describe('what the releases stored', () => {
     ['ninth/restore.json', RestorePlan],
     ['tenth/restore.json', RestorePlan],
     ['eleventh/restore.json', RestorePlan],
+    ['twelfth/restore.json', RestorePlan],
+    ['twelfth/planned/restore.json', RestorePlan],
+    ['twelfth/paired/restore.json', RestorePlan],
+    ['twelfth/paired/network/network.json', NetworkPlan],
+    ['twelfth/paired/network/net-1.json', RestorePlan],
   ])('the restore plan %s of an earlier release is still read with all its fields', (file, schema) => {
     const plan = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Record<string, unknown>;
     expect(schema.parse(plan)).toMatchObject(plan);
@@ -164,6 +170,8 @@ describe('what the releases stored', () => {
     ['fourth', 'PLAN_OUTDATED', ['validator-1', 'consortium']],
     ['fourth/canton', 'APPROVED', ['sync']],
     ['fourth/pgbackrest', 'APPROVED', ['bank']],
+    ['twelfth/planned', 'APPROVED', ['bank']],
+    ['twelfth/paired', 'APPROVED', ['net']],
   ])(
     'a new machine gets the config that an earlier release stored, and judges its plan (%s: %s)',
     async (site, code, nodes) => {
@@ -204,7 +212,7 @@ describe('what the releases stored', () => {
     },
   );
 
-  test.each(['third', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh'])(
+  test.each(['third', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh', 'twelfth'])(
     'a Lightning replica of the %s release is restored up to its last database change',
     async (release) => {
       const [row] = await queryReplica(release, 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");

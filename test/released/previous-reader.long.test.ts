@@ -4,9 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { DEMO_FILES } from '../../src/cli/demo/setup.ts';
-import { ComponentName, NetworkName } from '../../src/core/names.ts';
 import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
-import { initOrAssertVaultNetwork } from '../../src/vault/logs/format.ts';
 import { readManifest } from '../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../src/vault/sets/expire.ts';
 import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
@@ -14,7 +12,7 @@ import { createBftSite } from '../support/sets/bft-site.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 /** Members and second accounts upgrade late, so this release must read what today's code writes. */
-const PREVIOUS_RELEASE = '2ab4ee63e';
+const PREVIOUS_RELEASE = '975a52590';
 
 const ROOT = join(import.meta.dirname, '../..');
 const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd: ROOT }).status === 0;
@@ -77,34 +75,6 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd:
       ).toMatchObject({ status: 0 });
   });
 
-  test('asks for a newer release for a backup in a delayed order', async () => {
-    const folder = join(cwd, 'delayed');
-    const keys = generateKeys();
-    const app = ComponentName.parse('app');
-    const ledger = ComponentName.parse('ledger');
-    const components = [
-      { component: app, role: 'app' },
-      { component: ledger, role: 'ledger', after: [app] },
-    ];
-    const vault = createFolderVault(folder);
-    await initOrAssertVaultNetwork(vault, NetworkName.parse('toy-net'));
-    await runToyBackup({ vault, keys }, 'one', { components });
-    writeFileSync(join(cwd, 'delayed.pem'), keys.publicKey);
-
-    const argv = [
-      join(previous, 'dist/ledgerhold.js'),
-      'verify',
-      '--vault',
-      folder,
-      '--public-key',
-      'delayed.pem',
-      '--json',
-    ];
-    const { stdout } = spawnSync(process.execPath, argv, { cwd, encoding: 'utf8' });
-    expect(stdout).toContain('was written by a newer release');
-    expect(JSON.parse(stdout)).toMatchObject({ status: 'unknown' });
-  });
-
   test('keeps a backup on hold in the second account', async () => {
     const folder = join(cwd, 'second');
     const vault = createFolderVault(folder);
@@ -121,7 +91,7 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd:
     }
     const script = `
       import { run } from './lambdas/prune-copies/run.ts';
-      import { createFolderVault } from './src/local/folder-vault.ts';
+      import { createFolderVault } from './src/local/folder/folder-vault.ts';
       await run({}, {
         network: 'toy-net',
         vault: createFolderVault(${JSON.stringify(folder)}),

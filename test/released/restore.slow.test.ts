@@ -73,6 +73,7 @@ describe('a restore test passes on what a release stored', () => {
       ['ninth', 'unfinished'],
       ['tenth', 'unfinished'],
       ['eleventh', 'unfinished'],
+      ['twelfth', 'paired'],
     ])('of the %s, with the steps of its stored config', async (release, site) => {
       unpackRelease(release, folder);
       expect(await runTest(join(folder, site))).toMatchObject({

@@ -89,7 +89,7 @@ test.each([
   },
 );
 
-test.each(['fourth', ...onlyInLongRun('fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth'), 'eleventh'])(
+test.each(['fourth', ...onlyInLongRun('fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh'), 'twelfth'])(
   'upgrading a CDK app with the %s release’s construct keeps its data and outputs',
   (release) => {
     const source = readFileSync(join(RELEASED, release, 'examples/cdk-app.ts.txt'), 'utf8');

@@ -17,9 +17,17 @@ import { IS_LONG_RUN } from '../support/seeds.ts';
 /** The stored plan names it, and cannot be edited. */
 const PORT = 15_437;
 
-async function unpack(release: string, startedAt: string, folder: string, url: string) {
+interface Recording {
+  readonly release: string;
+  /** The folder in the release's archive. */
+  readonly site: string;
+  /** When the release began the recovery, or made the plan. */
+  readonly startedAt: string;
+}
+
+async function unpack({ release, site, startedAt }: Recording, folder: string, url: string) {
   unpackRelease(release, folder);
-  const cwd = join(folder, 'unfinished');
+  const cwd = join(folder, site);
   const config = join(cwd, 'ledgerhold.yaml');
   await generateSigningKeyFile(join(cwd, 'signing-key.pem'));
   await writeFile(
@@ -33,6 +41,32 @@ async function unpack(release: string, startedAt: string, folder: string, url: s
   return { cwd, run, now };
 }
 
+/** Unpacks a recording, and gives it an empty server at `PORT` and the commands of a toy node. */
+async function startSite(stack: AsyncDisposableStack, recording: Recording) {
+  const folder = stack.use(await createTempFolder());
+  const server = stack.adopt(await startThrowawayPostgres(), (each) => each.stop());
+  const forwarder = createServer({ noDelay: true }, (socket) =>
+    pipeline(socket, connect(server.port, '127.0.0.1').setNoDelay(), socket, () => {}),
+  );
+  await once(stack.adopt(forwarder, (each) => void each.close()).listen(PORT, '127.0.0.1'), 'listening');
+
+  const psql = join(server.tools, 'psql');
+  const query = (database: string, sql: string): string =>
+    execFileSync(psql, [server.url(database), '-XAtc', sql], { encoding: 'utf8' }).trim();
+  // The plans of later releases ask for this role.
+  if (!['fifth', 'sixth', 'seventh'].includes(recording.release))
+    query('postgres', 'CREATE ROLE canton LOGIN CREATEDB');
+
+  const url = server.url('participant');
+  const { cwd, run, now } = await unpack(recording, folder.path, url.replace(`:${server.port}/`, `:${PORT}/`));
+  const at = `${now().getTime() + 1}000`;
+  const event = `INSERT INTO common_sequenced_events VALUES (1, ${at}); UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${at}`;
+  for (const [verb, command] of Object.entries(formatToyNodeCommands(url, event, psql)))
+    await writeFile(join(cwd, `${verb}-node`), `#!/bin/sh\necho ${verb} >> calls\n${command}\n`, { mode: 0o755 });
+
+  return { run, query, readCalls: () => readFile(join(cwd, 'calls'), 'utf8') };
+}
+
 const OPEN_RECOVERIES = [
   { release: 'fifth', startedAt: '2026-12-29T09:47:34.934Z' },
   { release: 'sixth', startedAt: '2026-12-30T06:26:31.719Z' },
@@ -41,6 +75,7 @@ const OPEN_RECOVERIES = [
   { release: 'ninth', startedAt: '2027-01-01T04:14:30.603Z' },
   { release: 'tenth', startedAt: '2027-01-02T07:36:44.896Z' },
   { release: 'eleventh', startedAt: '2027-01-03T08:12:47.266Z' },
+  { release: 'twelfth', startedAt: '2027-01-04T04:03:01.689Z' },
 ];
 
 /** The gate continues those of the oldest and the newest release. */
@@ -50,8 +85,7 @@ describeWithPostgres('a recovery that a release left open', () => {
   test.each(OPEN_RECOVERIES)('is shown by `status`, and can be given up ($release)', async ({ release, startedAt }) => {
     await using folder = await createTempFolder();
     const { run } = await unpack(
-      release,
-      startedAt,
+      { release, site: 'unfinished', startedAt },
       folder.path,
       `postgres://canton@localhost/participant?host=${folder.path}`,
     );
@@ -63,31 +97,35 @@ describeWithPostgres('a recovery that a release left open', () => {
 
   test.each(CONTINUED)('is continued to its end, with a new stop ($release)', async ({ release, startedAt }) => {
     await using stack = new AsyncDisposableStack();
-    const folder = stack.use(await createTempFolder());
-    const server = stack.adopt(await startThrowawayPostgres(), (each) => each.stop());
-    const forwarder = createServer({ noDelay: true }, (socket) =>
-      pipeline(socket, connect(server.port, '127.0.0.1').setNoDelay(), socket, () => {}),
-    );
-    await once(stack.adopt(forwarder, (each) => void each.close()).listen(PORT, '127.0.0.1'), 'listening');
-    const url = server.url('participant');
-    // These plans were made while the server was down, and ask for this role.
-    if (['eighth', 'ninth', 'tenth', 'eleventh'].includes(release))
-      execFileSync(join(server.tools, 'psql'), [server.url('postgres'), '-c', 'CREATE ROLE canton LOGIN CREATEDB']);
-    const { cwd, run, now } = await unpack(
-      release,
-      startedAt,
-      folder.path,
-      url.replace(`:${server.port}/`, `:${PORT}/`),
-    );
-    const at = `${now().getTime() + 1}000`;
-    const event = `INSERT INTO common_sequenced_events VALUES (1, ${at}); UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${at}`;
-    for (const [verb, command] of Object.entries(formatToyNodeCommands(url, event, join(server.tools, 'psql'))))
-      await writeFile(join(cwd, `${verb}-node`), `#!/bin/sh\necho ${verb} >> calls\n${command}\n`, { mode: 0o755 });
+    const { run, readCalls } = await startSite(stack, { release, site: 'unfinished', startedAt });
 
     expect(await run('backup')).toMatchObject({ code: 'RESTORE_UNFINISHED' });
     expect(await run('restore', 'run', '--vault', 'vault', '--fenced', '--done', 'additions-bank')).toEqual(
       expect.objectContaining({ code: 'RECOVERED', startedAt }),
     );
-    expect(await readFile(join(cwd, 'calls'), 'utf8')).toBe('stop\nstart\n');
+    expect(await readCalls()).toBe('stop\nstart\n');
+  });
+});
+
+describeWithPostgres('a plan that a release saved', () => {
+  test('recovers the node from a dump by ranges (twelfth)', async () => {
+    await using stack = new AsyncDisposableStack();
+    const recording = { release: 'twelfth', site: 'planned', startedAt: '2027-01-04T04:02:55.662Z' };
+    const { run, readCalls, query } = await startSite(stack, recording);
+
+    const result = await run(
+      'restore',
+      'run',
+      'restore.json',
+      '--vault',
+      'vault',
+      '--fenced',
+      '--done',
+      'additions-bank',
+    );
+
+    expect(result).toMatchObject({ code: 'RECOVERED' });
+    expect(await readCalls()).toBe('stop\nstart\n');
+    expect(query('participant', 'SELECT count(DISTINCT id) FROM contracts')).toBe('20000');
   });
 });

@@ -15,14 +15,15 @@ export const RELEASES = [
   'ninth',
   'tenth',
   'eleventh',
+  'twelfth',
 ];
 
 /** The clock for commands on what the releases stored: just after the last of it. Move it when you record a release. */
-export const getTimeAfterReleases = (): Date => new Date('2027-01-03T08:20:00Z');
+export const getTimeAfterReleases = (): Date => new Date('2027-01-04T04:10:00Z');
 
-export function unpackRelease(release: string, folder: string): void {
+export function unpackRelease(release: string, folder: string, archive = 'vault'): void {
   mkdirSync(folder, { recursive: true });
-  execFileSync('tar', ['-xzf', join(RELEASED, release, 'vault.tar.gz'), '-C', folder]);
+  execFileSync('tar', ['-xzf', join(RELEASED, release, `${archive}.tar.gz`), '-C', folder]);
 }
 
 /** The lines of the releases' `interface.txt` that start with these words. */
