@@ -65,6 +65,6 @@ export const describeReplacedFinalBlocks = ({ first, last, set }: Omit<Replaceme
 export const describeBacklog = ({ newest, causes }: Backlog, lastBackedUpBlock: number): string =>
   [`blocks ${lastBackedUpBlock + 1} to ${newest} are not backed up`, ...causes].join('; ');
 
-/** The time up to which the history has every block. A chain's RPO counts from it. */
-export const getRecoveryPointTime = (sealedAt: string, backlog: Backlog | undefined): string =>
-  backlog !== undefined && Date.parse(backlog.since) < Date.parse(sealedAt) ? backlog.since : sealedAt;
+/** The time up to which the history has every block. A chain's RPO counts from it. `agreedAt`: when the run chose its last block. */
+export const getRecoveryPointTime = (agreedAt: string, backlog: Backlog | undefined): string =>
+  backlog !== undefined && Date.parse(backlog.since) < Date.parse(agreedAt) ? backlog.since : agreedAt;

@@ -2,9 +2,9 @@ import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Takeover } from '../../core/restore/takeover.ts';
 import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts';
 import { DrillRecord } from '../../core/sets/drill.ts';
-import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
+import { getRecoveryPoint } from '../../core/sets/recovery-point.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Finding } from '../../core/verify/proof.ts';
@@ -30,6 +30,8 @@ export interface NodeBackupStatus {
   readonly last: StoredManifest | undefined;
   /** When the newest capture of each component started. Later changes are in no set. */
   readonly capturedAt: Readonly<Record<string, string>>;
+  /** The earliest of those times. */
+  readonly recoveryPoint: string | undefined;
   readonly kept: number;
   readonly running: readonly Lease[];
   /** The newest attempt, if it failed after the newest set. */
@@ -57,7 +59,7 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
   return {
     node,
     last,
-    capturedAt: last === undefined ? {} : await readCaptureStartTimes(vault, last, damaged),
+    ...(await readRecoveryPoints(vault, last, damaged)),
     kept: (await listKeptSeqs(vault, node, { damaged })).length,
     ...(await readNewestAttempts(vault, node, { now, sealedAt: last?.value.sealedAt }, damaged)),
     ...(await readNewestDrillRecords(vault, node, damaged)),
@@ -67,12 +69,15 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
   };
 }
 
-/** Reads the time from which each component of a set ages. */
-async function readCaptureStartTimes(
+/** Reads the time from which a set ages, and each of its components. */
+async function readRecoveryPoints(
   vault: Vault,
-  { value }: StoredManifest,
+  manifest: StoredManifest | undefined,
   damaged: Finding[],
-): Promise<Record<string, string>> {
+): Promise<Pick<NodeBackupStatus, 'capturedAt' | 'recoveryPoint'>> {
+  if (manifest === undefined) return { capturedAt: {}, recoveryPoint: undefined };
+
+  const { value } = manifest;
   const receipts = new Map<string, EndReceipt>();
   for (const { component, end } of value.components) {
     const receipt = await readOrAddFinding(damaged, end.key, () => readDocument(vault, end.key, EndReceipt));
@@ -80,7 +85,11 @@ async function readCaptureStartTimes(
     if (receipt === undefined || receipt.value.artifacts.some(isAbsentIdentitiesArtifact)) continue;
     receipts.set(component, receipt.value);
   }
-  return Object.fromEntries([...receipts].map(([component, end]) => [component, getStateTime(end, receipts.values())]));
+
+  const getPoint = (components?: readonly string[]): string =>
+    getRecoveryPoint(value, receipts.values(), { components });
+  const byComponent = [...receipts.keys()].map((component) => [component, getPoint([component])] as const);
+  return { capturedAt: Object.fromEntries(byComponent), recoveryPoint: getPoint() };
 }
 
 /** Reads the runs under way, and the failures since the newest backup. Dates in the future hide neither. */

@@ -221,6 +221,8 @@ const Backup = z.object({
   ...BackupSummary.shape,
   ...Manifest.pick({ protocol: true, signer: true, facts: true }).shape,
   manifest: z.string(),
+  /** The moment that it holds. A restore from it may lack any later change. */
+  recoveryPoint: z.string(),
   /** Null unless the store says that the backup is locked. */
   lock: z.object({ mode: z.string(), until: z.string() }).nullable(),
   captures: z.array(Capture),

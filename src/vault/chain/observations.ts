@@ -1,4 +1,4 @@
-import type { ChainManifest } from '../../core/chain/chain.ts';
+import { ChainAgreement, type ChainManifest } from '../../core/chain/chain.ts';
 import {
   ChainObservations,
   getRecoveryPointTime,
@@ -8,9 +8,10 @@ import {
   type Split,
   toReplacement,
 } from '../../core/chain/observations.ts';
-import type { Vault } from '../../core/vault.ts';
+import { ignoreError } from '../../core/errors.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
 import { getChainRunsPrefix } from '../layout/layout.ts';
-import { putDocumentIfAbsent, readDocument } from '../logs/documents.ts';
+import { putDocumentIfAbsent, readDocument, readIfCited } from '../logs/documents.ts';
 import { findNewestChainManifest, readChainManifestsNewestFirst } from './newest-history.ts';
 
 type Attempt = Pick<ChainObservations, 'network' | 'node' | 'slot' | 'fence'>;
@@ -30,9 +31,23 @@ export async function readObservations(vault: Vault, manifest: ChainManifest): P
   return (await readDocument(vault, getObservationsKey(manifest), ChainObservations))?.value ?? {};
 }
 
+/**
+ * When the validators agreed on the run's last block. The blocks that came during the export are not in it. The seal
+ * stands in if the agreement is damaged or in cold storage.
+ */
+export async function readAgreementTime(vault: Vault, manifest: ChainManifest): Promise<string> {
+  const agreement = await readIfCited(vault, manifest.agreement, ChainAgreement).catch(ignoreError(ColdObject));
+  const times = agreement?.evidence.answers.map(({ at }) => at) ?? [];
+  return times.reduce((earliest, at) => (Date.parse(at) < Date.parse(earliest) ? at : earliest), manifest.sealedAt);
+}
+
 /** The time up to which the history with this manifest has every block. */
 export async function readRecoveryPoint(vault: Vault, manifest: ChainManifest): Promise<string> {
-  return getRecoveryPointTime(manifest.sealedAt, (await readObservations(vault, manifest)).backlog);
+  const [agreedAt, { backlog }] = await Promise.all([
+    readAgreementTime(vault, manifest),
+    readObservations(vault, manifest),
+  ]);
+  return getRecoveryPointTime(agreedAt, backlog);
 }
 
 /** Undefined if the manifest's run found no replaced final blocks. */

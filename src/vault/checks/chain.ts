@@ -1,4 +1,5 @@
 import { type ChainManifest, ChainRecord, HistoryDamaged, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
+import { getRecoveryPointTime } from '../../core/chain/observations.ts';
 import { formatSetId } from '../../core/names.ts';
 import { listChainFaults } from '../../core/restore/faults.ts';
 import { ChainDamaged } from '../../core/sets/manifest.ts';
@@ -9,7 +10,7 @@ import { createViolation, type Finding } from '../../core/verify/proof.ts';
 import { toColdFindings } from '../access/cold.ts';
 import { readHistory } from '../chain/history.ts';
 import { readChainManifestsNewestFirst } from '../chain/newest-history.ts';
-import { readRecoveryPoint } from '../chain/observations.ts';
+import { readAgreementTime, readObservations } from '../chain/observations.ts';
 import { findChainStandstill } from '../chain/standstill.ts';
 import { type ChainState, readChainState } from '../chain/state.ts';
 import { verifyAgreement } from '../chain/verify-evidence.ts';
@@ -62,18 +63,32 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
   const { head } = signed.value;
   const isCredible = ({ sealedAt }: ChainManifest) => !isInFuture(new Date(sealedAt), now);
   const dated = isCredible(signed.value) ? signed : await findNewestSigned(isCredible);
-  const recoveryPoint = dated && new Date(await readRecoveryPoint(vault, dated.value));
+  const run = dated && (await readRunTimes(vault, dated.value));
   return {
     newest,
     usable: {
       id,
       ...(head && { head: head.number }),
-      capturedAt: new Map(recoveryPoint && [[CHAIN_COMPONENT, recoveryPoint]]),
+      capturedAt: new Map(run && [[CHAIN_COMPONENT, run.recoveryPoint]]),
+      ...(run && { runSeconds: run.seconds }),
     },
     rejections: [],
     standstill: await findChainStandstill(vault, signed.value, ports.readChainState),
     isCatchingUp: hasReachedFilesPerRunLimit(signed.value),
   };
+}
+
+/** `seconds`: how long the export took, after the run had chosen its last block. */
+async function readRunTimes(
+  vault: VaultCheckPorts['vault'],
+  manifest: ChainManifest,
+): Promise<{ readonly recoveryPoint: Date; readonly seconds: number }> {
+  const [agreedAt, { backlog }] = await Promise.all([
+    readAgreementTime(vault, manifest),
+    readObservations(vault, manifest),
+  ]);
+  const seconds = (Date.parse(manifest.sealedAt) - Date.parse(agreedAt)) / 1000;
+  return { recoveryPoint: new Date(getRecoveryPointTime(agreedAt, backlog)), seconds };
 }
 
 /** A caller that keeps a state between its checks keeps the listing of its files too. */

@@ -149,7 +149,7 @@ export interface UsableBackup {
   readonly head?: number;
   /** Absent for a chain. */
   readonly set?: SetStatus;
-  /** How long its captures took together. */
+  /** How long its captures took together, or a chain's export. */
   readonly runSeconds?: number;
 }
 

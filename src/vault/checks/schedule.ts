@@ -110,6 +110,8 @@ export const scheduleCheck = {
     // No alarm, because a timer may start backups at other times. RPO_EXCEEDED follows if it does not.
     if (isLate && newest?.sealedAt !== undefined && newest.sealedAt < found.due)
       return [toWarnFinding(missed, 'Start `ledgerhold serve`, or check the timer that runs it.')];
+    // A chain's export is long only while it catches up.
+    if (node.kind === 'chain') return [];
     return checkRunTime(name, schedule.everySeconds, usable?.runSeconds);
   },
 };

@@ -92,7 +92,7 @@ function judgeSet({ ageLimit }: CheckedNode, backup: Backup, { now, lookupProtoc
     status: { ...status, findings: [...status.findings, ...(getIfChecked(gone) ?? [])] },
     rejection: fault && {
       cause: fault.cause,
-      takenAt: getOldestTime(getCaptureTimes(status)),
+      takenAt: status.receipts.size === 0 ? undefined : new Date(backup.takenAt),
       text: `${id}${fault.cause === 'other-source' ? ' was not taken from the sources in the config' : ''}: ${fault.text}`,
     },
     doubt: explainUnchecked(gone) ?? explainUnchecked(replaced),

@@ -141,7 +141,8 @@ async function findBackupWait(
   const overdueAt = goodAt.getTime() + limitMs;
   const isAboutLoss = check.id === 'restorable';
   // A chain's run that has left old blocks behind is repeated before the next slot only if it reached its file limit.
-  if (isAboutLoss && node.kind === 'chain' && newest?.sealedAt !== undefined && goodAt < newest.sealedAt)
+  const goodAtSeal = goodAt.getTime() + Math.round((usable?.runSeconds ?? 0) * 1000);
+  if (isAboutLoss && node.kind === 'chain' && newest?.sealedAt !== undefined && goodAtSeal < newest.sealedAt.getTime())
     return isCatchingUp === true ? waitUntil(newest.sealedAt.getTime() + limitMs) : undefined;
 
   const triedAt = await findFirstAttemptTime(vault, node.name, goodAt, now);

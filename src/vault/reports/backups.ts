@@ -4,9 +4,10 @@ import type { RecoveryPoint } from '../../core/reports/loss.ts';
 import type { FormatTime, Period } from '../../core/reports/period.ts';
 import { type Basis, buildRow, type Citation, type ReportPolicy, type RowParts } from '../../core/reports/report.ts';
 import type { Fact } from '../../core/restore/faults.ts';
-import { getStateTime, listStillGenerations, selectRelatedCaptures } from '../../core/sets/ledger-time.ts';
+import { listStillGenerations, selectRelatedCaptures } from '../../core/sets/ledger-time.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
+import { getRecoveryPoint } from '../../core/sets/recovery-point.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Finding } from '../../core/verify/proof.ts';
@@ -158,7 +159,8 @@ export async function readNodeBackups(
 
 /** A generation that gets no events loses nothing, if another node's backup of that time has the live one. */
 function excuseEndedGeneration(backup: ReportedBackup, nodes: readonly ReportedNode[]): ReportedBackup {
-  const receipts = backup.set?.receipts ?? [];
+  if (backup.set === undefined) return backup;
+  const { manifest, receipts } = backup.set;
   const still = listStillGenerations(receipts);
   if (still.length === 0) return backup;
 
@@ -166,9 +168,8 @@ function excuseEndedGeneration(backup: ReportedBackup, nodes: readonly ReportedN
     const newest = inPeriod.findLast(({ sealedAt, status }) => sealedAt <= backup.sealedAt && status === 'proven');
     return (newest ?? before)?.set?.receipts ?? [];
   });
-  const captures = [...receipts, ...selectRelatedCaptures(still, ofThatTime)];
-  const stateTimes = receipts.map((end) => Date.parse(getStateTime(end, captures)));
-  return { ...backup, dataAt: Math.min(backup.sealedAt, ...stateTimes) };
+  const related = selectRelatedCaptures(still, ofThatTime);
+  return { ...backup, dataAt: Date.parse(getRecoveryPoint(manifest, receipts, { related })) };
 }
 
 function findMisdated(oldestFirst: readonly Pick<ReportedBackup, 'id' | 'sealedAt'>[]): Set<string> {
@@ -204,7 +205,7 @@ async function readSets(
     );
     const receipts = endReceipts.filter((each) => each !== undefined);
     if (manifest === undefined || receipts.length < endReceipts.length) return [{ ...backup, status: 'violated' }];
-    const dataAt = Math.min(sealedAt, ...receipts.map((end) => Date.parse(getStateTime(end, receipts))));
+    const dataAt = Date.parse(getRecoveryPoint(manifest, receipts));
     const isScheduled = manifest.reason === 'schedule';
     return [{ ...backup, dataAt, status: report.status, isScheduled, set: { manifest, receipts } }];
   });

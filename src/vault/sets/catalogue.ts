@@ -5,8 +5,8 @@ import type { BackupFacts, NotChecked } from '../../core/restore/faults.ts';
 import type { Candidate } from '../../core/restore/objections.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { explainUnacceptedSource, getSourceIds } from '../../core/restore/source-ids.ts';
-import { getStateTime } from '../../core/sets/ledger-time.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
+import { getRecoveryPoint } from '../../core/sets/recovery-point.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createUnknownFinding, type Finding } from '../../core/verify/proof.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
@@ -105,12 +105,12 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
     readRestoreLog: readLog,
     describe: (manifest, known) => describe(manifest.seq, manifest, known),
     async describeVerified(status, known) {
-      const { seq, manifest, documents, expired, files, archived } = status;
+      const { seq, manifest, expired, files, archived } = status;
       const isUnexplained = manifest === undefined && status.findings.every(({ level }) => level === 'note');
       return {
         // What was found in files that are gone must not discredit the receipts, which show the node's history.
         ...(await describe(seq, manifest, { ...known, files, archived, ...(expired && { evidence: NO_EVIDENCE }) })),
-        ...(documents && { takenAt: getEarliestCaptureStart(documents) }),
+        ...(manifest && { takenAt: getRecoveryPoint(manifest, status.receipts.values()) }),
         id: formatSetId(node, seq),
         sealedAt: manifest?.sealedAt ?? 'never',
         findings: isUnexplained ? [UNREADABLE] : status.findings,
@@ -126,16 +126,4 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
       return { gone: violation ?? (unknown?.[0] ? { notChecked: unknown[0].text } : []), uncopied };
     },
   };
-}
-
-/** When the first capture of a set started, or one of its sources came to stand still. ISO 8601, UTC. */
-export function getEarliestCaptureStart({ manifest, proof }: NonNullable<SetStatus['documents']>): string {
-  const ends = [...proof.receipts.values()].flatMap(({ end }) => end?.value ?? []);
-  const starts = [...proof.receipts.values()].flatMap(({ start, end }) => [
-    ...(start === undefined ? [] : [start.value.startedAt]),
-    // Includes the start time in the capture's end receipt: an imported dump was taken before it was imported.
-    ...(end === undefined ? [] : [getStateTime(end.value, ends)]),
-  ]);
-  const { sealedAt } = manifest.value;
-  return starts.reduce<string>((first, each) => (Date.parse(each) < Date.parse(first) ? each : first), sealedAt);
 }

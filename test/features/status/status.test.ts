@@ -62,6 +62,17 @@ test.each([
   );
 });
 
+test('a chain’s loss counts from the agreement on its last block, not from the end of a slow export', async () => {
+  const finishedAt = new Date(BACKED_UP_AT.getTime() + 1_800_000);
+  const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => finishedAt };
+  await (await createHistoryRunner(place, 5, { now: () => BACKED_UP_AT })).run('one');
+
+  const { chains, status } = await readNetworkStatus(await folder.load([CHAIN_NODE_CONFIG]));
+
+  expect(status).toBe('ON_TIME');
+  expect(chains).toMatchObject([{ rpoSeconds: 3600, recovery: { lossSeconds: 3600 } }]);
+});
+
 test('status shows how many backup files a chain has, and how much recent data would be lost', async () => {
   const place = { vault: folder.openVault(), keys: folder.keys, network: 'toy-net', now: () => BACKED_UP_AT };
   await (await createHistoryRunner(place, 5)).run('one');

@@ -38,7 +38,7 @@ export async function createHistoryRunner<V extends Vault>(
 ) {
   const { vault, keys, network, now } = deps;
   const node = new ToyNode('monitor', await buildToyChain(buildBranch(count, 1)));
-  const source = createToySource(node, settings);
+  const source = createToySource(node, { now: (): Date => ports.clock.now(), ...settings });
   const state = { stalled: false, doubted: false, validator: node };
   const agree: typeof source.agree = async (...args) => {
     if (state.stalled || (state.doubted && args[0] === args[1]))

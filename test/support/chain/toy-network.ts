@@ -1,5 +1,5 @@
 import { ConsensusStalled, type EndEvidence, type FileCompression, NodeBehind } from '../../../src/core/chain/chain.ts';
-import { Instant } from '../../../src/core/names.ts';
+import { toInstant } from '../../../src/core/names.ts';
 import { compareBlockWithValidators } from '../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../src/protocols/ethereum/nodes/chain-node.ts';
 import type { ChainSource } from '../../../src/protocols/ethereum/nodes/chain-source.ts';
@@ -55,19 +55,26 @@ interface ToySettings {
   readonly blocksPerFile?: number;
   readonly compression?: FileCompression;
   readonly rule?: EndEvidence['rule'];
+  /** The time of the validators' answers. */
+  readonly now?: () => Date;
 }
 
 /** A `ChainSource` whose validators always agree with the monitor. */
 export function createToySource(
   monitor: ToyNode,
-  { blocksPerFile = 4, compression = 'none', rule = 'all' }: ToySettings = {},
+  {
+    blocksPerFile = 4,
+    compression = 'none',
+    rule = 'all',
+    now = () => new Date('2026-11-01T00:00:00Z'),
+  }: ToySettings = {},
 ): ChainSource {
   const agree = async (lowest: number, highest: number): Promise<EndEvidence> => {
     const number = Math.min(highest, await monitor.fetchHead());
     if (number < lowest) throw new NodeBehind(`${monitor.name} is behind ${lowest}`, 'Wait.');
     const hash = monitor.chain.hashes[number];
     if (hash === undefined) throw new ConsensusStalled('nothing agreed', 'Wait.');
-    const at = Instant.parse('2026-11-01T00:00:00Z');
+    const at = toInstant(now());
     const answer = { validator: 'one', at, number, hash, outcome: 'agrees' } as const;
     return { end: { number, hash }, rule, monitor: monitor.name, answers: [answer], rounds: 1 };
   };

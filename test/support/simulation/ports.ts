@@ -162,10 +162,10 @@ function installNodes(): void {
       remove: ({ id }) => process.change(() => void snapshots.delete(id)),
     };
   });
-  replaceFunction(openConfiguredChain, () => async () => {
+  replaceFunction(openConfiguredChain, () => async (_ctx, _node, { clock }) => {
     const { blockCount, frozen } = running.sim;
     const chain = { blocks: TOY_CHAIN.blocks.slice(0, blockCount), hashes: TOY_CHAIN.hashes.slice(0, blockCount) };
-    const source = createToySource(new ToyNode('monitor', chain));
+    const source = createToySource(new ToyNode('monitor', chain), { now: () => clock.now() });
     if (!frozen.has(CHAIN)) return source;
     const hang = async () => {
       await pause(30, new AbortController().signal);

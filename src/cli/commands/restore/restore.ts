@@ -97,8 +97,8 @@ async function runApprove(
   const ctx = await loadRestoreContext(cli, flags);
   const results = [];
   for (const plan of plans) results.push({ plan, ...(await approveRestore(ctx, { plan, because: flags.because })) });
-  const text = results.flatMap(({ plan, approval }) =>
-    formatApproval(plan, approval, digest !== undefined, cli.renderAdvice),
+  const text = results.flatMap(({ plan, recoveryPoint, approval }) =>
+    formatApproval(plan, recoveryPoint, approval, digest !== undefined, cli.renderAdvice),
   );
   return { exit: 0, code: 'APPROVED', data: { approval: results[0]?.approval }, schema: ApprovalJson, text };
 }

@@ -6,12 +6,13 @@ import { formatBulletSectionIfAny } from './steps.ts';
 
 export const formatApproval = (
   plan: RestorePlan,
+  recoveryPoint: string,
   { by, until }: RestoreEntry,
   isOfWorkflow: boolean,
   render: RenderAdvice,
 ): string[] => [
   `This restore of ${plan.node} is approved until ${until}, by ${by}`,
-  `  from ${plan.set}, taken ${plan.sealedAt}`,
+  `  from ${plan.set}, taken ${recoveryPoint}`,
   ...plan.components.flatMap(({ component, target }) => {
     const change = getTargetForm(target).describeChange?.(target);
     return change === undefined ? [] : `  ${component}: ${change}`;

@@ -14,15 +14,15 @@ const MAX_STEPS = 12;
 
 /** Without `isVerbose`, all that concerns only a restore by hand is left out. */
 export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boolean, render: RenderAdvice): string[] {
-  const { plan, file, genesis, now } = result;
-  const { set, sealedAt, files, head, steps, accepted } = plan;
+  const { plan, file, genesis, recoveryPoint, now } = result;
+  const { set, files, head, steps, accepted } = plan;
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
   const version = plan.clientVersion === undefined ? '' : ` ${plan.clientVersion}`;
   const more = steps.length - MAX_STEPS;
   const hazards = plan.hazards.filter((each) => isVerbose || !CLIENT_COMMANDS[plan.client].hazards.includes(each));
   const afterwards = (plan.start?.network ?? []).filter(({ run }) => run.includes(LATE_NODE));
   return [
-    `Plan to restore ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`,
+    `Plan to restore ${plan.node} from ${set}, taken ${recoveryPoint} (${formatTimeAgo(recoveryPoint, now)})`,
     ...formatTable([
       ['  vault', plan.vault],
       ['  blocks', `0 to ${head.number}, in ${formatCount(files.length, 'file')} (${formatBytes(bytes)})`],

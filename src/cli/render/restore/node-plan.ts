@@ -8,16 +8,17 @@ import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 
 export function formatNodePlan(result: NodePlanResult, render: RenderAdvice): string[] {
   const { plan, names, file, conflicts, passedOver, drill, full, now, until, preview, fetchConfig } = result;
-  const { set, sealedAt, manifest, accepted, components, loses, returns = [], after } = plan;
+  const { set, manifest, accepted, components, loses, returns = [], after } = plan;
   const others = result.otherNodes.map(({ advice }) => render(advice));
   const applies = listPlacedComponents(plan).length > 0;
   const at = findLatestRestorePoint(plan);
+  const taken = `taken ${result.recoveryPoint} (${formatTimeAgo(result.recoveryPoint, now)})`;
   const duration = drill
     ? `${formatMilliseconds(drill.rtoMilliseconds)} in the restore test of ${drill.set} at ${drill.endedAt}`
     : undefined;
   return [
     at === undefined
-      ? `Plan to restore ${plan.node} from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`
+      ? `Plan to restore ${plan.node} from ${set}, ${taken}`
       : `Plan to restore ${plan.node} to ${at} (${formatTimeAgo(at, now)}), by transaction logs`,
     ...formatTable([
       ['  vault', plan.vault],
@@ -26,7 +27,7 @@ export function formatNodePlan(result: NodePlanResult, render: RenderAdvice): st
             ['  manifest', manifest],
             ['  files', full ? 'verified' : 'verified during the restore'],
           ]
-        : [['  settings', `of the databases: from ${set}, taken ${sealedAt} (${formatTimeAgo(sealedAt, now)})`]]),
+        : [['  settings', `of the databases: from ${set}, ${taken}`]]),
       ['  usable until', until],
       ...(duration === undefined ? [] : [['  duration', duration]]),
       ...(drill && goesIntoRunningNode(plan)

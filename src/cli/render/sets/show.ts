@@ -7,6 +7,7 @@ import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
+import { getRecoveryPoint } from '../../../core/sets/recovery-point.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
@@ -22,12 +23,17 @@ export function formatSetDetails(set: SetDetails, now: Date, isVerbose: boolean,
   const { value } = set.manifest;
   const order = value.waves.map((wave) => wave.join(' + ')).join(' → ');
   const areIdentitiesAbsent = findIdentitiesAbsence(value) !== undefined;
+  const recoveryPoint = getRecoveryPoint(
+    value,
+    [...receipts.values()].flatMap(({ end }) => end?.value ?? []),
+  );
   return [
     ...(set.isDamaged === true
       ? [render(`${set.id} is DAMAGED: \`ledgerhold status\` says why, and what to do.`)]
       : []),
     ...formatTable([
       ...buildSealRows(set, now),
+      ['data as of', `${recoveryPoint} (${formatTimeAgo(recoveryPoint, now)})`],
       ...(set.tombstone === undefined ? [] : [['expired', set.tombstone.value.reasons.join('; ')]]),
       ['database order', `${order} (${ORDER_WORDS[value.verdict.status]})`],
       ...(isVerbose ? [['time span', `all parts were started within ${formatSeconds(value.spreadSeconds)}`]] : []),

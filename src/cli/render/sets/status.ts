@@ -126,7 +126,7 @@ function buildLastBackupRows(node: NodeStatus, now: Date): StatusRow[] {
   return [
     [
       'last backup',
-      `${node.node}/${last.value.seq}, ${formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
+      `${node.node}/${last.value.seq}, ${formatTimeAgo(node.recoveryPoint ?? last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
     ],
     ['databases', last.value.verdict.status === 'proven' ? ORDER_WORDS.proven : undefined],
     ...Object.entries(node.rpoSeconds).map(([component, seconds]) => [

@@ -5,7 +5,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { createViolation, type Finding } from '../../../core/verify/proof.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { toColdFindings } from '../../../vault/access/cold.ts';
-import { readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
+import { readAgreementTime, readFinalBlockReplacement, readObservations } from '../../../vault/chain/observations.ts';
 import { type ChainState, readChainState } from '../../../vault/chain/state.ts';
 import { getChainPrefix } from '../../../vault/layout/layout.ts';
 import type { Document } from '../../../vault/logs/documents.ts';
@@ -51,7 +51,7 @@ export async function readChainBackupStatus(
     damaged,
     ...(await readNewestDrillRecords(vault, node, damaged)),
     backlog,
-    recoveryPoint: head && getRecoveryPointTime(head.value.sealedAt, backlog),
+    recoveryPoint: head && getRecoveryPointTime(await readAgreementTime(vault, head.value), backlog),
     replaced: replaced.filter((each) => each !== undefined),
     ...(await readNewestAttempts(vault, node, { now, sealedAt: head?.value.sealedAt }, damaged)),
   };

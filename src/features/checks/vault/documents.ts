@@ -36,12 +36,13 @@ export const documentsCheck: Check = {
   },
 };
 
-async function checkNewestSet({ vault, clock }: CheckContext, node: SetNode): Promise<CheckFinding[]> {
+async function checkNewestSet({ vault, clock, reads }: CheckContext, node: SetNode): Promise<CheckFinding[]> {
   const { name } = node;
   const head = await readHeadManifest(vault, SETS, name);
   if (head === undefined) return [toOkFinding(`${name}: no backup yet`)];
   const set = formatSetId(name, head.value.seq);
-  const ageWarning = getAgeWarning(classifySetAge(head.value.sealedAt, clock.now(), getRestoreAgeLimit(node)));
+  const { recoveryPoint = head.value.sealedAt } = await reads.readNodeStatus(name);
+  const ageWarning = getAgeWarning(classifySetAge(recoveryPoint, clock.now(), getRestoreAgeLimit(node)));
   return [
     toOkFinding(`${set} is the newest backup, and nothing blocks the next one`),
     ...(ageWarning === undefined

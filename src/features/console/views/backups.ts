@@ -17,6 +17,7 @@ import { NoSuchSet, readManifest } from '../../../vault/logs/manifests.ts';
 import { readHoldStatements } from '../../../vault/sets/hold-statements.ts';
 import { type BackupRow, type Inventory, withLocks } from '../../../vault/sets/inventory.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { readSetRecoveryPoint } from '../../../vault/sets/recovery-point.ts';
 import { listUserHolds } from '../../../vault/sets/user-holds.ts';
 import { readRetentionPolicy } from '../../backup/retention-request.ts';
 import { findHistoryPeriod } from '../../shared/inventory/history.ts';
@@ -65,6 +66,7 @@ export async function readBackup(reader: VaultReader, { node, seq }: ViewQuery<'
   const lock = getIfChecked(row.lock);
   return {
     ...summary,
+    recoveryPoint: await readSetRecoveryPoint(reader.vault, manifest.value),
     lock: typeof lock === 'object' ? { mode: lock.mode, until: lock.until.toISOString() } : null,
     protocol,
     signer,

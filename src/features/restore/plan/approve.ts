@@ -11,7 +11,7 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
 import { readPlan } from '../shared/plan-file.ts';
-import { verifyPlannedSet } from '../shared/planned-set.ts';
+import { getSetRecoveryPoint, verifyPlannedSet } from '../shared/planned-set.ts';
 
 export interface ApprovalRequest {
   readonly plan: RestorePlan;
@@ -34,7 +34,7 @@ export async function readPlanToApprove(ctx: BaseContext, file: string): Promise
 export async function approveRestore(
   ctx: Context,
   { plan, because }: ApprovalRequest,
-): Promise<{ readonly approval: RestoreEntry }> {
+): Promise<{ readonly approval: RestoreEntry; readonly recoveryPoint: string }> {
   const by = formatStatement(createFenceStatement(ctx, { because }));
   const options = {
     vault: await openPlanVault(ctx, plan),
@@ -43,9 +43,10 @@ export async function approveRestore(
     signal: ctx.signal,
   };
   const signer = await openSigner(ctx);
-  await verifyPlannedSet(plan, options);
+  const set = await verifyPlannedSet(plan, options);
   const now = ctx.clock.now();
   const until = toInstant(new Date(now.getTime() + APPROVAL_HOURS * 3_600_000));
   const entry = { act: 'approved', at: toInstant(now), until, user: ctx.actor, by } as const;
-  return { approval: await appendRestoreEntryForPlan(options.vault, signer, plan, entry) };
+  const approval = await appendRestoreEntryForPlan(options.vault, signer, plan, entry);
+  return { approval, recoveryPoint: getSetRecoveryPoint(set, plan) };
 }

@@ -16,22 +16,29 @@ import { describeUpgradeSinceSet } from '../../shared/ledgers/network-upgrade.ts
 import type { Planning } from '../contracts/kind.ts';
 import { findSetNode } from '../deployment/node.ts';
 import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
+import { getSetRecoveryPoint } from '../shared/planned-set.ts';
 
 /**
  * Reports and returns the warnings about a planned set: earlier runs of its ledger's own commands, its age and network
  * upgrades. The result ends with the users added to a participant since; `identity` decrypts the captured user lists.
  */
 export async function reportSetWarnings(
-  { ctx, vault, set: { manifest }, configured, identity }: Planning,
+  { ctx, vault, set, configured, identity }: Planning,
   plan: RestorePlan,
 ): Promise<string[]> {
+  const { manifest } = set;
   const checks = (getSetLedger(plan.protocol).commands ?? []).flatMap(({ checkRestore }) => checkRestore ?? []);
   const records = createLedgerRecordReader(plan.protocol, vault);
   const found = await Promise.all(checks.map((check) => check(manifest.value, records)));
   const node = findSetNode(configured, plan.network, plan.node);
   const isAccepted = plan.accepted.some(({ hazard }) => hazard === 'old');
   const age =
-    node && classifySetAge(findEarliestRestorePoint(plan) ?? plan.sealedAt, ctx.clock.now(), getRestoreAgeLimit(node));
+    node &&
+    classifySetAge(
+      findEarliestRestorePoint(plan) ?? getSetRecoveryPoint(set),
+      ctx.clock.now(),
+      getRestoreAgeLimit(node),
+    );
   const old = age && !isAccepted ? getAgeWarning(age) : undefined;
   const upgraded = node && (await describeUpgradeSinceSet(node, manifest.value, ctx.signal));
   const warnings = [...found.flat(), old, upgraded].flatMap((each) =>

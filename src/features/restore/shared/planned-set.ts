@@ -7,6 +7,7 @@ import { NoSafeSet } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint } from '../../../core/restore/points.ts';
 import type { Artifact } from '../../../core/sets/receipts.ts';
+import { getRecoveryPoint } from '../../../core/sets/recovery-point.ts';
 import { isDocument } from '../../../core/storage/thaw.ts';
 import { ColdObject, type Vault } from '../../../core/vault.ts';
 import type { Finding } from '../../../core/verify/proof.ts';
@@ -15,7 +16,6 @@ import { assertThawed } from '../../../vault/access/cold.ts';
 import { listArtifactsWithTheirChunks } from '../../../vault/files/verify-files.ts';
 import { NotADocument } from '../../../vault/logs/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../../../vault/logs/manifests.ts';
-import { getEarliestCaptureStart } from '../../../vault/sets/catalogue.ts';
 import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { assertKnownSigner, PlanOutdated, SetNotProven, SetNotSound } from './errors.ts';
@@ -83,12 +83,19 @@ async function assertNoNewerSet(plan: RestorePlan, { vault }: VerifySetOptions):
   }
 }
 
+/** The moment that a set holds of all its components, or of those that `plan` restores. */
+export function getSetRecoveryPoint({ manifest, proof }: VerifiedSet, plan?: RestorePlan): string {
+  const receipts = [...proof.receipts.values()].flatMap(({ end }) => end?.value ?? []);
+  const components = plan?.components.map(({ component }) => component);
+  return getRecoveryPoint(manifest.value, receipts, { components });
+}
+
 /** Throws `NoSafeSet` if the plan's state has become too old, unless the plan accepts that. */
 export function assertNotTooOld(plan: RestorePlan, set: VerifiedSet, now: Date): void {
   const { accepted } = plan;
   const { protocol } = set.proof;
   if (protocol === undefined || accepted.some(({ hazard }) => hazard === 'old')) return;
-  const why = explainTooOld(findEarliestRestorePoint(plan) ?? getEarliestCaptureStart(set), now, protocol.restore);
+  const why = explainTooOld(findEarliestRestorePoint(plan) ?? getSetRecoveryPoint(set), now, protocol.restore);
   if (why !== undefined) throw new NoSafeSet(why, [], { id: set.report.set, accept: ['old'] });
 }
 

@@ -8,6 +8,7 @@ import { UnknownFormat } from '../../../vault/logs/documents.ts';
 import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
 import { resolveTrustedKeys, type Trust } from '../../../vault/logs/trust.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
+import { readSetRecoveryPoint } from '../../../vault/sets/recovery-point.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
@@ -16,11 +17,11 @@ import { type RestorePlanRequest } from '../contracts/request.ts';
 export const NewerSignerUnknown = defineError(
   'NewerSignerUnknown',
   'refused',
-  ({ node, seq, sealedAt, signer }: Manifest, older: Manifest, option: string) => [
+  ({ node, seq, sealedAt, signer }: Manifest, olderPoint: string, option: string) => [
     `the newest backup, ${formatSetId(node, seq)} of ${sealedAt}, is signed by an unknown key, ${signer}`,
     'Every recovery on a new machine makes a key, so look for a newer recovery page. If it has this key, or you know that recovery, add the ' +
       'fingerprint to `signing.earlier` in the config. To get the newer config too, run `ledgerhold init --vault` in an ' +
-      `empty folder, with both keys after --public-key. To restore the backup of ${older.sealedAt} instead, and lose ` +
+      `empty folder, with both keys after --public-key. To restore the backup of ${olderPoint} instead, and lose ` +
       `what came after it, add ${option}`,
   ],
 );
@@ -51,7 +52,7 @@ export async function assertNewestSignerKnown(ctx: VaultContext, choice: Choice)
   for (const name of trust.size === 0 ? [] : names) {
     const [newest, older] = (await findFallback(vault, trust, name, limit, formatOption)) ?? [];
     if (newest === undefined || older === undefined) continue;
-    throw new NewerSignerUnknown(newest, older, formatOption(older));
+    throw new NewerSignerUnknown(newest, await readSetRecoveryPoint(vault, older), formatOption(older));
   }
 }
 
@@ -69,7 +70,8 @@ async function findFallback(
     const newer = unread.splice(0).find(({ code }) => code === 'FORMAT_UNKNOWN');
     if (limit !== undefined && Date.parse(value.sealedAt) > limit.getTime()) continue;
     if (newer !== undefined) {
-      const remedy = `Use a newer version of ledgerhold. To restore the backup of ${value.sealedAt} instead, and lose what came after it, add ${formatOption(value)}`;
+      const point = await readSetRecoveryPoint(vault, value);
+      const remedy = `Use a newer version of ledgerhold. To restore the backup of ${point} instead, and lose what came after it, add ${formatOption(value)}`;
       throw new UnknownFormat(newer.text, remedy);
     }
     if (trust.has(value.signer)) return unknown && ([unknown, value] as const);

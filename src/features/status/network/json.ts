@@ -43,6 +43,8 @@ const LastSetJson = z.object({
   set: z.string(),
   slot: z.string(),
   sealedAt: z.string(),
+  /** The moment that it holds. A restore from it may lack any later change. */
+  recoveryPoint: z.string().optional(),
   verdict: VerdictStatus,
   identities: IdentitiesJson.optional(),
   age: z.object({ state: z.enum(['young', 'aging', 'old']), days: z.number(), limitDays: z.number() }).optional(),
@@ -155,13 +157,20 @@ export function toNodeStatusJson(node: NodeStatus): Json<typeof NodeStatusJson> 
   };
 }
 
-function toLastSetJson({ last, age, catchUpUntil, upgraded }: NodeStatus): Json<typeof LastSetJson> | null {
+function toLastSetJson({
+  last,
+  recoveryPoint,
+  age,
+  catchUpUntil,
+  upgraded,
+}: NodeStatus): Json<typeof LastSetJson> | null {
   if (last === undefined) return null;
   const { node, seq, slot, sealedAt, verdict } = last.value;
   return {
     set: `${node}/${seq}`,
     slot,
     sealedAt,
+    recoveryPoint,
     verdict: verdict.status,
     ...toIdentitiesField(last.value),
     ...(age && { age }),

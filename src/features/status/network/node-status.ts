@@ -63,7 +63,7 @@ export async function readNodeStatuses(
     // A run that has ended since the checks began would look as if its execution had been stopped.
     const stored = checked.running.length === 0 ? checked : await readNodeBackupStatus(vault, node.name, now);
     const runs = await addAwsProgress(vault, stored, executions);
-    const { last, capturedAt } = runs;
+    const { last, capturedAt, recoveryPoint } = runs;
     const schedule = await readScheduleInForce(vault, node);
     const ages = Object.entries(capturedAt).map(
       ([component, at]) => [component, Math.round(getAgeSeconds(at, now))] as const,
@@ -73,8 +73,7 @@ export async function readNodeStatuses(
       ...schedule,
       ...getNodeAnswer(assessment, runs),
       rpoSeconds: Object.fromEntries(ages),
-      ...(last && { age: classifySetAge(getOldestCaptureTime(runs), now, getRestoreAgeLimit(node)) }),
-      ...(last && isCantonLedger(getProtocol(node.protocol)) && { catchUpUntil: getCatchUpLimit(node, runs) }),
+      ...(recoveryPoint !== undefined && describeAge(node, recoveryPoint, now)),
       ...(await readExternalState(node, last)),
     };
   };
@@ -128,12 +127,10 @@ async function addAwsProgress(
   return { ...corrected, inProgress: progress.answer, ...(executionsError !== undefined && { executionsError }) };
 }
 
-const getCatchUpLimit = (node: SetNode, runs: NodeBackupStatus): string =>
-  formatIsoSeconds(Date.parse(getOldestCaptureTime(runs)) + getRestoreAgeLimit(node).maxAgeDays * 86_400_000);
+function describeAge(node: SetNode, recoveryPoint: string, now: Date): Pick<NodeStatus, 'age' | 'catchUpUntil'> {
+  const limit = getRestoreAgeLimit(node);
+  const age = classifySetAge(recoveryPoint, now, limit);
+  if (!isCantonLedger(getProtocol(node.protocol))) return { age };
 
-/** When the newest set's oldest capture started. Changes after that time may be missing from the set. */
-const getOldestCaptureTime = ({ last, capturedAt }: NodeBackupStatus): string =>
-  Object.values(capturedAt).reduce(
-    (oldest, at) => (Date.parse(at) < Date.parse(oldest) ? at : oldest),
-    last?.value.sealedAt ?? '',
-  );
+  return { age, catchUpUntil: formatIsoSeconds(Date.parse(recoveryPoint) + limit.maxAgeDays * 86_400_000) };
+}

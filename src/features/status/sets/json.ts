@@ -4,6 +4,7 @@ import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import { Manifest, Tombstone } from '../../../core/sets/manifest.ts';
 import { EndReceipt, StartReceipt } from '../../../core/sets/receipts.ts';
+import { getRecoveryPoint } from '../../../core/sets/recovery-point.ts';
 import { FindingJson } from '../../../core/verify/verify-report.ts';
 import type { Json } from '../../shared/json.ts';
 import { HistoryFileJson, toHistoryFileJson } from '../history/json.ts';
@@ -69,6 +70,8 @@ export const toSetListJson = ({ vault, sets }: SetList): Json<typeof SetListJson
 });
 
 export const SetDetailsJson = SetJson.extend({
+  /** The moment that it holds. A restore from it may lack any later change. */
+  recoveryPoint: z.string(),
   signed: Manifest,
   /** By component. A missing receipt is left out. */
   receipts: z.record(z.string(), z.object({ start: StartReceipt.optional(), end: EndReceipt.optional() })),
@@ -77,6 +80,10 @@ export const SetDetailsJson = SetJson.extend({
 
 export const toSetDetailsJson = (set: SetDetails): Json<typeof SetDetailsJson> => ({
   ...toSetJson(set),
+  recoveryPoint: getRecoveryPoint(
+    set.manifest.value,
+    [...set.receipts.values()].flatMap(({ end }) => end?.value ?? []),
+  ),
   signed: set.manifest.value,
   receipts: Object.fromEntries(
     [...set.receipts].map(([component, { start, end }]) => [component, { start: start?.value, end: end?.value }]),

@@ -29,6 +29,9 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
           <>
             <Panel title="Summary" basis={<CheckCell backup={backup} />} command={backup.commands.verify}>
               <Facts>
+                <Fact label="Data as of">
+                  <When at={backup.recoveryPoint} />
+                </Fact>
                 <Fact label="Finished">
                   <When at={backup.sealedAt} />
                 </Fact>

@@ -53,6 +53,7 @@ const planned = {
   run: 'ledgerhold restore run plan.json',
   names: new Map(),
   file: 'plan.json',
+  recoveryPoint: at,
   conflicts: [],
   otherNodes: [],
   passedOver: [],

@@ -14,7 +14,9 @@ import { buildManualRestoreSteps } from '../../../../protocols/ethereum/restore/
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
 import { getDownloadCommand } from '../../../../stores/kinds.ts';
 import type { ChainSet } from '../../../../vault/chain/chain-set.ts';
+import { readRecoveryPoint } from '../../../../vault/chain/observations.ts';
 import { getChainFileKey } from '../../../../vault/layout/layout.ts';
+import { readOrAddFinding } from '../../../../vault/logs/verify-log.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { writeNewFile } from '../../../shared/system/new-file.ts';
@@ -47,6 +49,8 @@ export interface ChainPlanResult {
   readonly file: string;
   /** The file of the changed genesis, if the import needs one. */
   readonly genesis?: string;
+  /** The time up to which the backup has every block. */
+  readonly recoveryPoint: string;
   readonly now: Date;
   readonly steps: readonly ListedStep[];
   /** The command that carries out the steps. It needs the config and the genesis. */
@@ -125,6 +129,7 @@ export async function planChainRestore(
     steps: listChainSteps({ ...job, ...own }).map(toListedStep),
     run: own && run,
     ...(changedGenesis !== undefined && { genesis: changedGenesis }),
+    recoveryPoint: await readPlannedPoint(vault, planning.history),
     now: ctx.clock.now(),
   };
 }
@@ -292,6 +297,12 @@ async function writeImportGenesisIfNeeded(
   if (method?.kind !== 'offline' || method.genesis === undefined) return undefined;
   await writeNewFile(outputPath, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
   return outputPath;
+}
+
+/** A damaged note of the run's backlog must not stop a recovery. */
+async function readPlannedPoint(vault: Vault, { head }: ValidHistory): Promise<string> {
+  const point = await readOrAddFinding([], head.value.agreement.key, () => readRecoveryPoint(vault, head.value));
+  return point ?? head.value.sealedAt;
 }
 
 /** The part of a plan that comes from the vault. */

@@ -1,5 +1,6 @@
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { getRecoveryPoint } from '../../../../core/sets/recovery-point.ts';
 import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
@@ -72,8 +73,10 @@ async function createNodePlan(
   const options = { vault: ctx.access.vault ?? formatVaultAddress(ctx, vault), accept, identity: request.identity };
   const otherNodes = adviseOtherNodes(network, choices, (set) => formatPlanCommand(ctx, options, set));
   for (const { set, advice } of otherNodes) if (set === null) ctx.report({ type: 'warning', message: advice });
+  const components = planned.plan.components.map(({ component }) => component);
   return {
     ...planned,
+    recoveryPoint: getRecoveryPoint(planned.plan, chosen.backup.status.receipts.values(), { components }),
     conflicts: conflicts.map(({ text }) => text),
     otherNodes,
     passedOver: chosen.passedOver.map(({ id, why }) => ({ id, why })),

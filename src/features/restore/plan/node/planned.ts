@@ -5,6 +5,8 @@ import type { SetPlan } from '../set-plan.ts';
 
 /** The plan for one node, with what the operator must know to carry it out. */
 export interface PlannedNode extends SetPlan {
+  /** The moment that the backup holds of the planned components. */
+  readonly recoveryPoint: string;
   /** Conflicts with other nodes of the config, if those stay as they are. */
   readonly conflicts: readonly string[];
   /** The nodes that are only in the vault. */

@@ -30,14 +30,14 @@ export async function writeNodeRunbook(ctx: BaseContext, planned: PlannedNode): 
 
 /** Formats the restore of one node as a Markdown runbook. The command `undo` is absent if no database is replaced. */
 export function formatNodeRunbook(planned: PlannedNode, undo?: string): string[] {
-  const { plan, names, file, until, conflicts, drill } = planned;
-  const { node, set, sealedAt, createdAt, components, loses, returns = [], after } = plan;
+  const { plan, names, file, until, recoveryPoint, conflicts, drill } = planned;
+  const { node, set, createdAt, components, loses, returns = [], after } = plan;
   const others = planned.otherNodes.map(({ advice }) => advice);
   const isIntoRunningNode = goesIntoRunningNode(plan);
   return [
     `# Restore of ${node}`,
     '',
-    `From ${set}, the state of ${sealedAt}. Planned at ${createdAt}, usable until ${until}.`,
+    `From ${set}, the state of ${recoveryPoint}. Planned at ${createdAt}, usable until ${until}.`,
     ...planned.facts,
     `Run the commands in this order, from the folder with \`${file}\`.`,
     ...formatSection('Other nodes', others.length === 0 ? [] : [OTHER_NODES_TITLE, '', ...formatBullets(others)]),

@@ -12,6 +12,7 @@ import {
 } from '../../../../../protocols/canton-users/compare.ts';
 import { parseUsersDocument, type UsersDocument } from '../../../../../protocols/canton-users/document.ts';
 import { readReceipts } from '../../../../../vault/logs/manifests.ts';
+import { readSetRecoveryPoint } from '../../../../../vault/sets/recovery-point.ts';
 import { openDecodedArtifactStream } from '../../../../../vault/transfer/artifact.ts';
 import type { BaseContext, Context } from '../../../../shared/context.ts';
 import { openDecryption } from '../../../../shared/decryption.ts';
@@ -88,7 +89,7 @@ async function describeAddedUsers(
   const fallback = `${run}: it creates the users and rights that were added since.`;
   if (before === undefined) return [fallback];
   if (before.seq === newest.seq) {
-    const last = `${newest.sealedAt} (${set})`;
+    const last = `${await readSetRecoveryPoint(vault, newest)} (${set})`;
     return [`It is not known which users were added since the backup: they were last backed up before it, at ${last}.`];
   }
   try {

@@ -1,16 +1,18 @@
-import { writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import { TableSender } from '../../../src/io/postgres/restores/table-sender.ts';
 import { runCli } from '../../support/cli/cli.ts';
-import { type CliFixture, startCliFixture } from '../../support/cli/fixture.ts';
+import { type CliFixture, runJson, startCliFixture } from '../../support/cli/fixture.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const IDENTITY = ['--identity', 'identity.txt'];
+const BACKUP_MS = 600_000;
 const MATCHES = String.raw`[\d,]+ tables, \d\d,\d{3} rows and all positions match`;
 
-describeWithPostgres('what a restore compares with its backup', () => {
+describeWithPostgres('what a restore says about its backup', () => {
   let fixture: CliFixture;
 
   const runForText = (...args: string[]) =>
@@ -18,7 +20,9 @@ describeWithPostgres('what a restore compares with its backup', () => {
 
   async function query(sql: string): Promise<unknown[]> {
     const client = await connectPostgres(fixture.network.participantUrl);
-    return (await client.query(sql).finally(() => client.end())).rows;
+    const { rows } = await client.query(sql);
+    await client.end();
+    return rows;
   }
 
   /** Plants a bug that reports a batch as sent. */
@@ -30,17 +34,51 @@ describeWithPostgres('what a restore compares with its backup', () => {
     });
   }
 
+  /** A row is written after the participant's snapshot, and the clock then jumps from ten minutes ago to now. */
+  async function backUpSlowly(): Promise<void> {
+    const { folder, yaml, env, network } = fixture;
+    const tools = join(folder, 'tools');
+    const written = join(folder, 'written');
+    const write = `'${network.server.tools}/psql' -qc 'INSERT INTO public.payments VALUES (0)' '${network.participantUrl}'`;
+    const script = `#!/bin/sh
+      case "$*" in *--snapshot*) ${write} >&2 && : > '${written}' ;; esac
+      exec '${network.server.tools}/pg_dump' "$@"`;
+    await mkdir(tools);
+    await writeFile(join(tools, 'pg_dump'), script, { mode: 0o755 });
+    await symlink(join(network.server.tools, 'psql'), join(tools, 'psql'));
+    const config = await fixture.config('slow.yaml', yaml.replace('PARTICIPANT_DB_URL }', `$&, tools: '${tools}'`));
+
+    const now = () => new Date(Date.now() - (existsSync(written) ? 0 : BACKUP_MS));
+    const { json } = await runJson(['backup', '--config', config], {
+      cwd: folder,
+      env: { ...process.env, ...env },
+      now,
+    });
+    expect(json).toMatchObject({ code: 'SEALED' });
+  }
+
   beforeAll(async () => {
     fixture = await startCliFixture({ megabytes: 0 });
     const deployment = `    deployment: { commands: { stop: 'true', start: 'true' } }\n`;
     await writeFile(join(fixture.folder, 'ledgerhold.yaml'), fixture.yaml + deployment);
     await query('CREATE TABLE public.payments AS SELECT generate_series(1, 60000) AS id');
-    expect((await fixture.run(['backup'])).json).toMatchObject({ code: 'SEALED' });
-    await query('INSERT INTO public.payments VALUES (0)');
+    await backUpSlowly();
     await fixture.network.halt();
   });
   afterEach(() => void jest.restoreAllMocks());
   afterAll(() => fixture.stop());
+
+  test('every statement of age and loss counts from the start of a slow backup', async () => {
+    const shown = (await fixture.run(['show', 'validator-1/1'])).json;
+    const point = String(shown['recoveryPoint']);
+    expect(Date.parse(String(shown['sealedAt'])) - Date.parse(point)).toBeGreaterThanOrEqual(BACKUP_MS);
+
+    const plan = await runForText('restore', 'plan', '--out', 'slow.json');
+    const status = await fixture.run(['status']);
+
+    expect(plan.stdout).toContain(`from validator-1/1, taken ${point}`);
+    expect(status.json).toMatchObject({ nodes: [{ last: { recoveryPoint: point } }] });
+  });
 
   test('a restore test that loses rows leaves the backup untested, and usable', async () => {
     loseRowsOfPayments();
