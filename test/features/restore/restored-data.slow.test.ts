@@ -71,13 +71,17 @@ describeWithPostgres('what a restore says about its backup', () => {
   test('every statement of age and loss counts from the start of a slow backup', async () => {
     const shown = (await fixture.run(['show', 'validator-1/1'])).json;
     const point = String(shown['recoveryPoint']);
+    const taken = /, taken 1\d min.* ago/;
     expect(Date.parse(String(shown['sealedAt'])) - Date.parse(point)).toBeGreaterThanOrEqual(BACKUP_MS);
 
     const plan = await runForText('restore', 'plan', '--out', 'slow.json');
     const status = await fixture.run(['status']);
+    const { json: run } = await fixture.run(['restore', 'run', '--dry-run', ...IDENTITY]);
 
     expect(plan.stdout).toContain(`from validator-1/1, taken ${point}`);
     expect(status.json).toMatchObject({ nodes: [{ last: { recoveryPoint: point } }] });
+    expect(run['summary']).toContainEqual(expect.stringMatching(taken));
+    expect(run['loses']).toContainEqual(expect.stringContaining(`the changes after ${point.slice(0, 19)}Z (1`));
   });
 
   test('a restore test that loses rows leaves the backup untested, and usable', async () => {

@@ -46,6 +46,8 @@ export interface PlannedSet {
   readonly plan: RestorePlan;
   readonly file: string;
   readonly manifest: Manifest;
+  /** The moment that the backup holds of the plan's components. */
+  readonly recoveryPoint: string;
 }
 
 /** What a check gets. */

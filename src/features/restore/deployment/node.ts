@@ -12,6 +12,7 @@ import type { Protocol } from '../../../protocols/protocol.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
 import { readManifest } from '../../../vault/logs/manifests.ts';
+import { readSetRecoveryPoint } from '../../../vault/sets/recovery-point.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
@@ -49,7 +50,10 @@ export const findSetNode = (ctx: LoadedConfig | undefined, network: string, name
 export async function readPlannedSet(vault: Vault, plan: RestorePlan, file: string): Promise<PlannedSet> {
   const manifest = await readManifest(vault, plan.node, plan.seq);
   if (manifest?.sha256 !== plan.manifest) throw new PlanOutdated(`${plan.set} has changed`);
-  return { plan, file, manifest: manifest.value };
+
+  const components = plan.components.map(({ component }) => component);
+  const recoveryPoint = await readSetRecoveryPoint(vault, manifest.value, components);
+  return { plan, file, manifest: manifest.value, recoveryPoint };
 }
 
 /** Looks the node up in the config. It may be stopped. */

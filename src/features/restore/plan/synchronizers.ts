@@ -100,7 +100,7 @@ function describeAlternative(problem: RestartProblem, { parts, sets }: Choice): 
   const other = usable.find(({ backup }) => backup.id !== chosen.id && listRestartProblems(backup.status).length === 0);
   if (other === undefined) return [`No other usable backup is without ${lack}.`];
 
-  const seconds = (Date.parse(chosen.sealedAt) - Date.parse(other.backup.sealedAt)) / 1000;
+  const seconds = (Date.parse(chosen.takenAt) - Date.parse(other.backup.takenAt)) / 1000;
   const cost =
     seconds > 0
       ? `Choosing it also loses the transactions of the ${formatSeconds(seconds)} between the two backups`

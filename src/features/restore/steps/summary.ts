@@ -2,7 +2,6 @@ import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { isPlannedToLogEnd, LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
@@ -19,7 +18,7 @@ import { findNewestPassedDrill } from '../../../vault/sets/drills.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { formatSeconds, formatTimeAgo } from '../../shared/format.ts';
 import type { Recovering } from '../contracts/kind.ts';
-import type { Recovery, StepSource } from '../contracts/recovery.ts';
+import type { PlannedSet, Recovery, StepSource } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import { describePlannedPart, formatPartId, listOtherNodeCautionTexts, listSetCautions } from '../shared/wording.ts';
 
@@ -28,7 +27,7 @@ export function summarizeRecovery(
 ): Required<Pick<Recovery, 'summary' | 'loses' | 'overview' | 'cleanUp'>> {
   const { source, plan, sets } = recovering;
   const now = source.ctx.clock.now();
-  const summary = 'parts' in plan ? summarizeNetwork(plan, now) : summarizeNode(plan, now);
+  const summary = 'parts' in plan ? summarizeNetwork(plan, now) : sets.flatMap((set) => summarizeNode(set, now));
   const isNoted = sets.some((set) => isPlannedToLogEnd(set.plan));
   const caution = isNoted || source.options?.points?.at === 'latest' ? [LOG_END_NOTE] : [];
   const amount = describeAmountLost(recovering, now);
@@ -43,12 +42,12 @@ export function summarizeRecovery(
   };
 }
 
-export function summarizeNode(plan: RestorePlan, now: Date): string[] {
+export function summarizeNode({ plan, recoveryPoint }: PlannedSet, now: Date): string[] {
   const at = findLatestRestorePoint(plan);
   const route = at === undefined ? `from ${plan.set}, taken` : `by its transaction logs, to ${at},`;
   const isKept = plan.components.some(({ target }) => getTargetForm(target).changes === 'databases');
   return [
-    `Restore ${plan.node} ${route} ${formatTimeAgo(at ?? plan.sealedAt, now)}.${isKept ? ' The old databases are kept.' : ''}`,
+    `Restore ${plan.node} ${route} ${formatTimeAgo(at ?? recoveryPoint, now)}.${isKept ? ' The old databases are kept.' : ''}`,
   ];
 }
 
@@ -76,7 +75,7 @@ function describeAmountLost({ source, plan, sets }: Recovering, now: Date): stri
   const points = parts.flatMap(({ choice }) => (choice.kind === 'time' ? Date.parse(choice.at) : []));
   const backups = sets
     .filter((set) => parts.some(({ choice }) => choice.kind === 'set' && choice.set === set.plan.set))
-    .map(({ manifest }) => Date.parse(manifest.sealedAt));
+    .map(({ recoveryPoint }) => Date.parse(recoveryPoint));
   const since = Math.min(...backups, points.length === 0 ? now.getTime() : Math.max(...points));
   const span = formatSeconds(Math.max(0, Math.ceil((now.getTime() - since) / 1000)));
   const amount = `the changes after ${formatIsoSeconds(since)} (${span} so far)`;

@@ -43,7 +43,7 @@ export async function buildWalletRecovery(
   });
   const { pause, resume } = await buildBackupSteps(source, plan, [plan.node]);
   const { verify, recovered, ...own } = build(source, set, node);
-  const summary = summarizeNode(plan, source.ctx.clock.now());
+  const summary = summarizeNode(set, source.ctx.clock.now());
   const steps = [...buildPlanSteps(source, [set], verify), pause, ...own.steps, ...guardSteps(recovered, resume)];
   return { nodes: [plan.node], summary, facts: [], loses: plan.loses, after: plan.after, ...own, steps };
 }
