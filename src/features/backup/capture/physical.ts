@@ -2,6 +2,7 @@ import { narrowRangeNotes } from '../../../core/history/range.ts';
 import { toInstant } from '../../../core/names.ts';
 import type { CaptureOrder } from '../../../core/ports.ts';
 import type { Captured } from '../../../core/sets/receipts.ts';
+import { capRunningLeads } from '../../../core/sets/running-lead.ts';
 import { assertSharedBackupsKeepOrder } from '../../../core/sets/waves.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { openSnapshotWithoutNotes } from '../../../io/postgres/sessions/snapshot.ts';
@@ -38,7 +39,7 @@ export function createPhysicalCapture(
   assertSharedBackupsKeepOrder(prepared.plan, servers);
   const backUpServer = async (server: string, order: CaptureOrder, control: CaptureControl) => {
     const components = [...servers.keys()].filter((component) => servers.get(component) === server);
-    const before = await readPositions(components, prepared, ports);
+    const before = toLowerLimits(await readPositions(components, prepared, ports), prepared);
     const taken = await take(server, order, control);
     return { before, taken, after: await readPositions(components, prepared, ports) };
   };
@@ -58,6 +59,20 @@ export function createPhysicalCapture(
     const captured = await taken.store(order, { ...first, reading, notes }, control);
     return { ...captured, physical: { id: taken.id, after: last.reading } };
   };
+}
+
+/** A busy orderer is always some blocks ahead of its sequencer. A backup of both equals a crash, from which they start. */
+function toLowerLimits(
+  positions: ReadonlyMap<string, QuietReading>,
+  { components, protocol }: PreparedNode,
+): ReadonlyMap<string, QuietReading> {
+  const readings = components.flatMap(({ component, role }) => {
+    const reading = positions.get(component)?.reading;
+    return reading === undefined ? [] : { component, role, reading };
+  });
+
+  const capped = capRunningLeads(readings, protocol.laws);
+  return new Map([...positions].map(([name, read]) => [name, { ...read, reading: capped.get(name) ?? read.reading }]));
 }
 
 /** Reads in the given order, so that no reader seems to be ahead of a source on the same server. */
