@@ -1,4 +1,5 @@
 import { formatCount } from '../text/format-count.ts';
+import { describeKeyChange, type KeyChange, parseKeyLog, selectKeyChanges } from './key-log.ts';
 import { getSetKeyFingerprints } from './node-keys.ts';
 
 /** What a Canton database has that its synchronizer cannot give back after a restore. An absent field is not known. */
@@ -11,14 +12,17 @@ export interface CantonInventory {
   readonly keySerial?: number | undefined;
   /** The highest such serial that a synchronizer has confirmed. Backups do not record it. */
   readonly confirmedKeySerial?: number | undefined;
+  /** The newest changes of its announced keys, oldest first. */
+  readonly keyLog?: readonly KeyChange[] | undefined;
 }
 
 const NO_PACKAGES = 'none';
 
 /** Notes for a component's receipt, besides those of its keys. */
-export const buildInventoryNotes = ({ packages, keySerial }: CantonInventory): Record<string, string> => ({
+export const buildInventoryNotes = ({ packages, keySerial, keyLog }: CantonInventory): Record<string, string> => ({
   ...(packages !== undefined && { packages: packages.join(' ') || NO_PACKAGES }),
   ...(keySerial !== undefined && { keySerial: String(keySerial) }),
+  ...(keyLog !== undefined && { keyLog: JSON.stringify(keyLog) }),
 });
 
 /** The inventory of a backup's component, from the facts of its manifest. */
@@ -28,6 +32,7 @@ export function getBackupInventory(facts: Readonly<Record<string, string>>, comp
     keys: getSetKeyFingerprints(facts, component),
     packages: facts[`${component}.packages`]?.split(' ').filter((each) => each !== NO_PACKAGES),
     keySerial: serial === undefined ? undefined : Number(serial),
+    keyLog: parseKeyLog(facts[`${component}.keyLog`]),
   };
 }
 
@@ -74,11 +79,16 @@ export function describePackages(packages: readonly string[]): string {
  * Describes key changes that the node has made before a restore, and then forgotten. It numbers its next change as one
  * of those, and the synchronizer rejects that without an error. Undefined if there are none.
  */
-export function describeForgottenKeyChanges(id: string, { keySerial, confirmedKeySerial = 0 }: CantonInventory) {
+export function describeForgottenKeyChanges(
+  id: string,
+  { keySerial, confirmedKeySerial = 0, keyLog }: CantonInventory,
+) {
   if (keySerial === undefined || keySerial >= confirmedKeySerial) return undefined;
   const forgotten = formatCount(confirmedKeySerial - keySerial, 'key change');
+  const calls = selectKeyChanges([keyLog], keySerial, confirmedKeySerial - keySerial).map(describeKeyChange);
+  const list = calls.length === 0 ? '' : `: ${calls.join(', then ')}`;
   return {
     what: `${id} has forgotten ${forgotten}, so its synchronizer will silently reject the next one`,
-    remedy: 'In its console, repeat each `add_key` and `remove_key` since the restored backup, in the same order.',
+    remedy: `In its console, repeat each \`add_key\` and \`remove_key\` since the restored backup, in the same order${list}.`,
   };
 }

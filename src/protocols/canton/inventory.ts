@@ -1,9 +1,11 @@
 import { ignoreError } from '../../core/errors.ts';
 import type { QueryFacts } from '../../core/ports.ts';
 import { buildInventoryNotes, type CantonInventory } from '../../core/rotation/inventory.ts';
+import type { KeyChange } from '../../core/rotation/key-log.ts';
 import { buildKeyNotes, type NodeKeys } from '../../core/rotation/node-keys.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, requireText } from '../shared/tables.ts';
+import { buildKeyLog } from './announced-keys.ts';
 import { queryInstallationNotes } from './installation.ts';
 import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
 import { buildRestartNotes, queryRestartState } from './orderer/state.ts';
@@ -120,9 +122,27 @@ async function queryKeySerials(facts: Facts, query: QueryFacts): Promise<CantonI
     const rows = accepted.filter((row) => matches(stores.get(requireInteger(row, TOPOLOGY, 'store_id')) ?? ''));
     return rows.length === 0 ? undefined : Math.max(...rows.map((row) => Number(row['serial_counter'])));
   };
-  return {
-    keySerial: findSerial((store) => store === OWN_STORE),
-    // The store of a synchronizer is named after its id.
-    confirmedKeySerial: findSerial((store) => store.includes('::')),
-  };
+  const keySerial = findSerial((store) => store === OWN_STORE);
+  // The store of a synchronizer is named after its id.
+  const confirmedKeySerial = findSerial((store) => store.includes('::'));
+
+  const newest = Math.max(keySerial ?? 0, confirmedKeySerial ?? 0);
+  const keyLog = newest > 1 ? await queryKeyLog(query, where, newest).catch(ignoreError(PositionUnclear)) : undefined;
+  return { keySerial, confirmedKeySerial, ...(keyLog !== undefined && keyLog.length > 0 && { keyLog }) };
+}
+
+/** Every backup notes this many changes. One rotation of all of a participant's keys makes six. */
+const LOGGED_KEY_CHANGES = 24;
+
+async function queryKeyLog(query: QueryFacts, ofNode: FactQuery['where'], newestSerial: number): Promise<KeyChange[]> {
+  const serials = Array.from({ length: LOGGED_KEY_CHANGES + 1 }, (_, index) => String(newestSerial - index));
+  const columns = ['serial_counter', 'rejection_reason', 'instance'];
+  const found = await query([{ table: TOPOLOGY, columns, where: { ...ofNode, serial_counter: serials } }]);
+
+  const transactions = requireTableRows(found, TOPOLOGY)
+    .filter((row) => row['rejection_reason'] === null)
+    .map(
+      (row) => [Number(row['serial_counter']), Buffer.from(row['instance']?.slice('\\x'.length) ?? '', 'hex')] as const,
+    );
+  return buildKeyLog(new Map(transactions));
 }

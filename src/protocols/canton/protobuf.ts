@@ -37,6 +37,27 @@ export function unwrapVersionedMessage(bytes: Buffer): Buffer | undefined {
   return data !== undefined && wrapVersionedMessage(data).equals(bytes) ? data : undefined;
 }
 
+/** Follows a path of field numbers through nested messages. Lists the values of each field that is repeated. */
+export const listNestedFields = (message: Buffer, path: readonly number[]): Buffer[] =>
+  path.reduce((messages, number) => messages.flatMap((each) => listBytesFields(each, number)), [message]);
+
+/** Empty if the message is damaged, or has a field that is neither bytes nor an integer. */
+function listBytesFields(message: Buffer, fieldNumber: number): Buffer[] {
+  const values: Buffer[] = [];
+  for (let at = 0; at < message.length; ) {
+    const tag = readVarint(message, at);
+    // This is the value of an integer, or the length of bytes.
+    const number = tag && readVarint(message, tag.end);
+    if (tag === undefined || number === undefined) return [];
+
+    const type = tag.value & 7n;
+    at = number.end + (type === BYTES ? Number(number.value) : 0);
+    if ((type !== BYTES && type !== 0n) || at > message.length) return [];
+    if (type === BYTES && tag.value >> 3n === BigInt(fieldNumber)) values.push(message.subarray(number.end, at));
+  }
+  return values;
+}
+
 function readVarint(bytes: Buffer, start: number): { readonly value: bigint; readonly end: number } | undefined {
   let value = 0n;
   for (const [index, byte] of bytes.subarray(start, start + 10).entries()) {
