@@ -6,9 +6,6 @@ export interface LeadingLog {
   readonly sequencer: string;
 }
 
-/** Covers the difference between two servers' clocks. A topology change within it would keep the orderer from starting. */
-const LEAD_MS = 2_000;
-
 /**
  * The logs of a stopped node end this far apart at most, because an idle orderer commits every 5 seconds. The
  * sequencer then keeps its last commits.
@@ -19,8 +16,9 @@ const SAME_END_MS = 10_000;
 const MAX_GIVEN_UP_MS = 600_000;
 
 /**
- * Like `chooseRestorePoints`, but each leading log goes to just after its sequencer's point instead of before it. An
- * orderer replays the blocks that its sequencer lacks, but cannot recover those that it lacks itself.
+ * Like `chooseRestorePoints`, but each leading log goes to its sequencer's point instead of before it. That equals a
+ * crash, in which an orderer leads by a few blocks. An earlier point leaves a gap. A later one brings back unwanted
+ * transactions, and a topology change among them keeps the orderer from starting.
  */
 export function choosePointsWithLeaders(
   at: number | 'latest',
@@ -42,12 +40,11 @@ export function choosePointsWithLeaders(
     const ofSequencer = points.get(sequencer);
     if (log === undefined || ofSequencer === undefined) continue;
 
-    const endsTogether = at === 'latest' && getEnd(log) - ofSequencer.at <= SAME_END_MS;
-    const limit = ofSequencer.at + (endsTogether ? SAME_END_MS : LEAD_MS);
-    const point = findLastSecond(log.spans, limit);
+    const point = findLastSecond(log.spans, ofSequencer.at);
+    const couldBeLater = point !== ofSequencer.at || ofSequencer.isLogEnd;
     // This throws `OutsideLog` for a requested time, and leaves the log out for `latest`.
     if (point === undefined) chooseRestorePoints(at, [{ ...log, sources: [] }]);
-    else points.set(id, { at: point, isLogEnd: point === getEnd(log) && point < limit });
+    else points.set(id, { at: point, isLogEnd: point === getEnd(log) && couldBeLater });
   }
   return points;
 }
@@ -59,7 +56,8 @@ function endWith(sequencer: RestorableLog, orderer: RestorableLog): RestorableLo
   const excess = getEnd(sequencer) - getEnd(orderer);
   if (excess <= SAME_END_MS || excess > MAX_GIVEN_UP_MS) return sequencer;
 
-  const to = getEnd(orderer) - LEAD_MS + 1;
+  // The end of a log is rounded up, so its last second is incomplete.
+  const to = getEnd(orderer);
   const spans = sequencer.spans.filter(({ from }) => from < to).map((span) => ({ ...span, to: Math.min(span.to, to) }));
   return spans.length === 0 ? sequencer : { ...sequencer, spans };
 }

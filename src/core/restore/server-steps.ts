@@ -10,7 +10,7 @@ export const ServerRecovery = z.strictObject({
   backup: z.string(),
   /** The timeline to follow. Absent if it is the backup's own. */
   timeline: z.int().optional(),
-  /** Where recovery stops: at the planned time or, if no commit follows it, at the last commit or the backup's end. */
+  /** Where recovery stops: at the last wanted commit, or else at the backup's end. Plans of 0.10.0 also have `time`. */
   stop: z.union([z.enum(['time', 'immediate']), z.strictObject({ lsn: z.string() })]),
 });
 export type ServerRecovery = z.infer<typeof ServerRecovery>;

@@ -15,24 +15,24 @@ function choose(at: number | 'latest', ends: Record<'sequencer' | 'orderer', num
   return Object.fromEntries([...points].map(([id, point]) => [id, point.at / 1000]));
 }
 
-test('an orderer without peers goes to just after its sequencer, and one with peers to before it', () => {
+test('an orderer without peers goes to its sequencer’s time, and one with peers to an earlier one', () => {
   const ends = { sequencer: 5000, orderer: 5000 };
-  expect(choose(1000, ends)).toEqual({ participant: 940, sequencer: 1000, orderer: 1002 });
+  expect(choose(1000, ends)).toEqual({ participant: 940, sequencer: 1000, orderer: 1000 });
   expect(choose(1000, ends, false)).toEqual({ participant: 940, sequencer: 1000, orderer: 940 });
 });
 
 test('the latest point of a sequencer is one that its orderer’s log covers', () => {
   expect(choose('latest', { sequencer: 5000, orderer: 4800 })).toEqual({
-    participant: 4738,
-    sequencer: 4798,
-    orderer: 4800,
+    participant: 4739,
+    sequencer: 4799,
+    orderer: 4799,
   });
-  expect(choose('latest', { sequencer: 4800, orderer: 5000 })).toMatchObject({ sequencer: 4800, orderer: 4802 });
+  expect(choose('latest', { sequencer: 4800, orderer: 5000 })).toMatchObject({ sequencer: 4800, orderer: 4800 });
 });
 
-test('the logs of a stopped node are restored to their ends', () => {
+test('the sequencer of a stopped node keeps its last commits', () => {
   expect(choose('latest', { sequencer: 5000, orderer: 4996 })).toMatchObject({ sequencer: 5000, orderer: 4996 });
-  expect(choose('latest', { sequencer: 5000, orderer: 5004 })).toMatchObject({ sequencer: 5000, orderer: 5004 });
+  expect(choose('latest', { sequencer: 5000, orderer: 5004 })).toMatchObject({ sequencer: 5000, orderer: 5000 });
 });
 
 test('a sequencer does not give up hours of transactions for an orderer whose log has ended', () => {

@@ -28,11 +28,11 @@ export function formatSegmentName(segment: string): string {
 }
 
 /** One page with a commit record for each time. */
-function buildSegment(segment: string, commits: readonly number[]): Buffer {
-  const bytes = Buffer.alloc(SEGMENT_BYTES);
+export function buildSegment(segment: string, commits: readonly number[], size = SEGMENT_BYTES): Buffer {
+  const bytes = Buffer.alloc(size);
   bytes.writeUInt16LE(0xd1_10);
-  bytes.writeBigUInt64LE(BigInt(Number(segment.split(':')[1]) * SEGMENT_BYTES), 8);
-  bytes.writeUInt32LE(SEGMENT_BYTES, 32);
+  bytes.writeBigUInt64LE(BigInt(Number(segment.split(':')[1]) * size), 8);
+  bytes.writeUInt32LE(size, 32);
   bytes.writeUInt32LE(PAGE_BYTES, 36);
   for (const [index, time] of commits.entries()) {
     const at = 40 + index * 40;

@@ -2,6 +2,7 @@ import type { ArchivedTimeline } from '../../../core/restore/live-timeline.ts';
 import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
 import { ArchiveLost, type Backrest, type Info, type LogFolder } from './backrest.ts';
 import { findFirstCommitTime, type SegmentTimes, scanTimestamps } from './records.ts';
+import { findLastWantedCommit, type StoredSegment } from './stop-point.ts';
 import {
   findContiguousSegmentRuns,
   formatLsn,
@@ -69,6 +70,8 @@ interface RepositorySpan extends Span, Pick<Archive, 'completeUntil'> {
   readonly backups: readonly BaseBackup[];
   /** Yields the commit times of each WAL segment in the span, from the newest back to the named segment. */
   readBackwards(oldestSegmentName: string): AsyncGenerator<SegmentTimes, void>;
+  /** The span's segments from the named one on, oldest first. */
+  listSegments(oldestSegmentName: string): StoredSegment[];
 }
 
 /** Follows `chosenTimeline`, or else the newest. Rejects with `ArchiveUnusable`. */
@@ -166,8 +169,22 @@ async function readRepositoryRecoverableSpans(
     if (first === undefined) continue;
     const readBackwards = (oldestSegmentName: string) =>
       readSegmentTimesNewestFirst(names.slice(names.indexOf(oldestSegmentName)).toReversed(), readSegmentByName);
+    const listSegments = (oldestSegmentName: string) =>
+      names.slice(names.indexOf(oldestSegmentName)).map((name) => ({
+        storedAt: (files.get(paths.get(name) ?? '') ?? 0) * 1000,
+        read: () => readSegmentByName(name),
+      }));
     const end = await findLatestRecoverableTime(backups.at(-1) ?? first, readBackwards);
-    spans.push({ from: first.from, ...end, missing, repo: folder.repo, timeline, backups, readBackwards });
+    spans.push({
+      from: first.from,
+      ...end,
+      missing,
+      repo: folder.repo,
+      timeline,
+      backups,
+      readBackwards,
+      listSegments,
+    });
   }
   const readSegment = (path: string) => backrest.readSegment(folder, path);
   const listTimelines = async (time: number) => {
@@ -209,12 +226,13 @@ async function readTimelineTimes(
   return { timeline: id, since, lastCommit: Math.max(since, last?.time ?? 0), isContinued };
 }
 
-async function findLastCommit(
+const findLastCommit = (
   pathsNewestFirst: readonly string[],
   readSegment: (path: string) => Promise<Buffer>,
-): Promise<SegmentTimes['commit']> {
-  for await (const { commit } of readSegmentTimesNewestFirst(pathsNewestFirst, readSegment))
-    if (commit !== undefined) return commit;
+): Promise<SegmentTimes['commit']> => findNewestCommit(readSegmentTimesNewestFirst(pathsNewestFirst, readSegment));
+
+async function findNewestCommit(timesNewestFirst: AsyncIterable<SegmentTimes>): Promise<SegmentTimes['commit']> {
+  for await (const { commit } of timesNewestFirst) if (commit !== undefined) return commit;
   return undefined;
 }
 
@@ -289,7 +307,10 @@ async function findLatestRecoverableTime(
   return { to: from, completeUntil: from - 1000 };
 }
 
-/** A target time works only if the WAL has a later commit. Without one, the target is the last commit's LSN. */
+/**
+ * The target is the LSN of the last wanted commit. With a target time, PostgreSQL would replay everything up to the next
+ * commit, and `DROP DATABASE` removes its files before it commits.
+ */
 async function planRecovery(span: RepositorySpan, targetEpochMs: number): Promise<ServerRecovery> {
   const backup = span.backups.findLast(({ from }) => from <= targetEpochMs);
   if (backup === undefined) throw new RangeError(`${targetEpochMs} is before the first base backup`);
@@ -298,11 +319,13 @@ async function planRecovery(span: RepositorySpan, targetEpochMs: number): Promis
     backup: backup.label,
     ...(parseTimelineId(backup.stop) !== span.timeline && { timeline: span.timeline }),
   };
-  for await (const { commit } of span.readBackwards(backup.stop)) {
-    if (commit === undefined) continue;
-    if (commit.time > targetEpochMs) return { ...start, stop: 'time' };
-    if (commit.lsn >= backup.stopLsn) return { ...start, stop: { lsn: formatLsn(commit.lsn) } };
-    break;
-  }
+
+  const newest = await findNewestCommit(span.readBackwards(backup.stop));
+  const hasLaterCommit = newest !== undefined && newest.time > targetEpochMs;
+  // Without the backup's stop LSN, a commit's LSN could be before the first consistent state.
+  if (hasLaterCommit && backup.stopLsn === 0) return { ...start, stop: 'time' };
+
+  const last = hasLaterCommit ? await findLastWantedCommit(span.listSegments(backup.stop), targetEpochMs) : newest;
+  if (last !== undefined && last.lsn >= backup.stopLsn) return { ...start, stop: { lsn: formatLsn(last.lsn) } };
   return { repo: span.repo, backup: backup.label, stop: 'immediate' };
 }

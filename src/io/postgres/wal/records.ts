@@ -43,6 +43,21 @@ export function scanTimestamps(segment: Buffer, nextSegment?: Buffer): SegmentTi
   return { ...(commit !== undefined && { commit }), ...(latest !== undefined && { latest }) };
 }
 
+/** A commit or abort record. */
+export interface Commit {
+  readonly lsn: number;
+  /** Milliseconds since 1970. */
+  readonly time: number;
+}
+
+/** In the order of the log. A record that continues in the next segment needs that segment too. */
+export function listCommits(segment: Buffer, nextSegment?: Buffer): Commit[] {
+  const commits: Commit[] = [];
+  for (const { lsn, start } of listRecords(segment, nextSegment))
+    if (isCommitRecord(start)) commits.push({ lsn, time: parseRecordTimestamp(start) });
+  return commits;
+}
+
 /** The time of the segment's first commit or abort from this position on. */
 export function findFirstCommitTime(segment: Buffer, fromLsn: number): number | undefined {
   for (const { lsn, start } of listRecords(segment, undefined))

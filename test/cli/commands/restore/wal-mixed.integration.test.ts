@@ -88,9 +88,9 @@ describe('databases in RDS and on self-hosted servers', () => {
       const [server] = NetworkPlan.parse(json['plan']).recoveries ?? [];
       return { hours: (archived - (server?.at ?? 0)) / HOUR, ...server?.recovery };
     };
-    expect(await planBefore(3)).toEqual({ hours: 3, repo: 1, backup: 'backup-1:1', stop: 'time' });
+    expect(await planBefore(3)).toEqual({ hours: 3, repo: 1, backup: 'backup-1:1', stop: { lsn: '0/200028' } });
     expect(await planBefore(1.5)).toEqual({ hours: 2, repo: 1, backup: 'backup-1:1', stop: { lsn: '0/200050' } });
-    expect(await planBefore(0.5)).toEqual({ hours: 0.5, repo: 1, backup: 'backup-2:2', stop: 'time' });
+    expect(await planBefore(0.5)).toEqual({ hours: 0.5, repo: 1, backup: 'backup-2:2', stop: 'immediate' });
   });
 
   test('one restore plan rolls RDS and self-hosted databases back to points in time, in order', async () => {
@@ -104,13 +104,7 @@ describe('databases in RDS and on self-hosted servers', () => {
     const targets = servers?.restore.flatMap(
       ({ run }) => /--stanza=(\w+) .*(--type=.*) --target-action/.exec(run)?.slice(1) ?? [],
     );
-    const target = (time: number) => formatIsoSeconds(time).replace('T', ' ').replace('Z', '+00');
-    expect(targets).toEqual([
-      'sequencer',
-      '--type=lsn --target=0/200028',
-      'mediator',
-      `--type=time --target='${target(archived - 60_000)}'`,
-    ]);
+    expect(targets).toEqual(['sequencer', '--type=lsn --target=0/200028', 'mediator', '--type=immediate']);
     const runbook = await readFile(join(network.folder, 'both/runbook.md'), 'utf8');
     const steps = ['--stanza=sequencer --pg1', 'restore apply both/bank-2-log.json', 'restore check both/network.json'];
     const places = [...steps, 'ALTER SYSTEM SET archive_mode', '--type=full backup'].map((each) =>

@@ -29,7 +29,9 @@ describe('an archive of pgBackRest', () => {
       segments: { '1:4093': [], '1:4094': [], '1:4095': [at(20)], '1:4096': [at(30), at(40.5)], '1:4097': [] },
     });
     expect(archive).toMatchObject({ major: 15, to: at(41), spans: [{ from: at(11), to: at(41), missing: undefined }] });
-    expect(await archive.planRecovery(at(40))).toEqual({ repo: 1, backup: 'backup-1:4094', stop: 'time' });
+    expect(await archive.planRecovery(at(40))).toEqual({ repo: 1, backup: 'backup-1:4094', stop: { lsn: '1/28' } });
+    expect(await archive.planRecovery(at(25))).toMatchObject({ stop: { lsn: '0/FFF00028' } });
+    expect(await archive.planRecovery(at(15))).toMatchObject({ stop: 'immediate' });
     expect(await archive.planRecovery(at(41))).toMatchObject({ stop: { lsn: '1/50' } });
   });
 
@@ -56,7 +58,12 @@ describe('an archive of pgBackRest', () => {
     test('point-in-time recovery ignores backups from a history branch that the database has abandoned', async () => {
       const archive = await read({ backups, files, segments: { ...abandoned, '2:3': [at(60)], '2:4': [at(70)] } });
       expect(archive.spans).toEqual([{ from: at(11), to: at(70) }]);
-      expect(await archive.planRecovery(at(65))).toEqual({ repo: 1, backup: 'backup-1:1', timeline: 2, stop: 'time' });
+      expect(await archive.planRecovery(at(65))).toEqual({
+        repo: 1,
+        backup: 'backup-1:1',
+        timeline: 2,
+        stop: { lsn: '0/300028' },
+      });
     });
 
     test.each<[string, Partial<FakeArchive>, number[]]>([

@@ -5,6 +5,7 @@ import {
   type ServerSteps,
 } from '../../../../core/restore/server-steps.ts';
 import { guardSteps } from '../../../../core/restore/steps.ts';
+import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { findConfiguredContext } from '../../../shared/context.ts';
 import { getDatabaseRepositories } from '../../../shared/inventory/pgbackrest.ts';
 import type { KindSteps, Recovering } from '../../contracts/kind.ts';
@@ -55,7 +56,9 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
   const { recoveries = [], servers: printed } = 'restores' in plan ? plan : {};
   const servers = [
     ...backups.flatMap((each) => findCopy(each) ?? findServer(each, each.id, each.seq)),
-    ...recoveries.flatMap((each) => findServer(each, each.parts[0])),
+    ...recoveries.flatMap((each) =>
+      findServer(each, each.parts[0]).map((server) => ({ ...server, databases: mapSources(nodes, each.parts) })),
+    ),
   ];
   // The volume kind covers the servers that are restored from a backup.
   const ready = listCollationConditions(
@@ -95,6 +98,14 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
     ready,
     backup: withoutBackups.map((each) => buildStepsOfServer(each).backup),
   };
+}
+
+/** By part id. */
+function mapSources(nodes: Recovering['nodes'], ids: readonly string[]): Map<string, PostgresSource> {
+  const all = nodes.flatMap(({ name, prepared }) =>
+    [...(prepared?.databases ?? [])].map(([component, source]) => [`${name}/${component}`, source] as const),
+  );
+  return new Map(all.filter(([id]) => ids.includes(id)));
 }
 
 /** For servers that the config does not have, and for plans of earlier versions, which have only text. */

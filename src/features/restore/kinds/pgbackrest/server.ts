@@ -29,6 +29,8 @@ export interface Server extends LoggedServer, ArchivedServer {
   readonly part: ServerPart;
   /** Undefined in a restore test, which must not know the live server. */
   readonly source: PostgresSource | undefined;
+  /** All databases of a restore by the log, by part id. */
+  readonly databases?: ReadonlyMap<string, PostgresSource>;
   /** Where a restore test restores it instead. */
   readonly copy?: TestCopy;
   /** The planned backup. Undefined for a restore by the log. */

@@ -7,6 +7,7 @@ import { openSession } from '../../../../io/postgres/sessions/session.ts';
 import { readArchiver } from '../../../../io/postgres/wal/archiver.ts';
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import type { Run, RunCondition, RunState, Step } from '../../contracts/recovery.ts';
+import { assertDatabasesPresent } from './missing-databases.ts';
 import { readSoundArchive } from './plan/sound-archive.ts';
 import {
   isPromoted,
@@ -202,9 +203,16 @@ const checkStarted: Check = async (server, run) => {
   return isRestored && isRunning ? DONE : notDone(`no restored server runs in ${server.data}`);
 };
 
-const checkPromoted: Check = async ({ source, at, part }, { ctx }) => {
+const checkPromoted: Check = async (server, run) => {
+  const { source, databases, at, part } = server;
   if (source === undefined) return cannotTell();
-  const { why } = await readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv);
+
+  if (databases !== undefined) {
+    const { isRestored, isRunning, isRecovering } = await readFolderState(server, run);
+    if (isRestored && isRunning && !isRecovering) await assertDatabasesPresent(databases, at, run);
+  }
+
+  const { why } = await readRecoveryStatus(source, formatIsoSeconds(at), run.ctx.childEnv);
   return why === undefined ? DONE : notDone(`the server at the address of ${part.id} ${why}`);
 };
 
