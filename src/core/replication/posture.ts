@@ -130,8 +130,9 @@ export function listReplicationConcerns(component: Replicated, nodeComponents: r
   }
   const readers =
     mode === 'asynchronous' || mode === 'unknown' ? listReadersOnOtherServers(component, nodeComponents) : [];
+  const sequencers = listLedSequencers(component, nodeComponents);
   if (mode === 'unknown') {
-    if (!isSource && declared === undefined && readers.length === 0) return [];
+    if (!isSource && declared === undefined && readers.length === 0 && sequencers.length === 0) return [];
     return createConcern(
       'unknown',
       `its replication is not known: ${why}`,
@@ -147,6 +148,10 @@ export function listReplicationConcerns(component: Replicated, nodeComponents: r
       remedy,
     );
   }
+  if (mode === 'asynchronous' && sequencers.length > 0) {
+    const danger = `If its standby takes over, it can lack blocks of ${sequencers.join(', ')}. Unless another sequencer survives, the synchronizer then drops requests for a while, or cannot start`;
+    return createConcern('warn', `it replicates asynchronously (${why}). ${danger}`, buildSynchronousRemedy(found));
+  }
   if (declared !== undefined || readers.length === 0) return [];
   const remedy = `${buildSynchronousRemedy(found)} Or declare it with \`replication: { mode: asynchronous }\`.`;
   return createConcern(
@@ -161,6 +166,20 @@ const MODE_LABELS: Readonly<Record<Mode, string>> = {
   asynchronous: 'asynchronous replication',
   none: 'no standby',
 };
+
+/**
+ * For an orderer: its sequencers on other servers. It leads them while it runs, and only a peer can give it the blocks
+ * that it has lost.
+ */
+function listLedSequencers({ role, server, laws }: Replicated, nodeComponents: readonly Replicated[]): string[] {
+  if (laws.some(({ catchesUpFromPeers }) => catchesUpFromPeers === true)) return [];
+
+  const led = laws.filter(({ lower, runningLead }) => lower.role === role && runningLead !== undefined);
+  return nodeComponents
+    .filter((other) => server === undefined || other.server !== server)
+    .filter((other) => led.some(({ upper }) => upper.role === other.role))
+    .map(({ id }) => id);
+}
 
 /** Lists the components on other servers that read from the given component. */
 const listReadersOnOtherServers = (

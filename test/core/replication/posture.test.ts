@@ -107,3 +107,18 @@ describe('a participant’s replication', () => {
     },
   );
 });
+
+describe('an orderer’s replication', () => {
+  const sequencer = part('sequencer', SYNCHRONOUS);
+
+  test('an asynchronous standby gets a warning, even if the config declares it', () => {
+    expect(listProblems(part('cantonbft', ASYNCHRONOUS, 'asynchronous'), [sequencer])).toEqual([
+      expect.stringMatching(/^warn n\/cantonbft: .*asynchronously.*lack blocks of n\/sequencer/),
+    ]);
+  });
+
+  test('a synchronous standby, or none, gets no warning', () => {
+    expect(listProblems(part('cantonbft', SYNCHRONOUS), [sequencer])).toEqual([]);
+    expect(listProblems(part('cantonbft', {}), [sequencer])).toEqual([]);
+  });
+});

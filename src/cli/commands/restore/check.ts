@@ -31,6 +31,7 @@ interface CheckFlags extends VaultAccess {
 const OUTCOMES = {
   fits: { exit: 0, code: 'FITS' },
   forked: { exit: 1, code: 'FORKED' },
+  'cannot-start': { exit: 1, code: 'CANNOT_START' },
   behind: { exit: 1, code: 'BEHIND' },
   'not-compared': { exit: 3, code: 'NOT_COMPARED' },
 } as const;

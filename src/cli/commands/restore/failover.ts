@@ -8,7 +8,7 @@ import { loadContext } from '../../context.ts';
 import { formatFailoverPlan } from '../../render/restore/failover.ts';
 import { addFenceOptions, type FenceFlags, toFenceConfirmation } from './fence-options.ts';
 
-interface FailoverFlags extends FenceFlags, Pick<FailoverRequest, 'lost' | 'out'> {
+interface FailoverFlags extends FenceFlags, Pick<FailoverRequest, 'lost' | 'out' | 'ignoreOrderer'> {
   /** `--node` and `--only` are inherited from the parent command `restore`. A failover rejects them. */
   readonly node?: string;
   readonly only?: string;
@@ -18,6 +18,7 @@ const OUTCOMES = {
   planned: { exit: 0, code: 'PLANNED' },
   'not-compared': { exit: 3, code: 'NOT_COMPARED' },
   'would-fork': { exit: 5, code: 'WOULD_FORK' },
+  'cannot-start': { exit: 5, code: 'CANNOT_START' },
 } as const;
 
 export function defineFailover(command: Command, act: HandlerFactory): void {
@@ -28,6 +29,7 @@ export function defineFailover(command: Command, act: HandlerFactory): void {
       'nodes or databases (node/component) to fail over; default: all whose standby the config names',
     )
     .option('--out <file>', 'the new file for the plan; default: failover-<network>-<time>.json')
+    .option('--ignore-orderer', 'plan it even if the rows of a BFT orderer show that its sequencer cannot start')
     .action(act<FailoverFlags>(runRestoreFailover));
 }
 

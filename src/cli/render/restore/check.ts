@@ -3,14 +3,19 @@ import { type CounterpartyCounts, describeCounterpartyCounts } from '../../../co
 import { formatIsoMicroseconds } from '../../../core/sets/positions.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../../../features/restore/shared/wording.ts';
 import type { RestoreCheckResult } from '../../../features/restore/steps/check-restore.ts';
-import { AFTER_FAILOVER } from './failover.ts';
+import { selectHangs } from '../../../features/restore/survey/orderers.ts';
+import { CANNOT_START_GUIDE } from '../../../protocols/canton/orderer/messages.ts';
+import { AFTER_FAILOVER, formatOrdererWarnings } from './failover.ts';
 import { formatBulletSectionIfAny } from './steps.ts';
 
+const RECOVER_AGAIN = `Restore an earlier point in time or another backup. See ${CANNOT_START_GUIDE}.`;
+
 export function formatRestoreCheck({ status, comparison, failover }: RestoreCheckResult): string[] {
-  const { forks, open, compared, outside, waits } = comparison;
+  const { forks, open, compared, outside, waits, orderers = [] } = comparison;
   const isWaiting = waits.some(({ progress }) => progress.some(({ isOver }) => !isOver));
   const verdicts = {
     forked: 'The network would fork. Do not start it.',
+    'cannot-start': 'A sequencer would never deliver a block. Do not start the network.',
     'not-compared':
       'Not everything could be compared. Do not start it yet, or if it is running, do not submit commands.',
     // Runbooks that were printed earlier tell the reader to expect the last sentence.
@@ -20,6 +25,9 @@ export function formatRestoreCheck({ status, comparison, failover }: RestoreChec
     verdicts[status],
     ...forks.map((each) => `  - ${each}`),
     ...open.map((each) => `  - ${each}`),
+    ...selectHangs(orderers).map(({ text }) => `  - ${text}`),
+    ...(status === 'cannot-start' ? [RECOVER_AGAIN] : []),
+    ...formatOrdererWarnings(orderers),
     ...formatBulletSectionIfAny(`${OUTSIDE_MEMBERS_TITLE}:`, describeStepsForOutsideMembers(outside)),
     ...(waits.length === 0 ? [] : ['', 'To wait for:']),
     ...waits.flatMap(({ node, component, text, progress }) => [

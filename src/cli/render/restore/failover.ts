@@ -7,12 +7,27 @@ import {
   describeWait,
   OUTSIDE_MEMBERS_TITLE,
 } from '../../../features/restore/shared/wording.ts';
+import { type OrdererProblem, selectHangs } from '../../../features/restore/survey/orderers.ts';
 import { formatTable } from '../../../features/shared/format.ts';
+import { CANNOT_START_GUIDE } from '../../../protocols/canton/orderer/messages.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
+const WAIT_FOR_OLD_SERVERS = [
+  '',
+  'Promote nothing yet. If the old servers can come back with their data, nothing is lost: wait for them.',
+  'If another standby has more of what is missing, name it in the config, and run this again.',
+];
+
+/** The problems that do not keep a network from starting. */
+export const formatOrdererWarnings = (problems: readonly OrdererProblem[]): string[] =>
+  formatBulletSectionIfAny(
+    'Warning:',
+    problems.filter(({ kind }) => kind !== 'cannot-start').map(({ text }) => text),
+  );
+
 export function formatFailoverPlan(
-  { plan, assessment, file, check, repair }: FailoverResult,
+  { status, plan, assessment, orderers, file, check, repair }: FailoverResult,
   render: RenderAdvice,
 ): string[] {
   const { forks, open, compared: comparedCount } = assessment;
@@ -31,6 +46,11 @@ export function formatFailoverPlan(
       forks.map(({ text }) => text),
     ),
     ...formatBulletSectionIfAny(
+      'A sequencer would never deliver a block:',
+      selectHangs(orderers).map(({ text }) => text),
+    ),
+    ...formatOrdererWarnings(orderers),
+    ...formatBulletSectionIfAny(
       'Not ready:',
       open.map(({ id, text, remedy }) => `${id}: ${text}. ${render(remedy)}`),
     ),
@@ -43,12 +63,18 @@ export function formatFailoverPlan(
       render('To have these steps carried out, give the plan to `ledgerhold restore run`.'),
       `Written to ${file}. Nothing has been changed.`,
     ];
+  if (status === 'cannot-start')
+    return [
+      ...lines,
+      ...WAIT_FOR_OLD_SERVERS,
+      'If neither is possible, give the lost databases empty servers in the config, and restore them:',
+      `  ${repair}`,
+      `See ${CANNOT_START_GUIDE}. To promote the standbys anyway, add --ignore-orderer. Nothing has been changed.`,
+    ];
   if (open.length > 0 || repair === undefined) return [...lines, '', 'Promote nothing yet. Nothing has been changed.'];
   return [
     ...lines,
-    '',
-    'Promote nothing yet. If the old servers can come back with their data, nothing is lost: wait for them.',
-    'If another standby has more of what is missing, name it in the config, and run this again.',
+    ...WAIT_FOR_OLD_SERVERS,
     ...formatCommandSectionIfAny(
       'If neither is possible, promote only these, and write their addresses into the config:',
       plan.promote,

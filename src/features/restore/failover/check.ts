@@ -1,5 +1,5 @@
 import { LedgerholdError } from '../../../core/errors.ts';
-import { assessFailover, type PostFailoverComponent } from '../../../core/replication/failover.ts';
+import { assessFailover } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { addTransitiveReaders, listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import { maskAddress } from '../../../core/text/mask-command.ts';
@@ -15,6 +15,7 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
 import { keepEarlierCutoffs, type NetworkComparison } from '../survey/compare-positions.ts';
+import { findOrdererProblems, toStartingDatabase } from '../survey/orderers.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,
@@ -24,7 +25,7 @@ import {
 } from '../survey/parts.ts';
 import { type PlannedWaits, queryWaitProgress } from '../survey/waits.ts';
 import { findMembersOutsideFailover, listPostRollbackWaits } from './follow-ups.ts';
-import { getComponentConfig, tryReadSurvivorPosition } from './successors.ts';
+import { getComponentConfig, type Successor, tryReadSurvivorPosition } from './successors.ts';
 
 type Move = FailoverPlan['moves'][number];
 
@@ -38,19 +39,23 @@ export interface CheckedFailover extends NetworkComparison {
   readonly promoted: readonly Promoted[];
 }
 
-interface WaitOptions extends Pick<PlannedWaits, 'toleranceSeconds'> {
+interface CheckOptions extends Pick<PlannedWaits, 'toleranceSeconds'> {
   /**
    * Upper bound for the promotion time, in milliseconds since 1970. A server that hides its promotion time reports a
    * later one at each check.
    */
   readonly promotedBy?: number;
+  /** Also asks whether the sequencers and orderers can start. */
+  readonly checksOrderers?: boolean;
+  /** The nodes are expected to run. */
+  readonly isRunning?: boolean | undefined;
 }
 
 /** Reads the databases again after a failover, and compares their positions. */
 export async function comparePositionsAfterFailover(
   ctx: Context,
   plan: FailoverPlan,
-  options: WaitOptions = {},
+  options: CheckOptions = {},
 ): Promise<CheckedFailover> {
   const parts = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(parts);
@@ -58,7 +63,7 @@ export async function comparePositionsAfterFailover(
   // Components that are ahead, and their readers, are restored from a set by a separate plan.
   const restored = addTransitiveReaders(parts, invariants, new Set(plan.ahead));
   const promoted: Promoted[] = [];
-  const successors: PostFailoverComponent[] = [];
+  const successors: Successor[] = [];
   const waits: NetworkComparison['waits'][number][] = [];
   const open = plan.moves
     .filter(({ id }) => !parts.some((part) => part.id === id))
@@ -81,7 +86,9 @@ export async function comparePositionsAfterFailover(
     waits.push(...found.waits);
   }
   const assessment = assessFailover(successors, invariants);
+  const starting = successors.flatMap((each) => each.starting ?? []);
   return {
+    ...(options.checksOrderers === true && { orderers: await findOrdererProblems(starting, options) }),
     forks: assessment.forks.map(({ text }) => text),
     open: [...open, ...assessment.open.map((each) => `${each.id}: ${each.text}`)],
     compared: assessment.compared,
@@ -99,10 +106,9 @@ async function inspectPromotedPart(
   ctx: Context,
   part: ConfiguredPart,
   { to }: Move,
-  { toleranceSeconds, promotedBy = Number.POSITIVE_INFINITY }: WaitOptions,
+  { toleranceSeconds, promotedBy = Number.POSITIVE_INFINITY }: CheckOptions,
 ): Promise<
-  | { readonly since: number; readonly successor: PostFailoverComponent; readonly waits: NetworkComparison['waits'] }
-  | string
+  { readonly since: number; readonly successor: Successor; readonly waits: NetworkComparison['waits'] } | string
 > {
   const { id, node, role, reads, config } = part;
   const environment = ctx.childEnv;
@@ -116,7 +122,8 @@ async function inspectPromotedPart(
     const reading = await readCurrentPosition(part, ledger, database.readPositions);
     const planned = { waits: listPostRollbackWaits([part]), toleranceSeconds };
     const waits = await queryWaitProgress(planned, part, database, Math.min(since, promotedBy));
-    return { since, waits, successor: { id, node, role, reads, at: ctx.clock.now().getTime(), reading } };
+    const starting = toStartingDatabase(part, database, reading, true);
+    return { since, waits, successor: { id, node, role, reads, at: ctx.clock.now().getTime(), reading, starting } };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return `${id}: ${error.message}`;

@@ -1,6 +1,7 @@
 import { toInstant } from '../../../core/names.ts';
 import { assessFailover, type FailoverAssessment, sortSourcesFirst } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
+import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import type { Statement } from '../../../core/restore/takeover.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
@@ -8,6 +9,7 @@ import { parseConnection } from '../../../io/postgres/connection.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { writePlan } from '../shared/plan-file.ts';
+import { findOrdererProblems, type OrdererProblem, selectHangs } from '../survey/orderers.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,
@@ -32,13 +34,17 @@ export interface FailoverRequest {
   readonly out?: string | undefined;
   /** The operator's confirmation that unreachable old servers are off. */
   readonly statement?: Statement | undefined;
+  /** Plans the failover even if a sequencer could not start afterwards. */
+  readonly ignoreOrderer?: boolean | undefined;
 }
 
 export interface FailoverResult {
   /** Only `planned` allows all standbys to be promoted. */
-  readonly status: 'planned' | 'would-fork' | 'not-compared';
+  readonly status: 'planned' | 'would-fork' | 'cannot-start' | 'not-compared';
   readonly plan: FailoverPlan;
   readonly assessment: FailoverAssessment;
+  /** The sequencers that would not deliver blocks at once after the failover. */
+  readonly orderers: readonly OrdererProblem[];
   /** The plan's file. Null if the failover must not happen, or not yet. */
   readonly file: string | null;
   /**
@@ -48,7 +54,7 @@ export interface FailoverResult {
   readonly partial: string | null;
   /** The command to run after the promotions. */
   readonly check: string | undefined;
-  /** The command that plans a restore of the components that would be ahead of their source after the failover. */
+  /** The command that plans a restore of the components that would be ahead of their source, or could not start. */
   readonly repair: string | undefined;
 }
 
@@ -57,7 +63,7 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
   const parts = listConfiguredDatabasesWithInvariants(ctx);
   const lost = selectLostParts(parts, request.lost);
   const invariants = listInvariants(parts);
-  const { moved, survivors, assessment } = await assessStandbys(ctx, lost, request.statement);
+  const { moved, survivors, assessment, orderers } = await assessStandbys(ctx, lost, request.statement);
   const readers = [...new Set(assessment.forks.map(({ reader }) => reader))];
   const ordered = sortSourcesFirst(moved, invariants);
   const fitting = ordered.filter(({ id }) => !readers.includes(id));
@@ -77,18 +83,45 @@ export async function planFailover(ctx: Context, request: FailoverRequest): Prom
     waits: listPostRollbackWaits(promoted),
     after: moved.filter(({ id }) => !readers.includes(id)).flatMap(listManualStepsForLostCommits),
   };
-  const repair = readers.length === 0 ? undefined : ctx.formatCommand(['restore', 'plan', '--lost', ...readers]);
-  const fitStatus = assessment.open.length > 0 ? 'not-compared' : 'planned';
-  const status = readers.length > 0 ? 'would-fork' : fitStatus;
+  const hangs = request.ignoreOrderer === true ? [] : selectHangs(orderers);
+  const status = classifyFailover(assessment, hangs);
+  const toRestore = status === 'cannot-start' ? listPartsToRestore(parts, lost, hangs) : readers;
+  const repair = toRestore.length === 0 ? undefined : ctx.formatCommand(['restore', 'plan', '--lost', ...toRestore]);
   const file = status === 'planned' ? await writeFailoverPlan(ctx, request, plan) : null;
   // Even if some components are ahead of their source, the other standbys can be promoted. They get a plan of their
   // own, so that the events lost by their promotion are recorded.
   const moves = plan.moves.filter(({ id }) => !readers.includes(id));
-  const isPartial = assessment.open.length === 0 && readers.length > 0 && moves.length > 0;
+  const isPartial = assessment.open.length === 0 && status === 'would-fork' && moves.length > 0;
   const partial = isPartial ? await writeFailoverPlan(ctx, request, { ...plan, moves, ahead: readers }) : null;
   const toCheck = file ?? partial;
   const check = toCheck === null ? undefined : ctx.formatCommand(['restore', 'check', quoteShellPath(toCheck)]);
-  return { status, plan, assessment, file, partial, check, repair };
+  return { status, plan, assessment, orderers, file, partial, check, repair };
+}
+
+/** A sequencer that cannot start comes first: restoring only its readers would not help. */
+function classifyFailover(
+  { forks, open }: FailoverAssessment,
+  hangs: readonly OrdererProblem[],
+): FailoverResult['status'] {
+  if (hangs.length > 0) return 'cannot-start';
+  if (forks.length > 0) return 'would-fork';
+  return open.length > 0 ? 'not-compared' : 'planned';
+}
+
+/** The sequencers that cannot start, and the lost databases that read from them. The plan adds surviving readers. */
+function listPartsToRestore(
+  parts: readonly ConfiguredPart[],
+  lost: readonly ConfiguredPart[],
+  hangs: readonly OrdererProblem[],
+): string[] {
+  const sequencers = new Set(hangs.map(({ sequencer }) => sequencer));
+  const affected = addTransitiveReaders(parts, listInvariants(parts), sequencers);
+  return [...new Set([...sequencers, ...lost.map(({ id }) => id).filter((id) => affected.has(id))])];
+}
+
+interface AssessedStandbys extends Pick<FailoverResult, 'assessment' | 'orderers'> {
+  readonly moved: StandbyMove[];
+  readonly survivors: SurvivingComponent[];
 }
 
 /** Compares the standbys of `lost` with each other and with the survivors. Rejects with `OldServerActive`. */
@@ -96,7 +129,7 @@ export async function assessStandbys(
   ctx: Context,
   lost: readonly ConfiguredPart[],
   statement: Statement | undefined,
-): Promise<{ moved: StandbyMove[]; survivors: SurvivingComponent[]; assessment: FailoverAssessment }> {
+): Promise<AssessedStandbys> {
   const parts = listConfiguredDatabasesWithInvariants(ctx);
   const invariants = listInvariants(parts);
   const moved = await planStandbyMoves(ctx, lost, statement);
@@ -111,7 +144,13 @@ export async function assessStandbys(
     ...compared,
     open: open.map((each) => ({ ...each, remedy: remedies.get(each.id) ?? each.remedy })),
   };
-  return { moved, survivors, assessment };
+
+  // The rows of a standby that still replays its log are not those that a node would find. An orderer that is far ahead
+  // of its sequencer is restored from a backup.
+  const isReplaying = moved.some(({ standby }) => standby.unreplayed > 0n);
+  const staying = [...moved, ...survivors].filter(({ id }) => !assessment.forks.some(({ reader }) => reader === id));
+  const orderers = isReplaying ? [] : await findOrdererProblems(staying.flatMap(({ starting }) => starting ?? []));
+  return { moved, survivors, assessment, orderers };
 }
 
 function toPlannedMove({ id, from, to, gone, reading, standby }: StandbyMove): FailoverPlan['moves'][number] {

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { Json } from '../../shared/json.ts';
+import { OrdererProblem } from '../survey/orderers.ts';
 import type { FailoverResult } from './failover.ts';
 
 export const FailoverJson = z.strictObject({
@@ -10,6 +11,8 @@ export const FailoverJson = z.strictObject({
   forks: z.array(z.strictObject({ reader: z.string(), text: z.string() })),
   compared: z.number(),
   open: z.array(z.strictObject({ id: z.string(), text: z.string(), remedy: z.string() })),
+  /** The sequencers that would not deliver blocks at once after the failover. */
+  orderers: z.array(OrdererProblem),
   check: z.string().optional(),
 });
 
@@ -18,11 +21,13 @@ export const toFailoverJson = ({
   partial,
   plan,
   assessment,
+  orderers,
   check,
 }: FailoverResult): Json<typeof FailoverJson> => ({
   file,
   partial,
   plan,
   ...assessment,
+  orderers,
   ...(check !== undefined && { check }),
 });

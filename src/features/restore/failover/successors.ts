@@ -12,17 +12,25 @@ import {
 import { type IdlePrimary, queryIdlePrimary, withStandbySnapshot } from '../../../io/postgres/replication/standby.ts';
 import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
+import { queryRestartState } from '../../../protocols/canton/orderer/state.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { prepareSetNode, resolvePostgresSource } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
+import { type StartingDatabase, toStartingDatabase } from '../survey/orderers.ts';
 import { type ConfiguredPart, readCurrentPosition } from '../survey/parts.ts';
+
+/** A database as it is after a failover. */
+export interface Successor extends PostFailoverComponent {
+  /** Absent if it cannot be read. */
+  readonly starting?: StartingDatabase;
+}
 
 /** A database that moves to its standby. */
 export interface StandbyMove
-  extends PostFailoverComponent,
+  extends Successor,
     Pick<ConfiguredPart, 'config'>,
     Pick<FailoverPlan['moves'][number], 'from' | 'to' | 'gone'> {
   readonly standby: StandbyState;
@@ -76,7 +84,9 @@ export async function planStandbyMoves(
     }
     const known = { ...part, at: ctx.clock.now().getTime(), reading };
     const superuser = (await readConfiguredSuperuserName(ctx, part, source)) ?? state.superuser ?? 'postgres';
-    moved.push({ ...known, standby: state, source, superuser, from, to, gone: found.gone });
+    const readState = async () => (await withStandbySnapshot(source, undefined, options, queryRestartState)).result;
+    const starting = { part, reading, isMoved: true, readState };
+    moved.push({ ...known, starting, standby: state, source, superuser, from, to, gone: found.gone });
   }
   return moved;
 }
@@ -113,7 +123,7 @@ async function resolveFailoverPair(
 }
 
 /** A component that is not lost, with its position now. */
-export interface SurvivingComponent extends PostFailoverComponent {
+export interface SurvivingComponent extends Successor {
   /** What the operator must do to make the position readable. */
   readonly remedy?: string;
 }
@@ -132,8 +142,9 @@ export async function tryReadSurvivorPosition(ctx: Context, part: ConfiguredPart
     if (direct === undefined && getComponentConfig(part)?.positions === undefined) {
       return toUnreadableSurvivor('it is in RDS, and the config does not say how to read it', POSITIONS_MISSING);
     }
-    const reading = await readCurrentPosition(part, prepared, openDatabase(ctx, prepared, component).readPositions);
-    return { ...known, reading };
+    const database = openDatabase(ctx, prepared, component);
+    const reading = await readCurrentPosition(part, prepared, database.readPositions);
+    return { ...known, reading, starting: toStartingDatabase(part, database, reading, false) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return toUnreadableSurvivor(error.message, error.remedy);

@@ -1,16 +1,29 @@
 import type { Decision } from '../../../core/restore/choose-states.ts';
-import { getReadingIfKnown } from '../../../core/sets/positions.ts';
+import type { Point } from '../../../core/restore/points.ts';
+import { findNewestEventTime } from '../../../core/restore/survivors.ts';
+import { getReadingIfKnown, type KnownReading } from '../../../core/sets/positions.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { describeForkRisk, describeRestartProblem } from '../../../protocols/canton/orderer/advice.ts';
 import {
   findForkRisks,
   findRestartProblems,
+  hasPeersByDefault,
   type RestartProblem,
   type SynchronizerPart,
+  toBackedUpPart,
 } from '../../../protocols/canton/orderer/outlook.ts';
+import { ORDERER, SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
+import { getProtocol } from '../../../protocols/registry.ts';
 import { listRestartProblems, listStoredParts } from '../../../vault/checks/restart.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
+import type { Context } from '../../shared/context.ts';
+import { findSetNode } from '../deployment/node.ts';
+import { findLog } from '../kinds/kinds.ts';
+import { tryReadNewestEndReceipt } from '../survey/members.ts';
+import type { ConfiguredPart } from '../survey/parts.ts';
 import type { AssessedPart } from '../survey/stored-sets.ts';
+import { readLiveDatabase } from '../survey/survivors.ts';
 import type { ChosenSet, PlanSurvey } from './set-plan.ts';
 
 /** What the operator must know about a restored sequencer. */
@@ -29,14 +42,56 @@ interface Choice {
 
 /** Says whether the chosen states let each sequencer order again. It changes no choice. */
 export function listSynchronizerCautions(choice: Choice, survey: PlanSurvey): SynchronizerCaution[] {
-  const parts = choice.parts.flatMap((part, index) =>
+  const chosen = choice.parts.flatMap((part, index) =>
     part.component === undefined
       ? listPartsOfNode(choice.sets[0], survey)
       : toChosenPart(part, choice.decisions[index]),
   );
+  return listCautions(addLogs(chosen, survey.configured), (problem) => describeAlternative(problem, choice));
+}
 
+/** The same for a plan that restores servers from their archived logs, and needs no backup. `points`: by part id. */
+export async function listSynchronizerCautionsAtPoints(
+  ctx: Context,
+  configured: readonly ConfiguredPart[],
+  points: ReadonlyMap<string, Point>,
+): Promise<SynchronizerCaution[]> {
+  const deciding = configured.filter(({ role }) => role === SEQUENCER || role === ORDERER);
+  const nodes = new Set(deciding.filter(({ id }) => points.has(id)).map(({ node }) => node));
+
+  const parts = await mapConcurrent(
+    deciding.filter(({ node }) => nodes.has(node)),
+    async (part) => {
+      const known = await readNewestKnownPart(ctx, part);
+      const point = points.get(part.id);
+      if (point !== undefined) return atPoint(known, point.at);
+
+      const reading = (await readLiveDatabase(ctx, part))?.reading;
+      return toSurvivor(known, reading, ctx.clock.now().getTime());
+    },
+  );
+  return listCautions(addLogs(parts, ctx), () => []);
+}
+
+/** What the newest backup knows about a database, if there is one. */
+async function readNewestKnownPart(ctx: Context, part: ConfiguredPart): Promise<SynchronizerPart> {
+  const { node, component, role, config } = part;
+  const protocol = getProtocol(config.protocol);
+  const reader = { component, role, reads: config.components[component]?.reads };
+
+  const end = await tryReadNewestEndReceipt(await ctx.openVault(), part);
+  if (end !== undefined) return toBackedUpPart(reader, end, protocol);
+
+  const unknown = { at: 0, reading: undefined, state: {}, isExact: false };
+  return { ...reader, ...unknown, node, isRestored: true, expectsPeers: hasPeersByDefault(protocol) };
+}
+
+function listCautions(
+  parts: readonly SynchronizerPart[],
+  listAlternatives: (problem: RestartProblem) => string[],
+): SynchronizerCaution[] {
   const problems = findRestartProblems(parts).map((problem) => {
-    const sentences = [`${describeRestartProblem(problem)}.`, ...describeAlternative(problem, choice)];
+    const sentences = [`${describeRestartProblem(problem)}.`, ...listAlternatives(problem)];
     return { about: formatId(problem.sequencer), text: sentences.join(' ') };
   });
   const forks = findForkRisks(parts).flatMap((risk) =>
@@ -52,8 +107,24 @@ const atPoint = (part: SynchronizerPart, at: number): SynchronizerPart => ({
   ...part,
   at,
   snapshot: undefined,
+  log: formatId(part),
   isExact: false,
 });
+
+/** Gives the same `log` to the points in time of databases that share one. */
+const addLogs = (parts: readonly SynchronizerPart[], ctx: Context | undefined): SynchronizerPart[] =>
+  parts.map((part) => {
+    const config = ctx && findSetNode(ctx, ctx.config.network, part.node);
+    const key = config && findLog({ config, component: part.component })?.key;
+    return part.log === undefined || key === undefined ? part : { ...part, log: key };
+  });
+
+/** A survivor's state is as old as its newest event, because its node may have stopped long ago. */
+function toSurvivor(known: SynchronizerPart, reading: KnownReading | undefined, now: number): SynchronizerPart {
+  const survivor = { ...known, at: now, snapshot: undefined, isRestored: false, isExact: false, state: {} };
+  if (reading === undefined) return survivor;
+  return { ...survivor, at: Math.min(now, findNewestEventTime(reading) ?? now), reading, isExact: true };
+}
 
 function listPartsOfNode(chosen: ChosenSet | undefined, survey: PlanSurvey): SynchronizerPart[] {
   if (chosen === undefined) return [];
@@ -80,9 +151,7 @@ function toChosenPart(part: AssessedPart, decision: Decision | undefined): Synch
   if (choice.kind === 'time') return [atPoint(newest, Date.parse(choice.at))];
 
   const current = part.states.find((state) => state.choice.kind === 'stay');
-  const reading = getReadingIfKnown(current?.reading);
-  const survivor = { ...atPoint(newest, current?.at ?? newest.at), isRestored: false, state: {} };
-  return [reading === undefined ? survivor : { ...survivor, reading, isExact: true }];
+  return [toSurvivor(newest, getReadingIfKnown(current?.reading), current?.at ?? newest.at)];
 }
 
 /** Names the newest backup without a problem, or what else avoids it. */

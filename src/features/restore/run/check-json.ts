@@ -5,6 +5,7 @@ import { CounterpartyCounts } from '../../../core/sets/commitments.ts';
 import { OutsideMembers } from '../../../core/sets/outside-members.ts';
 import type { Json } from '../../shared/json.ts';
 import type { RestoreCheckResult } from '../steps/check-restore.ts';
+import { OrdererProblem } from '../survey/orderers.ts';
 import { isWaitPending } from '../survey/waits.ts';
 
 /** `reached` and `needed` are microseconds since 1970, in decimal. */
@@ -21,6 +22,8 @@ export const RestoreCheckJson = z.strictObject({
   compared: z.number(),
   outside: z.array(OutsideMembers),
   readers: z.array(z.string()),
+  /** The sequencers that would not deliver blocks at once. */
+  orderers: z.array(OrdererProblem).optional(),
   steps: z.array(CheckedStep).optional(),
   waits: z.array(NetworkPlan.shape.waits.element.extend({ isOver: z.boolean(), progress: z.array(ProgressJson) })),
   /** For each restored node with a participant. Without `counts`, its ACS commitments are not checked. */

@@ -44,6 +44,7 @@ export async function checkNodeWithoutPlan(
     waits: listPostRollbackWaits(parts),
     toleranceSeconds,
     needsWaits: wait,
+    checksOrderers: true,
     stoppedBy: ctx.clock.now().getTime(),
   };
   const orderOnly = new Set<string>();

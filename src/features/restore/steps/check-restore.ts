@@ -13,6 +13,7 @@ import { recordConsistentReaders, recordPromotedStandbys, recordRestoredServers 
 import { type CheckablePlan, readPlan } from '../shared/plan-file.ts';
 import { describeWait, formatPartId } from '../shared/wording.ts';
 import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
+import { selectHangs } from '../survey/orderers.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { pollWaits } from '../survey/waits.ts';
 
@@ -28,7 +29,7 @@ export interface RestoreCheckRequest {
 
 export interface RestoreCheckResult {
   /** Only `fits` allows the nodes to start. */
-  readonly status: 'fits' | 'forked' | 'not-compared';
+  readonly status: 'fits' | 'forked' | 'cannot-start' | 'not-compared';
   readonly comparison: NetworkComparison;
   /** After a failover: the components that must be restored from a set first, and the manual follow-up steps. */
   readonly failover?: { readonly ahead: readonly string[]; readonly after: readonly string[] };
@@ -77,6 +78,7 @@ async function checkNodeRestore(
     toleranceSeconds: request.toleranceSeconds,
     needsWaits: request.wait === true,
     stoppedBy: ctx.clock.now().getTime(),
+    checksOrderers: true,
   };
   return repeatWhileWaiting(ctx, request.wait, () =>
     compareNetworkPositions(ctx, compared, [omitManualComponents(plan)]),
@@ -99,10 +101,12 @@ async function checkFailoverPlan(
     const { promoted, ...comparison } = await comparePositionsAfterFailover(ctx, plan, {
       toleranceSeconds,
       promotedBy,
+      checksOrderers: true,
+      isRunning: wait,
     });
     await recordPromotedStandbys(ctx, plan, promoted);
     await recordAddressesReplacedByFailover(ctx, plan, promoted);
-    if (classifyComparison(comparison) === 'fits') await recordConsistentReaders(ctx, plan, comparison.readers);
+    if (doPositionsFit(comparison)) await recordConsistentReaders(ctx, plan, comparison.readers);
     return comparison;
   });
   const { ahead = [], after = [] } = plan;
@@ -123,10 +127,10 @@ async function checkNetworkPlan(
   return repeatWhileWaiting(ctx, wait, async () => {
     const comparison = await compareNetworkPositions(
       ctx,
-      { ...plan, toleranceSeconds, needsWaits: wait === true },
+      { ...plan, toleranceSeconds, needsWaits: wait === true, checksOrderers: true },
       restores,
     );
-    if (classifyComparison(comparison) === 'fits') {
+    if (doPositionsFit(comparison)) {
       await recordRestoredServers(ctx, plan);
       const readers = staying.filter((id) => comparison.readers.includes(id));
       await recordConsistentReaders(ctx, plan, readers);
@@ -136,7 +140,7 @@ async function checkNetworkPlan(
   });
 }
 
-/** Checks once, or with `wait` until the waits are over or a fork is found. */
+/** Checks once, or with `wait` until the waits are over, or can never be. */
 export async function repeatWhileWaiting(
   ctx: Context,
   wait: boolean | undefined,
@@ -144,7 +148,8 @@ export async function repeatWhileWaiting(
 ): Promise<RestoreCheckResult> {
   const read = async () => {
     const comparison = await check();
-    return { comparison, waits: wait === true && comparison.forks.length === 0 ? comparison.waits : [] };
+    const canEnd = comparison.forks.length === 0 && selectHangs(comparison.orderers).length === 0;
+    return { comparison, waits: wait === true && canEnd ? comparison.waits : [] };
   };
   const { comparison } = await pollWaits(ctx, read, (pending) => {
     for (const each of pending) ctx.report({ type: 'progress', message: `${describeWait(each)}: not yet` });
@@ -152,7 +157,11 @@ export async function repeatWhileWaiting(
   return { status: classifyComparison(comparison), comparison };
 }
 
-function classifyComparison({ forks, open }: NetworkComparison): RestoreCheckResult['status'] {
+/** The vault records such a restore even if a sequencer cannot start, because a person may correct its rows. */
+const doPositionsFit = ({ forks, open }: NetworkComparison): boolean => forks.length === 0 && open.length === 0;
+
+function classifyComparison({ forks, open, orderers }: NetworkComparison): RestoreCheckResult['status'] {
   if (forks.length > 0) return 'forked';
+  if (selectHangs(orderers).length > 0) return 'cannot-start';
   return open.length > 0 ? 'not-compared' : 'fits';
 }

@@ -4,11 +4,11 @@ import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { isOutOfService } from '../../../core/sets/generations.ts';
 import type { KnownReading } from '../../../core/sets/positions.ts';
 import {
+  CANNOT_START_GUIDE,
   describeHang,
   describeMissingBlocks,
   describeSilence,
   NO_TOPOLOGY_CHANGE,
-  ORDERER_GUIDE,
 } from '../../../protocols/canton/orderer/messages.ts';
 import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
 import { hasPeerWithBlocks, predictRestart, type RestoredPair } from '../../../protocols/canton/orderer/restart.ts';
@@ -118,11 +118,14 @@ async function listWaiting({ ctx, notes }: RunState, node: RecoveredNode): Promi
   return waiting;
 }
 
+/** With `--done` and this id, a person overrules the prediction that a sequencer of the node cannot start. */
+export const getOrderingConditionId = (node: string): string => `orders-${node}`;
+
 /** Refuses to start, or to wait for, a sequencer whose rows show that it never delivers another block. */
 export function listOrderingConditions(node: RecoveredNode): RunCondition[] {
   if (node.prepared === undefined || listRestoredPairs(node).length === 0) return [];
 
-  const id = `orders-${node.name}`;
+  const id = getOrderingConditionId(node.name);
   const read = async (run: RunState): Promise<StepCheck> => {
     if (run.done?.includes(id) === true) return DONE;
     const hangs = (await listWaiting(run, node)).flatMap((each) =>
@@ -130,7 +133,7 @@ export function listOrderingConditions(node: RecoveredNode): RunCondition[] {
     );
     return hangs.length === 0 ? DONE : notDone(hangs.join('; '));
   };
-  const remedy = `Follow ${ORDERER_GUIDE}#if-a-sequencer-cannot-start, or run \`ledgerhold restore run --abandon\` and recover from another backup. To start it anyway, add --done ${id}.`;
+  const remedy = `Follow ${CANNOT_START_GUIDE}, or run \`ledgerhold restore run --abandon\` and recover from another backup or to an earlier time. To start it anyway, add --done ${id}.`;
   return [{ id, title: `the sequencer of ${node.name} can deliver blocks`, read, remedy, answeredBy: 'compare' }];
 }
 

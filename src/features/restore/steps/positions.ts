@@ -23,7 +23,7 @@ import { START_AGAIN } from '../shared/conditions.ts';
 import type { CheckablePlan } from '../shared/plan-file.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { describeStepsForOutsideMembers, formatPartId, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
-import { compareNetworkPositions } from '../survey/compare-positions.ts';
+import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
 import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { checkRestoredNetwork, omitManualComponents } from './check-restore.ts';
@@ -41,7 +41,7 @@ export function buildCompareSteps(
   plan: CheckablePlan,
   file: string,
   nodes: readonly RecoveredNode[],
-  comparePositions = async (run: RunState): Promise<Record<'forks' | 'open', readonly string[]>> =>
+  comparePositions = async (run: RunState): Promise<Pick<NetworkComparison, 'forks' | 'open' | 'orderers'>> =>
     (await checkRestoredNetwork(run.ctx, { plan, file })).comparison,
 ): Step[] {
   const command =
@@ -55,9 +55,12 @@ export function buildCompareSteps(
     alwaysActs: true,
     requires: [],
     action: async (run) => {
-      const { forks, open } = await comparePositions(run);
+      const { forks, open, orderers = [] } = await comparePositions(run);
       if (forks.length > 0) throw new RecoveryWouldFork(forks);
       for (const message of open) run.ctx.report({ type: 'warning', message });
+      // A condition of the start refuses a sequencer that cannot start.
+      for (const { kind, text } of orderers)
+        if (kind !== 'cannot-start') run.ctx.report({ type: 'warning', message: text });
       run.notes.set(UNCOMPARED_COUNT, open.length);
       run.notes.set(RESTORED_AT, run.ctx.clock.now());
       for (const node of nodes) {

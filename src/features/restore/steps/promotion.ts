@@ -5,11 +5,13 @@ import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { isSuperuser, promoteStandby, queryPromotionTime } from '../../../io/postgres/replication/promotion.ts';
 import type { Context } from '../../shared/context.ts';
-import type { RunCondition, Step } from '../contracts/recovery.ts';
+import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { assessStandbys } from '../failover/failover.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
+import { type OrdererProblem, selectHangs } from '../survey/orderers.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
+import { getOrderingConditionId } from './ordering.ts';
 
 /** A database that moves. All logins are from the config. */
 export interface Standby extends ConfiguredPart {
@@ -26,6 +28,16 @@ const listValues = (reading: Reading | undefined) =>
     ?.counters.map(({ value }) => value)
     .toSorted();
 
+function assertSequencersCanStart(orderers: readonly OrdererProblem[], { done = [] }: RunState): void {
+  for (const { sequencer, text } of selectHangs(orderers)) {
+    const id = getOrderingConditionId(sequencer.replace(/\/.*/, ''));
+    if (done.includes(id)) continue;
+
+    const remedy = `Run \`ledgerhold restore failover\`, which lists the alternatives. If this recovery has begun, first run \`ledgerhold restore run --abandon\`. To promote the standbys anyway, add --done ${id}.`;
+    throw new ConditionFailed({ title: 'each sequencer can deliver blocks after the promotion', remedy }, text);
+  }
+}
+
 /** A promotion cannot be taken back, so the checks of `restore failover` are made again just before it. */
 export function buildPromotionSteps(
   ctx: Context,
@@ -39,8 +51,11 @@ export function buildPromotionSteps(
       if ((await queryPromotionTime(source, tools)) === undefined) return notDone(`${move.to} is a standby`);
     return DONE;
   };
-  const findFault = async (): Promise<string | undefined> => {
-    const { moved, assessment } = await assessStandbys(ctx, standbys, statement);
+  const findFault = async (run: RunState, { warns = false } = {}): Promise<string | undefined> => {
+    const { moved, assessment, orderers } = await assessStandbys(ctx, standbys, statement);
+    assertSequencersCanStart(orderers, run);
+    if (warns) for (const { text } of orderers) run.ctx.report({ type: 'warning', message: text });
+
     // The vault gets the plan's positions as the end of the history that was kept.
     const changed = moved.find(
       ({ id, standby, reading }) =>
@@ -53,7 +68,7 @@ export function buildPromotionSteps(
   const fit: RunCondition = {
     id: 'standbys',
     title: 'the standbys can take over as planned',
-    read: () => findFault().then((fault) => (fault === undefined ? DONE : notDone(fault))),
+    read: (run) => findFault(run).then((fault) => (fault === undefined ? DONE : notDone(fault))),
     remedy:
       'Plan again with `ledgerhold restore failover`. If this recovery has begun, first run `ledgerhold restore run --abandon`.',
   };
@@ -74,9 +89,10 @@ export function buildPromotionSteps(
       id: 'verify',
       title: 'Check the old servers and the standbys',
       phase: 'check',
-      action: async ({ fenced }) => {
+      action: async (run) => {
+        const { fenced } = run;
         if (fenced.because !== undefined) statement = createFenceStatement(ctx, fenced);
-        const fault = (await check()).state === 'done' ? undefined : await findFault();
+        const fault = (await check()).state === 'done' ? undefined : await findFault(run, { warns: true });
         if (fault !== undefined) throw new ConditionFailed(fit, fault);
       },
     },

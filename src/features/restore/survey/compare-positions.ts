@@ -24,6 +24,7 @@ import type { PreparedNode } from '../../shared/nodes.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
 import { formatPartId } from '../shared/wording.ts';
+import { findOrdererProblems, type OrdererProblem, type StartingDatabase, toStartingDatabase } from './orderers.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,
@@ -46,6 +47,8 @@ export interface NetworkComparison {
   /** The ids of the components that read from a rolled-back database and were compared with it. */
   readonly readers: readonly string[];
   readonly waits: readonly (NetworkPlan['waits'][number] & WaitState)[];
+  /** The sequencers that would not deliver blocks at once. Absent unless the caller has asked for them. */
+  readonly orderers?: readonly OrdererProblem[];
 }
 
 /** The fields of a network plan that the comparison needs. */
@@ -55,6 +58,8 @@ interface ComparedPlan extends PlannedWaits, Pick<NetworkPlan, 'outside'> {
   readonly stoppedBy?: number;
   /** A node whose databases' names the caller has found. */
   readonly prepared?: PreparedNode;
+  /** Also asks whether the restored sequencers and orderers can start. */
+  readonly checksOrderers?: boolean;
   /** Gets the id of each database that has no position. */
   readonly onOrderOnly?: (id: string) => void;
 }
@@ -84,7 +89,9 @@ export async function compareNetworkPositions(
     const prepared = nodes.get(part.node) ?? (await prepareRestoredNode(ctx, part.config, names));
     nodes.set(part.node, prepared);
     try {
-      inspected.push(await inspectRestoredPart(ctx, part, { plan, choice, restore, prepared }));
+      inspected.push(
+        await inspectRestoredPart(ctx, part, { plan, choice, isMoved: moved.has(part.id), restore, prepared }),
+      );
     } catch (error) {
       // A person can confirm what is open, but must not confirm a database that has stopped answering.
       if (!(error instanceof LedgerholdError) || error instanceof DatabaseSilent) throw error;
@@ -124,7 +131,12 @@ export async function compareNetworkPositions(
   const readers = links.flatMap(({ lower, upper }) =>
     moved.has(parts[upper]?.id ?? '') ? (parts[lower]?.id ?? []) : [],
   );
-  return { forks, open, compared: links.length, outside, readers, waits: inspected.flatMap((each) => each.waits) };
+  const waits = inspected.flatMap((each) => each.waits);
+  const comparison = { forks, open, compared: links.length, outside, readers, waits };
+  if (plan.checksOrderers !== true) return comparison;
+
+  const starting = inspected.flatMap((each) => each.starting ?? []);
+  return { ...comparison, orderers: await findOrdererProblems(starting, { isRunning: plan.needsWaits }) };
 }
 
 /** Keeps each planned `upTo` that is earlier: a restarted source has newer events than it was restored with. */
@@ -161,6 +173,8 @@ function findUndoneEventConflict(
 /** The result of inspecting one database. */
 interface InspectedPart extends Pick<NetworkComparison, 'open' | 'waits'> {
   readonly part?: Part;
+  /** Undefined until its restore has finished. */
+  readonly starting?: StartingDatabase | undefined;
   /** When the database was restored, in milliseconds since 1970. Undefined if it is not restored. */
   readonly since?: number | undefined;
 }
@@ -168,6 +182,7 @@ interface InspectedPart extends Pick<NetworkComparison, 'open' | 'waits'> {
 interface PartContext {
   readonly plan: ComparedPlan;
   readonly choice: ChosenPart['choice'] | undefined;
+  readonly isMoved: boolean;
   /** The plan that restores this database. Undefined if the database is left unchanged. */
   readonly restore: RestorePlan | undefined;
   readonly prepared: PreparedNode;
@@ -176,7 +191,7 @@ interface PartContext {
 async function inspectRestoredPart(
   ctx: Context,
   configured: ConfiguredPart,
-  { plan, choice, restore, prepared }: PartContext,
+  { plan, choice, isMoved, restore, prepared }: PartContext,
 ): Promise<InspectedPart> {
   const { id, component } = configured;
   const environment = ctx.childEnv;
@@ -189,17 +204,24 @@ async function inspectRestoredPart(
   const server = isServer && source ? await readRecoveryStatus(source, choice.at, environment) : undefined;
   const since = server?.since ?? (restore && (await readRestoreTime(ctx, restore, configured, source)));
   const stoppedBy = restore === undefined ? (since ?? plan.stoppedBy) : since;
+  const unfinished = listUnfinishedRestores(id, since === undefined ? restore : undefined, server?.why);
   return {
+    starting: unfinished.length === 0 ? toStartingDatabase(configured, database, reading, isMoved) : undefined,
     part: { ...configured, states: [{ choice: { kind: 'stay' }, at: ctx.clock.now().getTime(), reading }] },
     since,
-    open: [
-      ...(restore !== undefined && since === undefined ? [`${id} is not restored from ${restore.set} yet`] : []),
-      ...(server?.why === undefined ? [] : [`${id} ${server.why}`]),
-      ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : []),
-    ],
+    open: [...unfinished, ...(reading.status === 'unknown' ? [`${id}: ${reading.reason}`] : [])],
     waits: stoppedBy === undefined ? [] : await queryWaitProgress(plan, configured, database, stoppedBy),
   };
 }
+
+const listUnfinishedRestores = (
+  id: string,
+  pending: RestorePlan | undefined,
+  ofServer: string | undefined,
+): string[] => [
+  ...(pending === undefined ? [] : [`${id} is not restored from ${pending.set} yet`]),
+  ...(ofServer === undefined ? [] : [`${id} ${ofServer}`]),
+];
 
 async function readRestoreTime(
   ctx: Context,

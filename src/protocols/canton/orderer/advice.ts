@@ -32,6 +32,22 @@ export function describeRestartProblem(problem: RestartProblem): string {
   }
 }
 
+/** The same for databases that a node is about to start from. Without a final period. */
+export function describeStartProblem(problem: RestartProblem): string {
+  const id = formatId(problem.sequencer);
+  switch (problem.kind) {
+    case 'hangs':
+      return describeHang(id, problem.cause);
+    case 'gap':
+      return `${describeMissingBlocks(id, problem.missingBlocks)}. Once started, the synchronizer looks healthy but ${describeSilence(problem.missingBlocks)}. ${NO_TOPOLOGY_CHANGE}`;
+    case 'unread':
+      return `whether ${id} can start is not checked: ${problem.reason}`;
+    case 'may-hang':
+    case 'earlier':
+      return describeRestartProblem(problem);
+  }
+}
+
 /** How the next backup avoids the problem. `backUp`: the command that takes it. */
 export function adviseNextBackup(problem: RestartProblem, backUp: string): string {
   if (problem.kind === 'unread') return 'Backups continue. `ledgerhold restore test --start` shows whether it starts.';

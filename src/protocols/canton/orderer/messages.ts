@@ -6,6 +6,8 @@ import { getSilenceSeconds, type HangCause } from './restart.ts';
 
 export const ORDERER_GUIDE = 'docs/protocols/synchronizer.md';
 
+export const CANNOT_START_GUIDE = `${ORDERER_GUIDE}#if-a-sequencer-cannot-start`;
+
 const HANG_CAUSES: Readonly<Record<HangCause, string>> = {
   'unknown-topology': 'its orderer is past a topology change that the sequencer has not seen',
   'successor-at-epoch-end':

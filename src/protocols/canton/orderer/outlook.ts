@@ -20,6 +20,8 @@ export interface SynchronizerPart extends Reader {
   readonly at: number;
   /** Equal for the databases of one snapshot or physical backup. */
   readonly snapshot?: string | undefined;
+  /** For a point in time: identifies the transaction log. The databases of one log come back to one moment. */
+  readonly log?: string | undefined;
   /** Read in the state if `isExact`, and otherwise at about its time. */
   readonly reading: KnownReading | undefined;
   readonly state: RestartState;
@@ -79,7 +81,7 @@ export function findRestartProblems(parts: readonly SynchronizerPart[]): Restart
 
   return pairs.flatMap((pair) => {
     const hasPeer = canFetchBlocks(pair, pairs);
-    return findProblemInRows(pair, hasPeer) ?? (hasPeer ? undefined : findGap(pair)) ?? findDoubt(pair) ?? [];
+    return findProblemInRows(pair, hasPeer) ?? (hasPeer ? undefined : findGap(pair)) ?? findDoubt(pair, hasPeer) ?? [];
   });
 }
 
@@ -173,14 +175,22 @@ function findGap(pair: Pair): RestartProblem | undefined {
 }
 
 /** What the records cannot rule out. */
-function findDoubt(pair: Pair): RestartProblem | undefined {
+function findDoubt(pair: Pair, hasPeer: boolean): RestartProblem | undefined {
   const { sequencer, orderer = sequencer } = pair;
   const lacksSequencerState = orderer.state.orderer !== undefined && sequencer.state.sequencer === undefined;
-  const reason = lacksSequencerState && sequencer.isRestored ? 'its tables could not be read' : orderer.state.unread;
+  const unread = orderer.state.unread ?? sequencer.state.unread;
+  const reason = unread ?? (lacksSequencerState && sequencer.isRestored ? 'its tables could not be read' : undefined);
   if (reason !== undefined) return { sequencer, kind: 'unread', reason };
 
-  return mayBeAtEpochEnd(pair) ? { sequencer, kind: 'may-hang' } : undefined;
+  if (mayBeAtEpochEnd(pair)) return { sequencer, kind: 'may-hang' };
+
+  // With a peer, the orderer goes to an earlier time than its sequencer, and fetches the rest.
+  const areLogsApart = orderer.log !== sequencer.log;
+  return areLogsApart && !hasPeer ? { sequencer, kind: 'unread', reason: SEPARATE_LOGS } : undefined;
 }
+
+const SEPARATE_LOGS =
+  'it does not come from the same transaction log as its orderer, so their rows can be compared only after the restore. `ledgerhold restore check` and `ledgerhold restore run` do that before the start, and report any gap';
 
 /** The default length of an epoch, for each sequencer. */
 const EPOCH_BLOCKS = 10;

@@ -74,7 +74,7 @@ describe('an orderer on an RDS instance of its own', () => {
     );
   });
 
-  test('a point in time puts the orderer after its sequencer', async () => {
+  test('a point in time gives the orderer its sequencer’s time, and leaves their rows to the check', async () => {
     await using network = await startSynchronizer(APART);
     expect(await readOutput(network, 'restore', 'plan', '--at', 'latest', '--out', 'plan.json')).not.toContain(
       'lacks the blocks',
@@ -87,10 +87,11 @@ describe('an orderer on an RDS instance of its own', () => {
       component,
       (Date.parse(target.kind === 'rds' ? (target.log?.to ?? '') : '') - Date.parse(at)) / 1000,
     ]);
-    expect(Object.fromEntries(offsets)).toEqual({ participant: -60, cantonbft: 2, sequencer: 0 });
+    expect(Object.fromEntries(offsets)).toEqual({ participant: -60, cantonbft: 0, sequencer: 0 });
 
     const ofNetwork = await readOutput(network, 'restore', 'plan', '--lost', 'net', '--at', at, '--out', 'lost');
     expect(ofNetwork).toMatch(/net\/cantonbft +comes back to .* by its log/);
     expect(ofNetwork).not.toContain('lacks the blocks');
+    expect(ofNetwork).toContain('would start after a restore is not checked');
   });
 });

@@ -68,6 +68,13 @@ describe('one sequencer', () => {
     expect(listKinds(orderer(0, later), sequencer(0, UNREAD))).toEqual([]);
   });
 
+  test('points in time of two logs are not checked, unless a peer has the blocks', () => {
+    const inLog = (log: string) => ({ ...UNREAD, log });
+    expect(listKinds(orderer(0, inLog('a')), sequencer(0, inLog('b')))).toEqual(['unread']);
+    expect(listKinds(orderer(0, inLog('a')), sequencer(0, inLog('a')))).toEqual([]);
+    expect(listKinds(orderer(0, inLog('a')), sequencer(0, { ...inLog('b'), expectsPeers: true }))).toEqual([]);
+  });
+
   test('a surviving peer has the missing blocks, and a super validator is expected to have one', () => {
     expect(listKinds(orderer(100), sequencer(200, { peers: ['b'] }))).toEqual([]);
     expect(listKinds(orderer(0, UNREAD), sequencer(0, { ...UNREAD, at: 9000, expectsPeers: true }))).toEqual([]);

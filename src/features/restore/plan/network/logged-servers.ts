@@ -23,6 +23,7 @@ import {
   resolvePartIds,
 } from '../../survey/parts.ts';
 import { findBackupTimeAfter } from '../log-route.ts';
+import { listSynchronizerCautionsAtPoints } from '../synchronizers.ts';
 import { planNetworkRestore } from './plan.ts';
 import { getDefaultPlanFolder, type NetworkPlanResult, writeNetworkPlan } from './plan-folder.ts';
 import { listOtherNodeCautions } from './vault-nodes.ts';
@@ -69,6 +70,9 @@ export async function planWalRestoreIfArchived(
     const choice: Choice = backTo === undefined ? { kind: 'stay' } : { kind: 'time', at: formatIsoSeconds(backTo.at) };
     return { ...part, lost: lost.has(part.id), backTo, choice, rejected: [] };
   });
+  const ofSynchronizers = await listSynchronizerCautionsAtPoints(ctx, all, points);
+  for (const { text } of ofSynchronizers) ctx.report({ type: 'warning', message: text });
+
   return writeNetworkPlan(ctx, {
     now,
     vault,
@@ -80,6 +84,7 @@ export async function planWalRestoreIfArchived(
     cautions: [
       ...(await listCrossNodeConflictCautions(ctx, request, listPlannedChoices({ parts: planned }), logs.staying)),
       ...(await listCautionsForSetsNewerThanWalGap(ctx, request, parts, points)),
+      ...ofSynchronizers.map((caution) => ({ kind: 'set' as const, ...caution })),
     ],
   });
 }
