@@ -55,6 +55,7 @@ async function answerQuestion(request: InputOf<typeof probe>, ports: ProbePorts)
     synchronizers: reader.readSynchronizers,
     notes: reader.readNotes,
     users: reader.readUsers,
+    ingestion: reader.readIngestion,
     commitments: reader.readCommitments,
     clients: reader.listClients,
     changedRows: reader.countChangedRows,

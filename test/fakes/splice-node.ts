@@ -28,6 +28,9 @@ export interface SpliceSettings {
   readonly partiesToMigrate?: readonly string[] | undefined;
 }
 
+/** Only the characters of the tests' users. */
+const toPartyHint = (user: string): string => user.replaceAll('_', '__').replaceAll('|', '_007c');
+
 /** A start ends after this many requests for the readiness, so that no test depends on time. */
 const SLOW_START_REQUESTS = 3;
 
@@ -97,19 +100,33 @@ export class FakeSpliceNode {
     const claims = request.headers.authorization?.split('.')[1] ?? '';
     const { sub: user, aud }: { sub: string; aud: string } = JSON.parse(Buffer.from(claims, 'base64url').toString());
     if (aud !== AUDIENCE) return sendJson(response, 401, { error: 'The supplied authentication is invalid' });
-    if (path === 'v0/register') return sendJson(response, 200, { party_id: await this.#onboard(user, user) });
-    const { rows } = await this.#engine.databases.participant.query('SELECT FROM lapi_users WHERE user_id = $1', [
-      user,
-    ]);
-    if (path?.startsWith('v0/admin/') ? user !== APP_USER : rows.length === 0)
+    if (path === 'v0/register')
+      return sendJson(response, 200, { party_id: await this.#onboard(user, toPartyHint(user)) });
+    const primaryParty = await this.#findPrimaryParty(user);
+    if (path?.startsWith('v0/admin/') ? user !== APP_USER : primaryParty === undefined)
       return sendJson(response, 403, { error: `Authorization Failed for ${user}` });
+    if (path === 'v0/admin/users' && request.method === 'POST') return this.#bindUser(request, response);
     if (path === 'v0/admin/users') return sendJson(response, 200, { usernames: [...this.#wallets.keys()] });
     if (path === 'v0/admin/participant/identities')
       return sendJson(response, 200, { ...buildIdentitiesDump(this.#who), version: SPLICE_VERSION });
     const party = this.#parties.get(this.#wallets.get(user) ?? '');
     if (party?.host !== this.#who.id) return sendJson(response, 404, { error: `No wallet found for user '${user}'` });
+    if (primaryParty !== this.#wallets.get(user))
+      return sendJson(response, 403, { error: `Authorization Failed for ${user}` });
     if (path === 'v0/wallet/tap') party.coins += Number(JSON.parse(await readRequestBody(request)).amount);
     return sendJson(response, 200, { effective_unlocked_qty: party.coins.toFixed(10) });
+  }
+
+  async #findPrimaryParty(user: string): Promise<string | undefined> {
+    const { rows } = await this.#engine.databases.participant.query('SELECT * FROM lapi_users WHERE user_id = $1', [user]);
+    return (rows[0] as { primary_party: string } | undefined)?.primary_party;
+  }
+
+  async #bindUser(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
+    const { name, party_id: party, createPartyIfMissing } = JSON.parse(await readRequestBody(request));
+    if (!this.#parties.has(party) && createPartyIfMissing !== true)
+      return sendJson(response, 400, { error: `Provided parties have not been found: ${party}` });
+    return sendJson(response, 200, { party_id: await this.#onboard(name, party.slice(0, party.lastIndexOf('::'))) });
   }
 
   /** Resolves to whether the participant's database is empty. */
@@ -152,6 +169,8 @@ export class FakeSpliceNode {
     if (ownParty !== this.#toParty(partyHint))
       return `PartyId hint ${ownParty.split('::')[0]} does not match configured hint ${partyHint}.`;
     if (isNew && migratesParties) {
+      // The network does not know the wallets, so a new participant gets only their parties.
+      for (const user of this.#wallets.keys()) if (user !== OPERATOR) this.#wallets.delete(user);
       const { id, keys } = JSON.parse(identities ?? '');
       if (!this.#knownIds.has(id) || keys[0].keyPair !== buildIdentitiesDump(this.#who).keys[0]?.keyPair)
         return `Expected exactly one OwnerToKeyMapping for old node id ${id}`;
@@ -173,13 +192,16 @@ export class FakeSpliceNode {
     return `${hint}::${this.#who.namespace}`;
   }
 
-  /** Creates the user. The app then ingests every wallet whose party its participant hosts. */
+  /** Creates the user and its wallet, but changes neither if it exists. The app then ingests every wallet whose party its participant hosts. */
   async #onboard(user: string, hint: string): Promise<string> {
     const { app, participant } = this.#engine.databases;
-    const party = this.#toParty(hint);
+    await participant.query('INSERT INTO lapi_users VALUES ($1, $2) ON CONFLICT DO NOTHING', [
+      user,
+      this.#toParty(hint),
+    ]);
+    const party = String(await this.#findPrimaryParty(user));
     if (!this.#parties.has(party)) this.#parties.set(party, { host: this.#who.id, coins: 0 });
-    this.#wallets.set(user, party);
-    await participant.query('INSERT INTO lapi_users VALUES ($1, $2) ON CONFLICT DO NOTHING', [user, party]);
+    if (!this.#wallets.has(user)) this.#wallets.set(user, party);
     for (const [name, owner] of this.#wallets) {
       if (this.#parties.get(owner)?.host !== this.#who.id) continue;
       await app.query('INSERT INTO validator.validator_acs_store VALUES (DEFAULT, $1, $2) ON CONFLICT DO NOTHING', [

@@ -105,6 +105,7 @@ describeWithPostgres('the database probe', () => {
       'readInventory',
       'readSynchronizers',
       'readNotes',
+      'readIngestion',
       'readCommitments',
       'listServerDatabases',
     ] as const)
@@ -124,9 +125,14 @@ describeWithPostgres('the database probe', () => {
   });
 
   test('the probe names the users of a participant, and those of the wallets', async () => {
-    await server.admin.query(`CREATE TABLE lapi_users AS SELECT 'alice' AS user_id;
-      CREATE TABLE validator_acs_store (event_number, user_name) AS VALUES (1, NULL), (2, 'bob')`);
-    expect(await open('ledger').readUsers()).toEqual({ ledger: ['alice'], wallets: ['bob'] });
+    await server.admin.query(`CREATE TABLE lapi_users (user_id, primary_party) AS VALUES ('alice', 'a::1'), ('app', NULL);
+      CREATE TABLE validator_acs_store (user_name, user_party) AS VALUES (NULL, 'external::2'), ('bob', 'b::1')`);
+    expect(await open('ledger').readUsers()).toEqual({
+      ledger: ['alice', 'app'],
+      wallets: ['bob'],
+      primaryParties: [{ user: 'alice', party: 'a::1' }],
+      walletParties: [{ user: 'bob', party: 'b::1' }],
+    });
   });
 
   test('the answers have key fingerprints, but no private key and no password', async () => {

@@ -78,6 +78,7 @@ export function openProbe(
       readSynchronizers: () => ask({ component, identifier, question: 'synchronizers' }, ANSWERS.synchronizers),
       readNotes: () => ask({ component, identifier, question: 'notes' }, ANSWERS.notes),
       readUsers: () => ask({ component, identifier, question: 'users' }, ANSWERS.users),
+      readIngestion: () => ask({ component, identifier, question: 'ingestion' }, ANSWERS.ingestion),
       readCommitments: () => ask({ component, identifier, question: 'commitments' }, ANSWERS.commitments),
       countChangedRows: () => ask({ component, identifier, question: 'changedRows' }, ANSWERS.changedRows),
       listClients: () => ask({ component, identifier, question: 'clients' }, Clients),

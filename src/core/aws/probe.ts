@@ -33,6 +33,21 @@ const ServerDatabase = z.object({
 });
 export type ServerDatabase = z.infer<typeof ServerDatabase>;
 
+const UserParty = z.object({ user: z.string(), party: z.string() });
+export type UserParty = z.infer<typeof UserParty>;
+
+const Offset = z.string().regex(/^\d+$/);
+
+/** The row with a participant's pruning schedule, and the schema of its table. */
+export const PruningSchedule = z.object({
+  schema,
+  cron: z.string(),
+  maxDurationSeconds: z.number(),
+  retentionSeconds: z.number(),
+  isInternalOnly: z.boolean(),
+});
+export type PruningSchedule = z.infer<typeof PruningSchedule>;
+
 /** The fixed questions about a database, each with the form of its answer. No answer contains key material. */
 export const ANSWERS = {
   positions: z.record(z.string(), z.array(FactAnswer)),
@@ -47,7 +62,21 @@ export const ANSWERS = {
   synchronizers: names,
   notes: z.record(z.string(), z.string()),
   /** A field is absent if the database lacks its table, or has more users than a query returns. */
-  users: z.object({ ledger: names.optional(), wallets: names.optional() }),
+  users: z.object({
+    ledger: names.optional(),
+    wallets: names.optional(),
+    primaryParties: z.array(UserParty).optional(),
+    walletParties: z.array(UserParty).optional(),
+  }),
+  /** A field is absent if the database lacks its table. */
+  ingestion: z.object({
+    /** Of a participant: the offset of its newest transaction. */
+    newestTransaction: Offset.optional(),
+    /** Null if the participant has none. */
+    schedule: PruningSchedule.nullish(),
+    /** Of a Splice app: the different offsets of its stores. */
+    storeOffsets: z.array(Offset).optional(),
+  }),
   commitments: Commitments,
   clients: z.array(
     z.object({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean(), isWriting: z.boolean().optional() }),
@@ -57,6 +86,7 @@ export const ANSWERS = {
 };
 
 export type DatabaseUsers = z.infer<typeof ANSWERS.users>;
+export type Ingestion = z.infer<typeof ANSWERS.ingestion>;
 
 /**
  * Asks one database the fixed questions, over a direct connection or through the probe. Each answer comes from one
@@ -71,8 +101,10 @@ export interface DatabaseReader {
   readonly readSynchronizers: () => Promise<string[]>;
   /** What a backup records of keys, packages, pruning and synchronizers. */
   readonly readNotes: () => Promise<Record<string, string>>;
-  /** The names of a participant's Ledger API users, or of a validator app's wallet users. */
+  /** A participant's Ledger API users, or a validator app's wallet users. A probe of 0.10.0 gives no parties. */
   readonly readUsers: () => Promise<DatabaseUsers>;
+  /** What a participant has for its apps, or how far an app's stores have read. A probe of 0.10.0 refuses this. */
+  readonly readIngestion: () => Promise<Ingestion>;
   /** A participant's ACS commitments, summed up for each counterparty. */
   readonly readCommitments: () => Promise<Commitments>;
   /** The rows that were inserted, updated or deleted since the server's statistics were reset. */

@@ -56,6 +56,9 @@ export function readRecoveryOutcome(
   return { ...derived, resumedAt: derived.outcome === 'observed' ? record.recoveredAt : undefined };
 }
 
+/** Begins the id of the step that waits until a node's apps read the ledger, and of its check for each app. */
+export const APP_READING_STEP = 'reads-';
+
 /** The first sentence of a result, without its period. It claims no start and no recovery that nobody has seen. */
 export function describeEnd(
   nodes: readonly string[],
@@ -64,7 +67,11 @@ export function describeEnd(
 ): string {
   const names = nodes.join(', ');
   if (isUndo) return `Returned ${names} to the old databases`;
+
+  const isAppUnseen = unchecked.some(({ id }) => id.startsWith(APP_READING_STEP));
+  if (hasResumed && isAppUnseen) return `Recovered ${names}, but an app was not seen to read the ledger`;
   if (hasResumed || unchecked.length === 0) return `Recovered ${names}`;
+
   const isStartUnseen = unchecked.some(({ id }) => /^(start|up)\b/.test(id));
   return `${isStartUnseen ? 'Restored' : 'Restored and started'} ${names}`;
 }

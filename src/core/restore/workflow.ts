@@ -5,6 +5,7 @@ import { defineStep } from '../step.ts';
 import { formatSuggestion } from '../text/nearest.ts';
 import { groupCorrections } from './corrections.ts';
 import { RecoveryOutcome } from './notes/run.ts';
+import { Notice, WalletBinding } from './notices.ts';
 import { ACCEPTABLE_HAZARDS } from './objections.ts';
 import { CheckedStep } from './steps.ts';
 import { Notification } from './workflow-notification.ts';
@@ -101,6 +102,10 @@ export const WorkflowReport = z.object({
   summary: z.array(z.string()).optional(),
   steps: z.array(z.string()).optional(),
   checks: z.array(CheckedStep).optional(),
+  /** The warnings about the nodes that `summary` or `instructions` has as text. */
+  notices: z.array(Notice).optional(),
+  /** The wallet users who need their party back. */
+  wallets: z.array(WalletBinding).optional(),
   error: z.object({ name: z.string(), kind: z.string() }).optional(),
 });
 export type WorkflowReport = z.infer<typeof WorkflowReport>;

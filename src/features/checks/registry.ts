@@ -12,6 +12,7 @@ import {
 } from '../../core/checks/results.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import { listErrorCodes } from '../../io/async/outages.ts';
+import { isAppRole } from '../../protocols/canton/ingestion.ts';
 import { getProtocol, getSetLedger } from '../../protocols/registry.ts';
 import type { ComponentConfig, SetNode } from '../../protocols/schema/node-schema.ts';
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
@@ -41,6 +42,7 @@ import { replicationCheck } from './databases/replication.ts';
 import { encryptionCheck, publicKeyCopyCheck, signingCheck } from './machine/keys.ts';
 import { machineCheck, stateFolderCheck } from './machine/machine.ts';
 import { notificationsCheck } from './machine/notifications.ts';
+import { appsCheck } from './nodes/apps.ts';
 import { changesCheck } from './nodes/changes.ts';
 import { deploymentCheck } from './nodes/deployment.ts';
 import { haltedCheck } from './nodes/halted.ts';
@@ -68,6 +70,8 @@ const hasPostgres = hasComponent(({ postgres }) => postgres !== undefined);
 const hasRds = hasComponent(({ rds, rdsCluster }) => (rds ?? rdsCluster) !== undefined);
 const hasLogin = hasComponent(({ postgres, positions }) => (postgres ?? positions) !== undefined);
 const isReadLive = (node: AnyNode): boolean => hasPostgres(node) || (isSetNode(node) && node.probe !== undefined);
+const hasApp = (node: AnyNode): boolean =>
+  isSetNode(node) && Object.entries(node.components).some(([name, { role = name }]) => isAppRole(role));
 const hasArchive = (node: AnyNode): boolean =>
   isSetNode(node) && Object.keys(node.components).some((name) => findPgBackRestConfig(node.components, name));
 export const hasLightningReplica = (node: AnyNode): boolean =>
@@ -128,6 +132,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...databasesCheck, needs: 'probe', forEach: hasLogin },
   { ...positionsCheck, needs: 'node', appliesTo: hasNode((node) => isReadLive(node) && comparesPositions(node)) },
   { ...changesCheck, needs: 'node', forEach: (node) => isReadLive(node) && comparesPositions(node) },
+  { ...appsCheck, needs: 'node', forEach: (node) => isReadLive(node) && hasApp(node) },
   { ...rdsCheck, needs: 'aws', forEach: hasRds },
   {
     ...replicationCheck,

@@ -4,10 +4,10 @@ import { NEVER_PRUNED, type StoredNotes, UNKNOWN_BOUND } from '../../core/sets/n
 import { PRUNING_FACT } from '../../core/sets/pruning-windows.ts';
 import { hasRows, hasTable, requireInteger, requireTableRows } from '../shared/tables.ts';
 import { canton } from './canton.ts';
+import { SCHEDULE_TABLE } from './ingestion.ts';
 import { readSequencerPosition } from './positions.ts';
 import { PRUNED_COLUMN, PRUNED_OFFSET, readUnlessPositionUnclear } from './relations.ts';
 
-const SCHEDULE = 'par_pruning_schedules';
 const PARAMETERS = 'lapi_parameters';
 const OPERATION = 'par_pruning_operation';
 const STARTED_COLUMN = 'started_up_to_inclusive';
@@ -19,7 +19,7 @@ const SEQUENCER_TABLES = ['seq_block_height', 'sequencer_watermarks', 'sequencer
 
 /** What `buildPruningNotes` needs besides the queries for positions. */
 export const PRUNING_QUERIES: readonly FactQuery[] = [
-  { table: SCHEDULE, columns: ['retention', 'prune_internally_only'] },
+  { table: SCHEDULE_TABLE, columns: ['retention', 'prune_internally_only'] },
   { table: OPERATION, columns: [STARTED_COLUMN] },
   { table: SINCE_3_4, columns: ['internal_contract_id'] },
   { table: SINCE_3_5, columns: ['internal_contract_id'] },
@@ -33,7 +33,7 @@ export async function queryPruningNotes(query: QueryFacts): Promise<Record<strin
 
 /** Notes which part of its history a participant or sequencer has, and how many seconds of it a participant keeps. */
 export function buildPruningNotes(facts: Facts): Record<string, string> {
-  const [row] = facts[SCHEDULE]?.flatMap((answer) => (answer.status === 'rows' ? answer.rows : [])) ?? [];
+  const [row] = facts[SCHEDULE_TABLE]?.flatMap((answer) => (answer.status === 'rows' ? answer.rows : [])) ?? [];
   const isScheduleInternal = ['t', 'true'].includes(row?.['prune_internally_only'] ?? '');
   // In 3.4, internal pruning deletes archived contracts, without which the Ledger API cannot show their transactions.
   const isInternalHarmful = hasTable(facts, SINCE_3_4) && !hasTable(facts, SINCE_3_5);

@@ -6,6 +6,7 @@ import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts
 import { openSession } from '../../io/postgres/sessions/session.ts';
 import { openSnapshotWithoutNotes } from '../../io/postgres/sessions/snapshot.ts';
 import { queryCommitments } from '../canton/commitments.ts';
+import { queryIngestion } from '../canton/ingestion.ts';
 import { queryInventory, queryInventoryNotes } from '../canton/inventory.ts';
 import { querySynchronizers } from '../canton/synchronizers.ts';
 import { queryUsers } from '../canton/users.ts';
@@ -29,6 +30,7 @@ export function createDirectReader(
     readSynchronizers: () => read(querySynchronizers),
     readNotes: () => read(queryInventoryNotes),
     readUsers: () => read(queryUsers),
+    readIngestion: () => read(queryIngestion),
     readCommitments: async () => {
       await using session = await openSession(parseConnection(source), { environment });
       return await queryCommitments(session);

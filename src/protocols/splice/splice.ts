@@ -52,7 +52,11 @@ export const splice: Protocol = {
     maxAgeReason:
       'stated policy of Splice’s documentation: sequencers are pruned after 30 days, and a participant that is further ' +
       'behind cannot catch up (no API shows the real limit)',
-    loses: ['users and wallets onboarded after the backup', ...canton.restore.loses],
+    loses: [
+      'users and wallets onboarded after the backup',
+      ...canton.restore.loses,
+      'the rewards of the rounds that close while the validator is down or catching up',
+    ],
     after: [AFTER_UPGRADE, ...canton.restore.after.map((item) => (item === REDO_SETTINGS ? ONBOARD_USERS : item))],
     scopes: { ...canton.restore.scopes, [AFTER_UPGRADE]: { settledBy: 'moving' } },
     findHealthProblem,

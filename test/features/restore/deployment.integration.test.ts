@@ -196,6 +196,10 @@ describe('Docker Compose', () => {
     standIn('docker', { ...answers, config_files: `lab ${cwd}/compose.yaml,${cwd}/more.yaml` });
     write('more.yaml', 'services: { node: { image: other } }');
     expect(await describeObstacles({ compose })).toBe('');
+    write('more.yaml', 'services: { db: { environment: [CREATE_DATABASE_gateway=gateway] } }');
+    expect(await describeObstacles({ compose })).toBe('');
+    write('more.yaml', 'services: { db: { environment: { PGDATA: /other } } }');
+    expect(await describeObstacles({ compose })).toMatch(/^fail.*another volume/);
     write('more.yaml', 'services: { db: { volumes: ["/disk:/data"] } }');
     expect(await describeObstacles({ compose })).toMatch(/^fail.*another volume/);
     expect(await describeObstacles({ compose: { ...compose, files: ['compose.yaml', 'more.yaml'] } })).toBe('');

@@ -173,6 +173,9 @@ describeWithPostgres('a Splice validator whose app does not get ready', () => {
         identity: id,
       });
       expect(await app.readNotes()).toEqual({ partyHint: PARTY_HINT, nodeIdentifier: PARTY_HINT, migrationId: '0' });
+      // The app has read every transaction, although it is behind the ledger end.
+      expect(await participant.readIngestion()).toEqual({ newestTransaction: '40', schedule: null });
+      expect(await app.readIngestion()).toEqual({ storeOffsets: ['40'] });
       expect((await app.readUsers()).wallets).toEqual(['administrator', 'alice']);
       expect((await participant.readUsers()).ledger).toEqual(expect.arrayContaining(['administrator', 'alice']));
 
@@ -186,8 +189,15 @@ describeWithPostgres('a Splice validator whose app does not get ready', () => {
       const recorded = getRecording('identities-derived.json');
       expect(JSON.parse(await readFile(derived, 'utf8'))).toEqual(JSON.parse(await readFile(recorded, 'utf8')));
       const recover = async () => (await ledgerhold(['splice', 'recover', ...KEY, '--from', derived, '--json'])).json();
-      expect(await recover()).toMatchObject({ from: id, partyHint: PARTY_HINT, walletUsers: ['alice'] });
       const namespace = id.split('::').at(-1);
+      const alice = { user: 'alice', party: `alice::${namespace}` };
+      expect((await app.readUsers()).walletParties).toContainEqual(alice);
+      expect(await recover()).toMatchObject({
+        from: id,
+        partyHint: PARTY_HINT,
+        walletUsers: ['alice'],
+        wallets: [{ ...alice, mayRegister: true }],
+      });
       expect((await recover())['partiesToMigrate']).toEqual([`${PARTY_HINT}::${namespace}`, `alice::${namespace}`]);
     },
   );

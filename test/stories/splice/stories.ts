@@ -2,6 +2,9 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { createGuardedHttp } from '../../../src/io/http/http.ts';
+import { createOriginAllowlist } from '../../../src/io/http/http-guard.ts';
+import { createTokenProvider } from '../../../src/io/http/oauth.ts';
 import { splitShellWords } from '../../../src/io/process/shell-words.ts';
 import { RecoverJson } from '../../../src/protocols/splice/disaster/json.ts';
 import { createTempFolder } from '../../support/chain/geth.ts';
@@ -10,7 +13,12 @@ import { recover } from '../../support/restore/recover.ts';
 import type { SpliceDriver } from './driver.ts';
 import { createOperator, KEY, type SpliceOperator } from './operator.ts';
 
-/** One validator lives through these in order. It must not have the users alice and bob yet. */
+/** The operator binds this user to a party of its own choice. */
+const CAROL = 'auth0|carol';
+const USERS = ['alice', 'bob', CAROL];
+const APP_USER = 'ledger-api-user';
+
+/** One validator lives through these in order. It must not have the users alice, bob and auth0|carol yet. */
 export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promise<SpliceDriver>): void {
   const stack = new AsyncDisposableStack();
   let driver: SpliceDriver;
@@ -36,7 +44,7 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
   const register = (user: string) => callUntilAccepted(user, 'v0/register', {});
   const readBalance = async (user: string) =>
     Number((await callUntilAccepted(user, 'v0/wallet/balance')).effective_unlocked_qty);
-  const readBalances = () => Promise.all(['alice', 'bob'].map(readBalance));
+  const readBalances = () => Promise.all(USERS.map(readBalance));
   const isLockedOut = async (user: string) => (await operator.call(user, 'v0/wallet/balance')).status === 403;
 
   async function tap(user: string, amount: string): Promise<void> {
@@ -51,11 +59,17 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
     return { ...result, lines: result.steps.flatMap(({ lines }) => lines) };
   }
 
+  function createAdminToken(): Promise<string> {
+    const { url, audience } = driver;
+    const http = createGuardedHttp(createOriginAllowlist([url]));
+    return createTokenProvider({ unsafe: { user: APP_USER, audience } }, url, http, () => new Date())();
+  }
+
   /** Runs a printed line as it is. */
   async function follow(line: string): Promise<void> {
     if (line.startsWith('ledgerhold '))
       expect(await operator.ledgerhold(splitShellWords(line).slice(1))).toMatchObject({ exit: 0 });
-    else await operator.shell(line);
+    else await operator.shell(`ADMIN_TOKEN=${await createAdminToken()}; ${line}`);
   }
 
   test('after the loss of its databases, a validator has the coins that were tapped before and after the backup', async () => {
@@ -63,16 +77,28 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
     await tap('alice', '100');
     expect(await operator.ledgerhold(['backup'])).toMatchObject({ exit: 0 });
     await tap('alice', '20');
-    await register('bob');
+    const { party_id: bob } = await register('bob');
     await tap('bob', '3');
+    const treasury = bob.replace('bob', 'treasury');
+    await callUntilAccepted(APP_USER, 'v0/admin/users', {
+      name: CAROL,
+      party_id: treasury,
+      createPartyIfMissing: true,
+    });
+    await tap(CAROL, '7');
     balances = await readBalances();
 
     await operator.loseDatabases();
-    const { after } = await recover(operator.ledgerhold, KEY, { 'additions-validator-1': () => {} });
+    const { after, wallets } = await recover(operator.ledgerhold, KEY, { 'additions-validator-1': () => {} });
     expect(await operator.call('alice', 'readyz')).toMatchObject({ status: 200 });
-    expect(after).toContainEqual(expect.stringMatching(/register again: bob\. .*\/v0\/register/));
-    expect(await isLockedOut('bob')).toBe(true);
+    expect(wallets).toMatchObject([
+      { user: CAROL, party: treasury, mayRegister: false },
+      { user: 'bob', party: bob, mayRegister: true },
+    ]);
+    expect(after).toContainEqual(expect.stringMatching(/registering with their own token: bob\. .*\/v0\/register/));
+    expect([await isLockedOut('bob'), await isLockedOut(CAROL)]).toEqual([true, true]);
     await register('bob');
+    await follow(wallets[0]?.command ?? '');
     expect(await readBalances()).toEqual(balances);
   });
 
@@ -86,21 +112,17 @@ export function defineStories(openDriver: (stack: AsyncDisposableStack) => Promi
     expect(first.partiesToMigrate).toBeNull();
     for (const line of first.lines.slice(
       0,
-      first.lines.findIndex((each) => each.startsWith('ledgerhold ')),
+      first.lines.findIndex((each) => each.startsWith('curl ')),
     ))
       await follow(line);
 
     await operator.emptyDatabases();
     const second = await planOnboarding();
-    expect(second.walletUsers).toEqual(expect.arrayContaining(['alice', 'bob']));
+    expect(second.walletUsers).toEqual(expect.arrayContaining(USERS));
     expect(second.walletUsers).not.toContain('administrator');
     for (const line of second.lines) await follow(line);
     expect(existsSync(second.file)).toBe(false);
     expect(await readRestoreFile()).toBe(original);
-    for (const user of ['alice', 'bob']) {
-      expect(await isLockedOut(user)).toBe(true);
-      await register(user);
-    }
     expect(await readBalances()).toEqual(balances);
   });
 }

@@ -350,6 +350,37 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     alarm: 'CHECK_FAILED',
     isMendedByServe: true,
   },
+  apps: {
+    cause: async (site, { server }) => {
+      const { bank, query } = await createCantonDatabases(site, server);
+      const pqs = `${bank.database}_pqs`;
+      await query('postgres', `CREATE DATABASE ${pqs}`);
+      await query(pqs, 'CREATE TABLE __watermark AS SELECT 7 AS "offset"');
+      site.env['PQS_URL'] = server.url(pqs);
+      const postgres = 'postgres: { url: { env: PARTICIPANT_URL } }';
+      await site.setNodes(
+        `{ name: bank, protocol: canton, components: { pqs: { role: app, postgres: { url: { env: PQS_URL } } }, participant: { ${postgres} } } }`,
+      );
+      await site.run('backup');
+      const at = toInstant(site.now());
+      const node = NodeName.parse('bank');
+      const notes = { 'app offset bank/pqs': '7' };
+      const run = {
+        turn: 1,
+        state: 'finished' as const,
+        holder: '',
+        nodes: [node],
+        startedAt: at,
+        file: '',
+        options: {},
+        steps: [],
+        notes,
+      };
+      const entry = { act: 'run' as const, plan: DIGEST, at, user: 'root', by: 'root', run };
+      await appendRestoreEntry(site.vault, site.keys.signer, { ...USERS, node, ...entry });
+    },
+    message: /bank\/pqs has not read the ledger since the recovery: it is at offset 7/,
+  },
   rds: {
     cause: async (site) => {
       await site.backUpRds();

@@ -77,6 +77,8 @@ export function buildRunRequest(call: RunCall, vault: RecoveryVault): RunRequest
       ask && (async () => /^y(es)?$/i.test(await ask('      Is this done, or is there nothing to do? (yes/no) '))),
     confirm: async (recovery, isContinued) => {
       print(formatRecoveryPreview(recovery, isContinued, cli.renderAdvice));
+      // --quiet hides the preview, but not these.
+      if (cli.flags.quiet === true) for (const { message } of recovery.notices ?? []) cli.warn(message);
       if ((cli.env['TMUX'] ?? cli.env['STY']) === undefined) cli.note(DETACH_HINT);
       await warnBeforeRecovery(call, recovery, isContinued);
       return confirmFence(call, recovery.nodes);

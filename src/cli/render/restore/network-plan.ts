@@ -15,7 +15,7 @@ import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatRecoverySteps } from './steps.ts';
 
 export function formatNetworkPlan(
-  { kind, plan, folder, steps, run }: NetworkPlanResult,
+  { kind, plan, folder, steps, notices = [], run }: NetworkPlanResult,
   render: RenderAdvice,
 ): string[] {
   const { network, parts, servers, waits } = plan;
@@ -36,7 +36,10 @@ export function formatNetworkPlan(
       : [
           ...formatBulletSectionIfAny(OTHER_NODES_TITLE, listOtherNodeCautionTexts(plan).map(render)),
           ...formatBulletSectionIfAny('This is lost:', plan.loses),
-          ...formatBulletSectionIfAny('Before you begin:', listSetCautions(plan).map(render)),
+          ...formatBulletSectionIfAny(
+            'Before you begin:',
+            [...listSetCautions(plan), ...notices.map(({ message }) => message)].map(render),
+          ),
           ...formatRecoverySteps(steps, run, render),
           ...formatBulletSectionIfAny('And afterwards:', describeAfterStart(plan).map(render)),
           ...(waits.length === 0 ? [] : ['`restore check` shows when these waits are over.']),

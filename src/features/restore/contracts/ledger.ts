@@ -1,4 +1,6 @@
-import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { Notice, RunFindings } from '../../../core/restore/notices.ts';
+import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
@@ -12,17 +14,26 @@ import type { Recovery, RunState, Step, StepSource } from './recovery.ts';
 import type { RestorePlanRequest } from './request.ts';
 import type { ApplyRequest, RestoreTarget } from './target.ts';
 
+/** The plan of one node with databases, or of several. */
+export type DatabasePlan = RestorePlan | NetworkPlan;
+
 /** What a node needs besides its data. */
 export interface LedgerNeeds {
   readonly facts: readonly string[];
+  /** What a person must know before the first change. */
+  readonly notices: readonly Notice[];
   /** Before the first change. */
   readonly version: readonly Step[];
   /** After the data steps. */
   readonly databases: readonly Step[];
+  /** Notes the state of the restored databases, when their positions are compared. Changes nothing. */
+  readonly noteRestored: (run: RunState) => Promise<void>;
+  /** When the databases are in place, and the node is still down. */
+  readonly beforeStart: readonly Step[];
   /** After the ledger moves and backups have resumed, so that an app that never gets ready does not prevent them. */
   readonly readiness: readonly Step[];
   /** What the finished run leaves to a person. */
-  readonly listFindings: (run: RunState) => Promise<readonly string[]>;
+  readonly listFindings: (run: RunState) => Promise<RunFindings>;
 }
 
 /** A plan that has no components, so that no kind restores it. */
@@ -51,7 +62,9 @@ export interface RestoreLedger {
   readonly own?: OwnRestore;
   /** The whole list, for a node that is not recovered as databases. */
   readonly buildRecovery?: (source: StepSource, plan: RestorePlan, file: string) => Promise<Recovery>;
-  readonly buildNeeds?: (source: StepSource, node: RecoveredNode) => Promise<LedgerNeeds>;
+  readonly buildNeeds?: (source: StepSource, node: RecoveredNode, plan: DatabasePlan) => Promise<LedgerNeeds>;
+  /** The command that starts only the participant, unconnected, if the deployment's own start cannot. That start undoes it. */
+  readonly buildOfflineStart?: (node: RecoveredNode) => Command | undefined;
   /** Between the start of the node and that of its apps. */
   readonly buildCatchUp?: (node: RecoveredNode, plan: Pick<RestorePlan, 'createdAt'>) => Step[];
   /** What its own backups show to be missing after the restore of any node. */

@@ -3,6 +3,7 @@ import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
+import type { Notice, RunFindings } from '../../../core/restore/notices.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { RecoveryOptions } from '../../../core/restore/run-record.ts';
 import type { CheckedStep, Condition, RecoveryStep } from '../../../core/restore/steps.ts';
@@ -105,6 +106,8 @@ export interface Recovery {
   readonly summary: readonly string[];
   /** What the restore needs, such as a version. Plans print it too. */
   readonly facts: readonly string[];
+  /** What a person must know before the first change. `facts` has their messages. */
+  readonly notices?: readonly Notice[];
   /** The first item says how much, if that is known. */
   readonly loses: readonly string[];
   /** What is restored, to which time, and how much that loses, in a few sentences. */
@@ -122,5 +125,5 @@ export interface Recovery {
   /** The items of `after` that the finished run shows to be needless. */
   readonly listSettled?: (run: RunState) => Promise<readonly string[]>;
   /** Further items for `after`, which only the finished run can know. */
-  readonly listFindings?: (run: RunState) => Promise<readonly string[]>;
+  readonly listFindings?: (run: RunState) => Promise<RunFindings>;
 }

@@ -133,12 +133,19 @@ async function checkSameVolume(ctx: Asker, node: ComposeProject, hasContainer: b
   ];
 }
 
+/** Splice's PostgreSQL creates a database for each such variable. The file of its Wallet Gateway adds two. */
+function onlyCreatesDatabases(environment: object | undefined = {}): boolean {
+  const variables: unknown[] = Array.isArray(environment) ? environment : Object.keys(environment);
+  return variables.every((variable) => String(variable).startsWith('CREATE_DATABASE_'));
+}
+
 function canMoveData(file: string, service: string): boolean {
   try {
     const { services, volumes } = parse(readFileSync(file, 'utf8'), { logLevel: 'silent' });
-    const keys = Object.keys(services?.[service] ?? {}).filter(
-      (key) => !['ports', 'networks', 'restart'].includes(key),
-    );
+    const { environment, ...settings } = services?.[service] ?? {};
+    if (!onlyCreatesDatabases(environment)) return true;
+
+    const keys = Object.keys(settings).filter((key) => !['ports', 'networks', 'restart'].includes(key));
     return keys.length > 0 || Object.values(volumes ?? {}).some((each) => Object.keys(each ?? {}).length > 0);
   } catch {
     return true;

@@ -38,6 +38,8 @@ export interface RecoveredNode {
   readonly deployment: Deployment;
   /** Undefined without a `deployment`. */
   readonly control: NodeControl | undefined;
+  /** The variables that a call of Compose needs without the node's start script. */
+  readonly composeEnvironment?: Readonly<Record<string, string>> | undefined;
 }
 
 export const findSetNode = (ctx: LoadedConfig | undefined, network: string, name: string): SetNode | undefined => {
@@ -74,8 +76,9 @@ export async function resolveRecoveredNode(
   const prepared = Object.keys(config.components).every((each) => names.has(each))
     ? await prepareRestoredNode(ctx, config, names)
     : await prepareNodeWithNewestSetFallback(ctx, config, source.vault);
-  const control = buildNodeControl(deployment, await readComposeEnvironment(ctx, prepared, deployment));
-  return { ...node, protocol: prepared.protocol, config, prepared, deployment, control };
+  const composeEnvironment = await readComposeEnvironment(ctx, prepared, deployment);
+  const control = buildNodeControl(deployment, composeEnvironment);
+  return { ...node, protocol: prepared.protocol, config, prepared, deployment, control, composeEnvironment };
 }
 
 async function readComposeEnvironment(

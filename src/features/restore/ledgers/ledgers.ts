@@ -2,7 +2,9 @@ import type { OwnBackup, OwnPlan, OwnRestore, RestoreLedger } from '../contracts
 import type { RunnablePlan } from '../contracts/recovery.ts';
 import { buildWalletRecovery } from '../steps/wallet.ts';
 import { buildCatchUpSteps } from './canton/catch-up.ts';
+import { buildCantonNeeds } from './canton/needs.ts';
 import { buildSpliceNeeds } from './canton/splice.ts';
+import { buildComposeOfflineStart } from './canton/splice-offline.ts';
 import { describeUsersAddedSinceSet } from './canton/users/added-users.ts';
 import { chainRestore } from './chain/ledger.ts';
 import { buildLightningSteps } from './lightning/steps.ts';
@@ -11,9 +13,9 @@ import { buildMultiChainSteps } from './multichain/steps.ts';
 
 /** By protocol. A ledger whose node is only its databases needs no entry. */
 export const RESTORE_LEDGERS: Readonly<Record<string, RestoreLedger>> = {
-  canton: { buildCatchUp: buildCatchUpSteps },
+  canton: { buildNeeds: buildCantonNeeds, buildCatchUp: buildCatchUpSteps },
   'canton-users': { describeMissing: describeUsersAddedSinceSet },
-  splice: { buildNeeds: buildSpliceNeeds },
+  splice: { buildNeeds: buildSpliceNeeds, buildOfflineStart: buildComposeOfflineStart },
   'splice-sv': { buildNeeds: buildSpliceNeeds },
   ethereum: { own: chainRestore },
   lightning: {

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { Instant, Sha256 } from '../../../core/names.ts';
 import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { Notice } from '../../../core/restore/notices.ts';
 import { RestorePlan } from '../../../core/restore/plan.ts';
 import { ListedStep } from '../../../core/restore/steps.ts';
 import { OutsideMembers } from '../../../core/sets/outside-members.ts';
@@ -23,6 +24,7 @@ const NodePlanJson = z.strictObject({
   passedOver: z.array(z.strictObject({ id: z.string(), why: z.array(z.string()) })),
   plan: RestorePlan,
   steps: z.array(ListedStep),
+  notices: z.array(Notice),
   approve: z.string().optional(),
   apply: z.string(),
   usableUntil: z.string(),
@@ -44,7 +46,12 @@ const ChainPlanJson = z.strictObject({
 export const RestorePlanJson = z.union([
   NodePlanJson,
   ChainPlanJson,
-  z.strictObject({ folder: z.string().nullable(), plan: NetworkPlan, steps: z.array(ListedStep) }),
+  z.strictObject({
+    folder: z.string().nullable(),
+    plan: NetworkPlan,
+    steps: z.array(ListedStep),
+    notices: z.array(Notice),
+  }),
   z.strictObject({ plans: z.array(z.union([NodePlanJson, ChainPlanJson])), misfits: z.array(z.string()) }),
 ]);
 
@@ -56,7 +63,7 @@ export function toRestorePlanJson(result: RestorePlanResult): Json<typeof Restor
       return toChainPlanJson(result);
     case 'network':
     case 'servers':
-      return { folder: result.folder, plan: result.plan, steps: result.steps };
+      return { folder: result.folder, plan: result.plan, steps: result.steps, notices: [...(result.notices ?? [])] };
     case 'nodes':
       return {
         plans: result.plans.map((each) => (each.kind === 'node' ? toNodePlanJson(each) : toChainPlanJson(each))),
@@ -78,6 +85,7 @@ function toNodePlanJson(result: NodePlanResult): Json<typeof NodePlanJson> {
     passedOver,
     plan,
     steps: result.steps,
+    notices: [...(result.notices ?? [])],
     ...(approve !== undefined && { approve }),
     apply,
     usableUntil: until,

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type ComponentName, type Instant, toInstant } from '../../../core/names.ts';
 import { LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
+import type { Notice } from '../../../core/restore/notices.ts';
 import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/objections.ts';
 import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
@@ -56,6 +57,8 @@ export interface SetPlan extends ApplyCommands {
   readonly steps: readonly ListedStep[];
   /** What the restore needs, such as the version of Splice. */
   readonly facts: readonly string[];
+  /** The warnings among `facts`, for programs. */
+  readonly notices?: readonly Notice[];
   /** The names that a restore would use now, by component; empty if the databases are unreachable. */
   readonly names: ReadonlyMap<string, CurrentNames>;
   /** When the set becomes too old for a restore. */
@@ -91,13 +94,14 @@ export async function planSet(
   const needy = await addNeeds(decided, { ctx: configured, set, options: request });
   const warnings = await reportSetWarnings(planning, needy);
   const plan = await format.complete(needy, { set, file, warnings });
-  const { steps, facts } = await buildRecovery({ ctx, vault, identity }, plan, file);
+  const { steps, facts, notices = [] } = await buildRecovery({ ctx, vault, identity }, plan, file);
   const { restore: policy } = getRestoreSettings(configured, plan.node).lookupProtocol(plan.protocol);
   const planned = {
     plan: { ...plan, deployment: toDeploymentSteps(configured, plan, steps) },
     file,
     steps: steps.map(toListedStep),
     facts,
+    notices,
     names: new Map(names.flatMap((each) => [...(each ?? [])])),
     until: toInstant(getAgeLimitDeadline(findEarliestRestorePoint(plan) ?? chosen.backup.takenAt, policy)),
     ...formatApplyCommands(ctx, configured?.config, plan, file, identity),

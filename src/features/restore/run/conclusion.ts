@@ -1,5 +1,6 @@
 import { PROVEN_BACKUP } from '../../../core/restore/notes/databases.ts';
 import { openNotes } from '../../../core/restore/notes/notes.ts';
+import type { RunFindings } from '../../../core/restore/notices.ts';
 import { assessOutcome, readRecoveryOutcome } from '../../../core/restore/outcome.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { RESUME_STEP, type RunRecord } from '../../../core/restore/run-record.ts';
@@ -51,16 +52,20 @@ export async function recordProvenSets(ctx: Context, plans: readonly RestorePlan
 }
 
 /** What a person must know or do after a finished run. */
-export async function listClosingItems(recovery: Recovery, run: RunState, record: RunRecord): Promise<string[]> {
+export async function listClosingItems(
+  recovery: Recovery,
+  run: RunState,
+  record: RunRecord,
+  { notices }: RunFindings,
+): Promise<string[]> {
   const { cleanUp = [] } = recovery;
   const settled = (await recovery.listSettled?.(run)) ?? [];
-  const findings = (await recovery.listFindings?.(run)) ?? [];
   const { outcome, lost } = readRecoveryOutcome(record);
   const reason =
     lost.length > 0 ? ': they have commits that the restored ones lack' : ' until you have made the missing checks';
   const keep = cleanUp.length === 0 ? [] : [`Keep the old databases${reason}.`];
   return [
-    ...findings,
+    ...notices.map(({ message }) => message),
     ...recovery.after.filter((item) => !settled.includes(item)),
     ...describeUncountedWrites(openNotes(record)),
     ...(outcome === 'observed' && lost.length === 0 ? cleanUp : keep),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { RecoveryOutcome } from '../../../core/restore/notes/run.ts';
+import { Notice, WalletBinding } from '../../../core/restore/notices.ts';
 import { readRecoveryOutcome } from '../../../core/restore/outcome.ts';
 import { findOutcome, StepOutcome } from '../../../core/restore/run-record.ts';
 import { CheckedStep, ListedStep, toListedStep } from '../../../core/restore/steps.ts';
@@ -31,6 +32,10 @@ export const RecoveryRunJson = z.object({
   /** What a dry run has checked. */
   checks: z.array(CheckedStep).optional(),
   after: z.array(z.string()),
+  /** The warnings about the nodes that `summary` and `after` have as text. */
+  notices: z.array(Notice),
+  /** The wallet users who need their party back. Empty until the run has finished. */
+  wallets: z.array(WalletBinding),
 });
 
 export const AbandonedJson = RecoveryRunJson.pick({ nodes: true, plan: true });
@@ -43,6 +48,7 @@ export const toRecoveryRunJson = ({
   applied,
   pending,
   checks,
+  findings,
 }: RunResult): Json<typeof RecoveryRunJson> => ({
   nodes: record.nodes,
   plan: record.file,
@@ -71,4 +77,6 @@ export const toRecoveryRunJson = ({
   applied: applied.map(toApplyJson),
   ...(checks && { checks: [...checks] }),
   after: [...recovery.after],
+  notices: [...(recovery.notices ?? []), ...(findings?.notices ?? [])],
+  wallets: [...(findings?.wallets ?? [])],
 });

@@ -1,6 +1,7 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
 import { openNotes } from '../../../core/restore/notes/notes.ts';
+import type { RunFindings } from '../../../core/restore/notices.ts';
 import { concludeRun } from '../../../core/restore/outcome.ts';
 import { findOutcome, isPausingBackups, PAUSE_STEP, type RunRecord } from '../../../core/restore/run-record.ts';
 import type { CheckedStep } from '../../../core/restore/steps.ts';
@@ -48,6 +49,8 @@ export interface RunResult {
   /** The data steps that this process has carried out. */
   readonly applied: readonly ApplyResult[];
   readonly pending?: PendingStep | undefined;
+  /** Of a finished run. The recovery's `after` has their messages. */
+  readonly findings?: RunFindings;
   /** Of a dry run. */
   readonly checks?: readonly CheckedStep[];
   /** What a dry run could not check. */
@@ -189,8 +192,9 @@ async function finishRun({ ctx, loaded, recovery, journal }: RunJob, run: Run): 
   const { record } = journal;
   await journal.save(concludeRun(recovery.steps, record));
   await recordProvenSets(ctx, loaded.nodePlans, record);
-  const after = await listClosingItems(recovery, run, record);
-  return { status: 'RECOVERED', recovery: { ...recovery, after }, record };
+  const findings = (await recovery.listFindings?.(run)) ?? { notices: [] };
+  const after = await listClosingItems(recovery, run, record, findings);
+  return { status: 'RECOVERED', recovery: { ...recovery, after }, record, findings };
 }
 
 /** Gives up the unfinished run. Changes no node. Backups stay paused, because a node may be half restored. */

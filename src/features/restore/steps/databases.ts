@@ -5,6 +5,7 @@ import {
   listRestoredParts,
   type NetworkPlan,
 } from '../../../core/restore/network-plan.ts';
+import { mergeFindings } from '../../../core/restore/notices.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
 import { RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { DONE, guardSteps, notDone, type StepCheck } from '../../../core/restore/steps.ts';
@@ -12,7 +13,7 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
-import type { RestoreLedger } from '../contracts/ledger.ts';
+import type { LedgerNeeds, RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
@@ -46,7 +47,10 @@ export async function buildDatabaseRecovery(
     for (const each of kinds) await each.beforeBackup?.(run, node);
   });
   const needs = (
-    await mapConcurrent(nodes, async (node) => (await ledgers[node.protocol.name]?.buildNeeds?.(source, node)) ?? [])
+    await mapConcurrent(
+      nodes,
+      async (node) => (await ledgers[node.protocol.name]?.buildNeeds?.(source, node, plan)) ?? [],
+    )
   ).flat();
   const down = nodes.toReversed().map(requireDown);
   // A node that waits for its lost database shows no sign, and writes as soon as that is back.
@@ -82,6 +86,7 @@ export async function buildDatabaseRecovery(
     ...listPositionConditions(plan, nodes),
   ];
   const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
+  const compare = buildCompareSteps(source, plan, file, nodes).map((step) => addLedgerNotes(step, needs));
   const steps: Step[] = [
     ...kinds.flatMap((each) => each.check ?? []),
     ...buildPlanSteps(source, sets),
@@ -97,11 +102,12 @@ export async function buildDatabaseRecovery(
       sets.map((set) => buildDataStep(source, set)),
     ),
     ...needs.flatMap(({ databases }) => databases),
-    ...guardSteps(
-      [...down, ...restored],
-      [...buildCompareSteps(source, plan, file, nodes), ...kinds.flatMap((each) => each.archive ?? [])],
-    ),
+    ...guardSteps([...down, ...restored], [...compare, ...kinds.flatMap((each) => each.archive ?? [])]),
     ...kinds.flatMap((each) => each.switch ?? []).map(guardSwitch),
+    ...guardSteps(
+      [...down, ...ready],
+      needs.flatMap(({ beforeStart }) => beforeStart),
+    ),
     ...guardSteps(ready, [...start, ...moving]),
     ...guardSteps(
       [...ready, ...nodes.map(requireAlive)],
@@ -115,11 +121,13 @@ export async function buildDatabaseRecovery(
   ];
   const { after, listSettled } = selectClosingItems(plan.after, nodes, steps);
   const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
+  const notices = needs.flatMap((each) => each.notices);
   return {
     nodes: names,
     overview,
     summary: [...summary, ...kinds.flatMap((each) => each.summary ?? []), ...(await describeEffort(source, nodes))],
-    facts: needs.flatMap(({ facts }) => facts),
+    facts: [...needs.flatMap(({ facts }) => facts), ...notices.map(({ message }) => message)],
+    notices,
     loses,
     preconditions: [
       ...nodes.flatMap(listProbeConditions),
@@ -141,7 +149,21 @@ export async function buildDatabaseRecovery(
     cleanUp,
     probedSets: nodes.flatMap((node) => (node.config?.probe === undefined ? [] : node.sets.map((set) => set.plan))),
     listSettled,
-    listFindings: async (run) => (await mapConcurrent(needs, (each) => each.listFindings(run))).flat(),
+    listFindings: async (run) => mergeFindings(await mapConcurrent(needs, (each) => each.listFindings(run))),
+  };
+}
+
+/** The comparison is the first look at the restored databases, and its notes are stored before anything changes them. */
+function addLedgerNotes(step: Step, needs: readonly LedgerNeeds[]): Step {
+  const { id, action } = step;
+  if (id !== 'compare' || typeof action !== 'function') return step;
+
+  return {
+    ...step,
+    action: async (run) => {
+      await action(run);
+      for (const each of needs) await each.noteRestored(run);
+    },
   };
 }
 

@@ -21,7 +21,7 @@ import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, require
 
 const STAY_OFFLINE = byHand(
   'keep the participant from connecting, with canton.participants.NAME.parameters.connect-to-synchronizers-on-startup = false',
-  'if it connects without a package or key that was added since the backup, it crashes at every start',
+  'if it connects without a package or key that was added since the backup, it crashes at every start. Canton 3.4 lacks this setting: block the way to its sequencers instead',
 );
 const START_ALONE = byHand('start only the participant, and keep its apps stopped', 'an app would connect it');
 const CONNECT = byHand(
@@ -78,9 +78,10 @@ export function buildStartupSteps(
   plan: Pick<RestorePlan, 'createdAt'>,
   ledgers: Readonly<Record<string, RestoreLedger>>,
 ): Record<'start' | 'moving', Step[]> {
-  const start = nodes.flatMap((node) =>
-    buildStartSteps(node, nodes, ledgers[node.protocol.name]?.buildCatchUp?.(node, plan) ?? []),
-  );
+  const start = nodes.flatMap((node) => {
+    const ledger = ledgers[node.protocol.name];
+    return buildStartSteps(node, nodes, ledger?.buildCatchUp?.(node, plan) ?? [], ledger?.buildOfflineStart?.(node));
+  });
   const running = nodes.map((node) => requireRunning(node));
   const moving = nodes.flatMap((node) => buildMovingSteps(node, nodes));
   return { start, moving: guardSteps(running, moving) };
@@ -89,9 +90,15 @@ export function buildStartupSteps(
 /**
  * A restored participant first replays what its synchronizer has sequenced since the backup. If that needs a package or
  * a key that it lacks, it crashes at every start. So it gets them before it connects, and before an app connects it.
+ * `offline`: a command that starts it unconnected, until the usual start replaces it.
  */
-export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode[], catchUp: readonly Step[]): Step[] {
-  const start = buildUsualStart(node, catchUp);
+export function buildStartSteps(
+  node: RecoveredNode,
+  all: readonly RecoveredNode[],
+  catchUp: readonly Step[],
+  offline?: Command,
+): Step[] {
+  const start = buildUsualStart(node, catchUp, offline);
   const { steps: usual } = start;
 
   const additions = listAdditions(node);
@@ -105,12 +112,17 @@ export function buildStartSteps(node: RecoveredNode, all: readonly RecoveredNode
 
   const hasParticipant = node.parts.some(({ role }) => role === 'participant');
   if (!hasParticipant) return [...usual, { ...added, requires: [requireRunning(node), ...silence] }];
-  if (added.check !== undefined) return buildOfflineStart(node, start, { ...added, check: added.check }, silence);
+  if (added.check !== undefined) {
+    const steps = buildOfflineStart(node, start, { ...added, check: added.check }, silence);
+    const settingSteps = [`offline-${node.name}`, `connect-${node.name}`];
+    return offline === undefined ? steps : steps.filter(({ id }) => !settingSteps.includes(id));
+  }
 
   // Nothing is known to be missing, so one question covers the whole detour.
   const alone = node.control?.split?.nodes ?? [START_ALONE];
   const { directions = [] } = added;
   const wait = silence.length > 0 ? [AWAIT_BLOCKS] : [];
+  if (offline !== undefined) return [{ ...added, directions: [offline, ...wait, ...directions] }, ...usual];
   return [{ ...added, directions: [STAY_OFFLINE, ...alone, ...wait, ...directions, CONNECT] }, ...usual];
 }
 
@@ -123,7 +135,7 @@ interface UsualStart {
   readonly rest: readonly Step[];
 }
 
-function buildUsualStart(node: RecoveredNode, catchUp: readonly Step[]): UsualStart {
+function buildUsualStart(node: RecoveredNode, catchUp: readonly Step[], offline: Command | undefined): UsualStart {
   const { name, control, protocol } = node;
   const split = control?.split;
   const otherwise = protocol.restore.steps?.start ?? [byHand('start the node', `start ${name} in the usual way`)];
@@ -133,7 +145,9 @@ function buildUsualStart(node: RecoveredNode, catchUp: readonly Step[]): UsualSt
   const hasApps = node.parts.some(({ role }) => role.endsWith('app'));
   if (split === undefined && !hasApps) return { steps: [whole], first: whole, rest: [] };
 
-  const first = defineStartStep(node, 'start-nodes', `Start ${name} without its apps`, split?.nodes, [START_ALONE]);
+  const first = defineStartStep(node, 'start-nodes', `Start ${name} without its apps`, split?.nodes, [
+    offline ?? START_ALONE,
+  ]);
   const rest = guardSteps([requireRunning(node, first.id)], [...catchUp, whole]);
   // Without commands for each half, a person starts the halves apart only to add what the node lacks.
   return { steps: split === undefined ? [whole] : [first, ...rest], first, rest };

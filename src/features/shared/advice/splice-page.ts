@@ -22,6 +22,7 @@ export function formatSpliceInstallations(
       `  Migration id     ${migrationId ?? UNKNOWN} (migration.id, or start.sh -m, if you have set it)`,
       `  Splice version   ${version ?? UNKNOWN} (after an upgrade, the recovery names the backup’s version)`,
       '  A newly installed app fails with 401 until its databases are restored. Do not ask for a new onboarding secret.',
+      '  On a new cluster, create the Secret of onboardingSecretFrom with any value, or the app’s pod does not start.',
       '',
     ];
   });

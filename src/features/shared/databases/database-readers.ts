@@ -82,6 +82,7 @@ export function openRdsDatabase(ctx: ReaderContext, part: RdsComponent, selector
     readSynchronizers: () => ask((reader) => reader.readSynchronizers()),
     readNotes: () => ask((reader) => reader.readNotes()),
     readUsers: () => ask((reader) => reader.readUsers()),
+    readIngestion: () => ask((reader) => reader.readIngestion()),
     readCommitments: () => ask((reader) => reader.readCommitments()),
     countChangedRows: () => ask((reader) => reader.countChangedRows()),
     listClients: () => ask((reader) => reader.listClients()),

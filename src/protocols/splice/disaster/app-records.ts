@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { UserParty } from '../../../core/aws/probe.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { tryParseJson } from '../../../core/parsing/json.ts';
@@ -13,7 +14,9 @@ export interface AppRecords {
   readonly hints: readonly string[];
   /** The validator's party, and those of its wallets. */
   readonly parties: readonly string[];
-  readonly wallets: readonly { readonly user: string; readonly party: string }[];
+  readonly wallets: readonly UserParty[];
+  /** The wallets whose party has another namespace, and cannot be moved with these keys. */
+  readonly foreignWallets: readonly UserParty[];
   /** Text for messages: where the records were read from, or why none were found. */
   readonly found: string;
 }
@@ -27,7 +30,7 @@ export interface RowSource {
   readonly rows: AsyncIterable<DumpedRow>;
 }
 
-/** Reads the backup, or else the database in the config. Never rejects for a source that is unavailable. */
+/** Reads the backup, and the database in the config, which may have later wallets. Never rejects for a source that is unavailable. */
 export async function readAppRecords(
   { components }: SpliceNode,
   namespace: string,
@@ -40,12 +43,21 @@ export async function readAppRecords(
     ports.note(`reading the party hint and the wallets from ${where}`);
     return { where, rows: ports.readDumpRows(bytes, TABLES) };
   });
-  if (inBackup.hints.length > 0) return inBackup;
   const live = await collectRecords(namespace, async () => ({
     where: 'the validator app’s database',
     rows: ports.readDatabaseRows(APP, TABLES),
   }));
+
+  if (inBackup.hints.length > 0) return addLaterWallets(inBackup, live);
   return live.hints.length > 0 ? live : { ...live, found: `${inBackup.found}; ${live.found}` };
+}
+
+/** The backup's party counts: the database may be a replacement's, in which the user has registered and got another. */
+function addLaterWallets(inBackup: AppRecords, live: AppRecords): AppRecords {
+  const known = new Set([...inBackup.wallets, ...inBackup.foreignWallets].map(({ user }) => user));
+  const later = live.wallets.filter(({ user }) => !known.has(user));
+  const parties = new Set([...inBackup.parties, ...later.map(({ party }) => party)]);
+  return { ...inBackup, parties: [...parties], wallets: [...inBackup.wallets, ...later] };
 }
 
 const Store = z.object({ name: z.string(), party: z.string() });
@@ -57,23 +69,28 @@ async function collectRecords(namespace: string, open: () => Promise<RowSource>)
   const suffix = `::${namespace}`;
   const hints = new Set<string>();
   const parties = new Set<string>();
-  const wallets: { user: string; party: string }[] = [];
+  const wallets = new Map<string, string>();
   try {
     const { where, rows } = await open();
     for await (const { row } of rows) {
       const store = Store.safeParse(tryParseJson(row['descriptor'] ?? '')).data;
       const user = row['user_name'];
       const party = store?.party ?? row['user_party'];
+      if (typeof user === 'string' && typeof party === 'string') wallets.set(user, party);
       // An external party has its own namespace, and cannot be moved with these keys.
       if (party?.endsWith(suffix) !== true) continue;
       parties.add(party);
       if (store?.name === VALIDATOR_STORE) hints.add(party.slice(0, -suffix.length));
-      if (typeof user === 'string') wallets.push({ user, party });
     }
     const found = hints.size === 0 ? `${where} has no party of these identities` : where;
-    return { hints: [...hints], parties: [...parties], wallets, found };
+    const all = [...wallets].map(([user, party]) => ({ user, party }));
+    const { own = [], foreign = [] } = Object.groupBy(all, ({ party }) => (party.endsWith(suffix) ? 'own' : 'foreign'));
+    // Without a party of these identities, the database is another validator's.
+    const foreignWallets = hints.size === 0 ? [] : foreign;
+    return { hints: [...hints], parties: [...parties], wallets: own, foreignWallets, found };
   } catch (error) {
-    if (error instanceof LedgerholdError) return { hints: [], parties: [], wallets: [], found: error.message };
+    if (error instanceof LedgerholdError)
+      return { hints: [], parties: [], wallets: [], foreignWallets: [], found: error.message };
     throw error;
   }
 }

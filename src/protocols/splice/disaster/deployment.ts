@@ -53,7 +53,7 @@ export const hasSponsorOptionInStartCommand = ({ start }: Compose): boolean => h
 export const hasOption = (startCommand: string, option: string): boolean =>
   new RegExp(`(?:^|\\s)${option}(?:\\s|$)`).test(startCommand);
 
-export const wrapInComposeDir = ({ dir }: Compose, shellCommand: string): string =>
+export const wrapInComposeDir = ({ dir }: Pick<Compose, 'dir'>, shellCommand: string): string =>
   `(cd ${quoteShellPath(dir)} && ${shellCommand})`;
 
 /** Extracts the value of `-p` from a start command. Undefined if it is absent or contains a variable. */

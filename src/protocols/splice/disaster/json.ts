@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { Notice, WalletBinding } from '../../../core/restore/notices.ts';
 import { SnapshotRecord } from './records.ts';
 
 const Lines = z.array(z.string());
@@ -22,8 +23,12 @@ export const RecoverJson = z.object({
   valuesFile: z.string().nullable(),
   /** Null unless an earlier replacement may host the parties. */
   partiesToMigrate: Lines.nullable(),
-  /** The wallet users who must register again; null if the app's database could not be read. */
+  /** The wallet users with another party than the operator's; null if the app's database could not be read. */
   walletUsers: Lines.nullable(),
+  /** The known wallet users who need their party back. */
+  wallets: z.array(WalletBinding),
+  /** The warnings about payments and wallet users that `cautions` has as text. */
+  notices: z.array(Notice),
   /** What the operator must know before the first step. */
   cautions: Lines,
   steps: Steps,

@@ -3,7 +3,6 @@ import { stringify } from 'yaml';
 import { formatKubectl } from '../../../core/restore/deployments.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
-import { describeRegistration } from '../wallet-users.ts';
 import {
   buildStartCommand,
   type Compose,
@@ -29,8 +28,8 @@ export interface Onboarding {
   readonly valuesFile: string | undefined;
   /** Set if an earlier replacement may host the parties. Otherwise Splice finds them on the old participant. */
   readonly partiesToMigrate: readonly string[] | undefined;
-  /** The wallet users who must register again. Undefined if they are not known. */
-  readonly walletUsers: readonly string[] | undefined;
+  /** The steps that give the wallet users their parties back. */
+  readonly walletSteps: readonly ManualStep[];
   /** The command line that backs up the recovered node. */
   readonly backup: string;
   /** Runs a command in Ledgerhold's pod, from outside. Undefined unless the files are in that pod. */
@@ -47,23 +46,21 @@ interface DeploymentSteps {
 
 export function buildOnboardingSteps(node: SpliceNode, onboarding: Onboarding): ManualStep[] {
   const { compose, kubernetes } = node.deployment ?? {};
-  const { id, file, valuesFile, walletUsers, backup, podExec } = onboarding;
+  const { id, file, valuesFile, walletSteps, backup, podExec } = onboarding;
   const { onboard, settle, remove } =
     kubernetes === undefined || valuesFile === undefined
       ? buildComposeSteps(node, compose ?? SPLICE_FOLDER, onboarding)
       : buildKubernetesSteps(kubernetes, valuesFile, onboarding);
   const participant = node.participant === undefined ? '' : `, and participant: ${id}`;
-  const who = walletUsers?.length
-    ? 'All wallet users except the operator, at least these,'
-    : 'All wallet users except the operator';
   const files = [file, valuesFile ?? []].flat().map(quoteShellPath).join(' ');
   return [
     ...onboard,
+    // Before the backup, so that it has the users.
+    ...walletSteps,
     {
       title: `When the operator’s wallet shows the old balance, name the new databases in the config${participant}. Then back up the new participant:`,
       lines: [inPod(podExec, backup)],
     },
-    { title: describeRegistration(who, node.identities.url, walletUsers), lines: [] },
     // Until the backup has finished, the file may be the only copy.
     { ...settle, title: `When that backup has finished, ${settle.title}` },
     {
@@ -146,6 +143,9 @@ function buildComposeSteps(
 
 const SECRET = 'participant-bootstrap-dump';
 
+/** The name in Splice's example of `onboardingSecretFrom`. */
+const ONBOARDING_SECRET = 'splice-app-validator-onboarding-validator';
+
 /** Splice refuses to start with `migrateValidatorParty` alone, so these values are added and dropped together. */
 export const formatTemporaryValues = (id: string, partiesToMigrate: readonly string[] | undefined): string =>
   stringify(
@@ -154,6 +154,8 @@ export const formatTemporaryValues = (id: string, partiesToMigrate: readonly str
       migrateValidatorParty: true,
       // For the participant's chart. From Splice 0.10 on, the contracts cannot be imported without it.
       enableRepairCommands: true,
+      // For the participant's chart. Where it has this value, the participant would otherwise make its own identity.
+      enableAutoInit: false,
       additionalConfig: partiesToMigrate && formatPartiesSetting(partiesToMigrate),
     },
     { lineWidth: 0 },
@@ -199,7 +201,14 @@ function buildKubernetesSteps(
         lines: [`nodeIdentifier: ${name}`, `validatorPartyHint: ${partyHint}`],
       },
       {
-        title: `Install both charts as usual, with \`-f ${values}\` after your own values. They need no new onboarding secret.`,
+        title:
+          'You need no new onboarding secret, but the app’s pod starts only if the Secret of `onboardingSecretFrom` exists. On a new cluster, create it with any value:',
+        lines: [
+          `${control} get secret ${ONBOARDING_SECRET} || ${control} create secret generic ${ONBOARDING_SECRET} --from-literal=secret=unused`,
+        ],
+      },
+      {
+        title: `Install both charts as usual, with \`-f ${values}\` after your own values.`,
         lines: [],
       },
     ],

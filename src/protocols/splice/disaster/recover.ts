@@ -23,7 +23,8 @@ import {
   reserveParticipantId,
 } from './participant-ids.ts';
 import { type PartyHint, resolvePartyHint } from './party-hint.ts';
-import { ONBOARDING_WARNINGS } from './warnings.ts';
+import { planWalletRecovery, type WalletRecovery } from './wallet-steps.ts';
+import { buildDeduplicationNotice, ONBOARDING_WARNINGS } from './warnings.ts';
 
 /** Brings a validator back when no database can be restored: a new participant, with the keys of the old one. */
 export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
@@ -93,7 +94,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
       const file = await source.chooseFile(name);
       // Without a backup, the identities came from that file.
       if (set !== undefined) await ports.writeSecret(file, toByteStream(dump));
-      const ordinaryWallets = app.wallets.filter((wallet) => wallet.party !== ownParty);
+      const wallets = planWalletRecovery({ node: node.name, url: node.identities.url, namespace }, app, ownParty);
       const onboarding: Onboarding = {
         id: reserved.id,
         partyHint: party.hint,
@@ -101,12 +102,11 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         file,
         valuesFile,
         partiesToMigrate,
-        walletUsers:
-          app.wallets.length === 0 ? undefined : [...new Set(ordinaryWallets.map(({ user }) => user))].sort(),
+        walletSteps: wallets.steps,
         backup: ports.formatCommand(`backup --node ${node.name} --reason config-change`),
         podExec: ports.podExec,
       };
-      return buildRecoveryResult(node, { taken: reserved, earlier, party, from, facts, onboarding });
+      return buildRecoveryResult(node, { taken: reserved, earlier, party, from, facts, wallets, onboarding });
     } finally {
       source.dump.fill(0);
     }
@@ -180,12 +180,15 @@ interface Recovery {
   /** The set or file that had the identities. */
   readonly from: string;
   readonly facts: IdentitiesFacts;
+  readonly wallets: WalletRecovery;
   readonly onboarding: Onboarding;
 }
 
 function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
-  const { taken: reserved, earlier, party, from, facts, onboarding } = recovery;
-  const { file, valuesFile, partiesToMigrate, walletUsers } = onboarding;
+  const { taken: reserved, earlier, party, from, facts, wallets, onboarding } = recovery;
+  const { file, valuesFile, partiesToMigrate } = onboarding;
+  const notices = [buildDeduplicationNotice(node.name), ...wallets.notices];
+  const cautions = [...notices.map(({ message }) => message), ...ONBOARDING_WARNINGS];
   const steps = buildOnboardingSteps(node, onboarding);
   const data = {
     node: node.name,
@@ -199,8 +202,10 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     usedBefore: earlier.map(({ id }) => id),
     valuesFile: valuesFile ?? null,
     partiesToMigrate: partiesToMigrate ?? null,
-    walletUsers: walletUsers ?? null,
-    cautions: [...ONBOARDING_WARNINGS],
+    walletUsers: wallets.users ?? null,
+    wallets: wallets.bindings,
+    notices,
+    cautions,
     steps,
   };
   const text = [
@@ -223,7 +228,7 @@ function buildRecoveryResult(node: SpliceNode, recovery: Recovery) {
     'parties that other participants host too. If a backup of databases is usable, restore that instead.',
     '',
     'Before you start:',
-    ...ONBOARDING_WARNINGS.map((warning) => `  - ${warning}`),
+    ...cautions.map((caution) => `  - ${caution}`),
     '',
     ...formatSteps(steps),
   ];

@@ -1,3 +1,5 @@
+import type { Notice } from '../../../core/restore/notices.ts';
+
 /**
  * What an operator must know before onboarding again from identities. Sources: "Validator Disaster Recovery" and
  * "Recovering Stuck Validators after the November 2026 LSU" in the Canton Network's documentation.
@@ -7,3 +9,11 @@ export const ONBOARDING_WARNINGS: readonly string[] = [
   'Purchased traffic stays with the old participant’s id, and is lost. Buy traffic for the new id, and give that id to anyone who buys traffic for you.',
   'If the old participant is still readable, export other applications’ contracts and packages from it first, while it is disconnected from the synchronizer: docs/protocols/splice-disasters.md#before-you-onboard-again',
 ];
+
+/** The new participant gets only the active contracts, so it has no command id, and its app no tracking id. */
+export const buildDeduplicationNotice = (node: string): Notice => ({
+  code: 'DUPLICATE_PAYMENTS',
+  node,
+  message:
+    'A payment can be made twice. All deduplication is lost, so a client that retries a request from before the loss pays again, even with the same tracking id or deduplication id. Stop such clients before the new node starts, and settle their open requests against the history in Scan.',
+});

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/g
 import { parse } from 'yaml';
 import type { Manifest } from '../../../../src/core/sets/manifest.ts';
 import type { DumpCommandPorts } from '../../../../src/protocols/contracts/ledger-command.ts';
+import { RecoverJson } from '../../../../src/protocols/splice/disaster/json.ts';
 import { recover } from '../../../../src/protocols/splice/disaster/recover.ts';
 import { SpliceNode } from '../../../../src/protocols/splice/schema.ts';
 import { type CommandFixture, createCommandFixture, readFileMode } from '../../../support/command-fixture.ts';
@@ -79,11 +80,17 @@ describe('splice recover', () => {
       expect(lines + JSON.stringify(data)).not.toContain(keyPair);
   });
 
-  test('`splice recover` warns about external parties, traffic and other contracts before its first step', async () => {
+  test('`splice recover` warns about payments, wallet users, external parties, traffic and contracts before its first step', async () => {
     const ports = fixture.ports({}, holding(buildIdentitiesDump('alice')));
     const { data, text } = await recover.run(nodeWith(compose()), ports);
 
-    const warnings = [/external parties.*completely new validator/, /traffic.*is lost/, /export other applications/];
+    const warnings = [
+      /payment can be made twice.*deduplication is lost/,
+      /no wallet user register.*parties of the wallet users are not known/,
+      /external parties.*completely new validator/,
+      /traffic.*is lost/,
+      /export other applications/,
+    ];
     const [introduction] = text.join('\n').split('Stop the old node');
     for (const warning of warnings) expect(introduction).toMatch(warning);
     expect(data).toMatchObject({ cautions: warnings.map((warning) => expect.stringMatching(warning)) });
@@ -138,7 +145,9 @@ describe('splice recover', () => {
       },
       migrateValidatorParty: true,
       enableRepairCommands: true,
+      enableAutoInit: false,
     });
+    expect(lines).toMatch(/get secret (splice-app-validator-onboarding-validator) \|\| .* create secret generic \1 /);
     expect(lines).toMatch(new RegExp(`-f ${values}.*without ${values}.*delete secret`, 's'));
   });
 
@@ -153,6 +162,57 @@ describe('splice recover', () => {
       `${podExec} ledgerhold backup --node validator-1 --reason config-change`,
       `${podExec} rm -f ${String(data['file'])} ${String(data['valuesFile'])}`,
     ]);
+  });
+
+  describe('the wallet users', () => {
+    const dump = buildIdentitiesDump('alice');
+    const toParty = (hint: string) => `${hint}::${dump.id.split('::').at(-1)}`;
+
+    async function* listRows(wallets: Record<string, string>) {
+      yield* listStores(dump.id, ['acme-1']);
+      for (const [user, party] of Object.entries(wallets))
+        yield { database: '', table: 'validator_acs_store', row: { user_name: user, user_party: party } };
+    }
+
+    async function run(inBackup: Record<string, string>, live: Record<string, string> = {}) {
+      const readDumpRows = () => listRows({ administrator: toParty('acme-1'), ...inBackup });
+      const ports = fixture.ports({}, { ...holding(dump), readDumpRows, readDatabaseRows: () => listRows(live) });
+      const { data, text } = await recover.run(nodeWith(compose()), ports);
+      return { ...RecoverJson.parse(data), text: text.join('\n') };
+    }
+
+    test('a user with a named party gets the administrator’s call before the backup, and no advice to register', async () => {
+      const { wallets, text } = await run({ 'auth0|carol': toParty('treasury') });
+
+      const body = { name: 'auth0|carol', party_id: toParty('treasury') };
+      const call = { method: 'POST', url: 'http://wallet.localhost/api/validator/v0/admin/users', body };
+      expect(wallets).toMatchObject([{ user: 'auth0|carol', mayRegister: false, call }]);
+      expect(text.split('ledgerhold backup')[0]).toContain(`-d '${JSON.stringify(body)}' ${call.url}`);
+      expect(text).not.toContain('v0/register');
+    });
+
+    test('only users whose name gives their party are told that they may register', async () => {
+      const { steps } = await run({ 'auth0|a_b': toParty('auth0_007ca__b'), carol: toParty('treasury') });
+      expect(steps.filter(({ title }) => title.includes('v0/register'))).toMatchObject([
+        { title: expect.stringContaining('parties: auth0|a_b. '), lines: [expect.stringContaining('auth0_007ca__b')] },
+      ]);
+    });
+
+    test('several users of the operator’s party are all bound, because Splice binds only those of its settings', async () => {
+      const { wallets } = await run({ auditor: toParty('acme-1') });
+      expect(wallets.map(({ user }) => user)).toEqual(['administrator', 'auditor']);
+    });
+
+    test('the app’s database adds later users, but changes no party of the backup', async () => {
+      const { wallets } = await run({ carol: toParty('treasury') }, { carol: toParty('carol'), dave: toParty('fees') });
+      expect(wallets.map(({ party }) => party)).toEqual([toParty('treasury'), toParty('fees')]);
+    });
+
+    test('a user whose party has other keys is named as not recovered', async () => {
+      const { wallets, notices } = await run({ erin: `erin::1220${'1'.repeat(64)}` });
+      expect(wallets).toEqual([]);
+      expect(notices.at(-1)).toMatchObject({ code: 'WALLET_NOT_RECOVERED', message: expect.stringContaining('erin') });
+    });
   });
 
   describe('the party hint', () => {

@@ -1,16 +1,15 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
 import { APP_ANSWERED, READINESS_ATTEMPTS, READINESS_PROBLEM } from '../../../../core/restore/notes/ledgers.ts';
 import { UNMADE_CHECK } from '../../../../core/restore/notes/run.ts';
+import type { Notice } from '../../../../core/restore/notices.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { describeReadinessProblem, isAnswered, readAppStatus } from '../../../../protocols/splice/app-status.ts';
 import type { SpliceNode } from '../../../../protocols/splice/schema.ts';
-import { describeRegistration } from '../../../../protocols/splice/wallet-users.ts';
 import { createHttpCalls, findAppProbe } from '../../../shared/ledgers/ledger-ports.ts';
 import { getRunnerId } from '../../../shared/logins/database-access.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import { checkServicesHealthy } from '../../deployment/control.ts';
 import type { Service } from '../../deployment/deployment.ts';
-import { openRestoredDatabases, type RecoveredNode } from '../../deployment/node.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
 
 const getAppUrl = ({ config }: RecoveredNode): string | undefined => (config as SpliceNode | undefined)?.identities.url;
 
@@ -67,25 +66,14 @@ function countAttempt({ ctx, notes }: RunState, node: RecoveredNode): number | u
   return count < GRACE.attempts && now - since < GRACE.milliseconds ? count + 1 : undefined;
 }
 
-export function listUncheckedReadiness({ notes }: RunState, node: RecoveredNode): string[] {
+export function listUncheckedReadiness({ notes }: RunState, node: RecoveredNode): Notice[] {
   const problem = notes.get(READINESS_PROBLEM, node.name);
-  return problem ? [`Make sure that a wallet shows its balance, because ${problem}.`] : [];
-}
-
-/**
- * A wallet is a contract, which the app receives again from the ledger. Its user exists only in the participant's
- * database, and is lost if it was created after the backup.
- */
-export async function describeLockedOutUsers({ ctx }: RunState, node: RecoveredNode): Promise<string[]> {
-  if (!node.parts.some(({ role }) => role === 'participant')) return [];
-  const databases = openRestoredDatabases(ctx, node).filter(({ role }) => /participant|app$/.test(role));
-  const { answer } = await queryWithFallback(() => Promise.all(databases.map((each) => each.readUsers())), []);
-  const ledgerUsers = answer.find(({ ledger }) => ledger !== undefined)?.ledger;
-  if (ledgerUsers === undefined || answer.every(({ wallets }) => wallets === undefined))
-    return [
-      describeRegistration(`The wallet users of ${node.name} who were onboarded after the backup`, getAppUrl(node)),
-    ];
-  const lockedOut = answer.flatMap(({ wallets = [] }) => wallets).filter((user) => !ledgerUsers.includes(user));
-  if (lockedOut.length === 0) return [];
-  return [describeRegistration(`These wallet users of ${node.name}`, getAppUrl(node), lockedOut)];
+  if (!problem) return [];
+  return [
+    {
+      code: 'APP_NOT_CHECKED',
+      node: node.name,
+      message: `Make sure that a wallet shows its balance, because ${problem}.`,
+    },
+  ];
 }

@@ -1,4 +1,5 @@
 import { queryWithFallback } from '../../../../core/errors.ts';
+import { mergeFindings, type Notice } from '../../../../core/restore/notices.ts';
 import { byHand } from '../../../../core/restore/steps.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../core/vault.ts';
@@ -7,39 +8,60 @@ import { withDatabaseServer } from '../../../../io/postgres/servers/database-ser
 import { HELM_DATABASE } from '../../../../protocols/canton/other-databases.ts';
 import { readDocument } from '../../../../vault/logs/documents.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import type { LedgerNeeds } from '../../contracts/ledger.ts';
-import type { RunState, Step, StepSource } from '../../contracts/recovery.ts';
+import type { DatabasePlan, LedgerNeeds } from '../../contracts/ledger.ts';
+import type { Step, StepSource } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { warnOnFailure } from '../../records/entries.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
-import { buildReadinessStep, describeLockedOutUsers, listUncheckedReadiness } from './splice-app.ts';
+import { restoresParticipant } from './apps.ts';
+import { buildParticipantNeeds, WHEN_TO_SUBMIT } from './needs.ts';
+import { buildReadinessStep, listUncheckedReadiness } from './splice-app.ts';
 import { buildVersionStep, type VersionedBackup } from './splice-version.ts';
+import { buildWalletNotice, findLockedOutUsers } from './splice-wallets.ts';
 
 /** What a Splice node needs besides its data. */
-export async function buildSpliceNeeds({ vault, checksOnly }: StepSource, node: RecoveredNode): Promise<LedgerNeeds> {
+export async function buildSpliceNeeds(
+  source: StepSource,
+  node: RecoveredNode,
+  plan: DatabasePlan,
+): Promise<LedgerNeeds> {
   const { name, deployment } = node;
-  const { answer: backup } = await queryWithFallback(() => readVersionedBackup(vault, node), undefined);
+  const needs = await buildParticipantNeeds(source, node, plan, { isScheduleSetByApp: true });
+  const { answer: backup } = await queryWithFallback(() => readVersionedBackup(source.vault, node), undefined);
   const hasServer = Object.values(node.config?.components ?? {}).some(({ postgres }) => postgres !== undefined);
-  const databases = deployment.kubernetes === undefined || !hasServer ? [] : [buildHelmDatabaseStep(node)];
-  const app = {
-    readiness: [buildReadinessStep(node, checksOnly === true)],
-    listFindings: async (run: RunState) => [
-      ...listUncheckedReadiness(run, node),
-      ...(await describeLockedOutUsers(run, node)),
-    ],
-  };
-  if (backup === undefined) return { facts: [], version: [], databases, ...app };
 
-  const facts = [
-    `The ${node.sets.length === 0 ? 'newest ' : ''}backup of ${name} is from Splice ${backup.version}: start it with that version, or with a newer one if the network requires it.`,
-  ];
+  const unversioned: LedgerNeeds = {
+    ...needs,
+    notices: [
+      ...needs.notices,
+      ...(restoresParticipant(node) ? [buildPaymentNotice(node), buildWalletNotice(node)] : []),
+    ],
+    databases: deployment.kubernetes === undefined || !hasServer ? [] : [buildHelmDatabaseStep(node)],
+    readiness: [buildReadinessStep(node, source.checksOnly === true), ...needs.readiness],
+    listFindings: async (run) =>
+      mergeFindings([
+        { notices: listUncheckedReadiness(run, node) },
+        await needs.listFindings(run),
+        await findLockedOutUsers(run, node),
+      ]),
+  };
+  if (backup === undefined) return unversioned;
+
   return {
-    facts,
+    ...unversioned,
+    facts: [
+      `The ${node.sets.length === 0 ? 'newest ' : ''}backup of ${name} is from Splice ${backup.version}: start it with that version, or with a newer one if the network requires it.`,
+    ],
     version: (deployment.compose ?? deployment.kubernetes) === undefined ? [] : [buildVersionStep(node, backup)],
-    databases,
-    ...app,
   };
 }
+
+/** The app connects the participant, so it cannot wait for it. A transfer offer spends nothing, so the ledger accepts a second one. */
+const buildPaymentNotice = ({ name }: RecoveredNode): Notice => ({
+  code: 'DUPLICATE_PAYMENTS',
+  node: name,
+  message: `Until ${name} has caught up, a payment can be made twice: it can accept a repeated transfer offer, even with the same tracking id. Before the start, stop the clients that retry payments, and any sweep that makes offers. ${WHEN_TO_SUBMIT}`,
+});
 
 async function readVersionedBackup(vault: Vault, { name, sets }: RecoveredNode): Promise<VersionedBackup | undefined> {
   const manifest = sets[0]?.manifest ?? (await findNewestManifest(vault, name));
@@ -50,7 +72,7 @@ async function readVersionedBackup(vault: Vault, { name, sets }: RecoveredNode):
   return version === undefined ? undefined : { version, facts: manifest.facts };
 }
 
-const buildHelmDatabaseStep = ({ name, prepared, parts }: RecoveredNode): Step => ({
+const buildHelmDatabaseStep = ({ name, protocol, prepared, parts }: RecoveredNode): Step => ({
   id: `${HELM_DATABASE}-${name}`,
   title: `Create the empty database ${HELM_DATABASE} for ${name}`,
   directions: [
@@ -61,9 +83,9 @@ const buildHelmDatabaseStep = ({ name, prepared, parts }: RecoveredNode): Step =
   ],
   action: async ({ ctx }) => {
     const sources = prepared && (await resolveSourcesWithSuperuserLogin(ctx, prepared));
-    for (const source of parts.flatMap(({ component, role }) =>
-      role === 'app' ? [] : (sources?.get(component) ?? []),
-    )) {
+    // A validator's `app` is not part of Splice, but a super validator's are its SV app, Scan and validator app.
+    const ofSplice = parts.filter(({ role }) => role !== 'app' || protocol.name === 'splice-sv');
+    for (const source of ofSplice.flatMap(({ component }) => sources?.get(component) ?? [])) {
       await warnOnFailure(ctx, `the database ${HELM_DATABASE} was not created`, () =>
         withDatabaseServer(source, { environment: ctx.childEnv }, async (server) => {
           if ((await server.queryOwnership(HELM_DATABASE)) === undefined)

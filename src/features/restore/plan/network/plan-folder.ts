@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { getErrorCode } from '../../../../core/errors.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import type { Notice } from '../../../../core/restore/notices.ts';
 import { findEarliestRestorePoint, type groupPointsByServer } from '../../../../core/restore/points.ts';
 import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
 import { type ListedStep, listDirections, toListedStep } from '../../../../core/restore/steps.ts';
@@ -33,6 +34,8 @@ export interface NetworkPlanResult {
   readonly status: 'planned' | 'repair-needed';
   readonly plan: NetworkPlan;
   readonly steps: readonly ListedStep[];
+  /** What a person must know before the first change. */
+  readonly notices?: readonly Notice[];
   /** The command that carries out the steps. */
   readonly run: string;
   /** Null if nothing was written. */
@@ -58,7 +61,7 @@ interface NetworkPlanInput extends Pick<NetworkPlan, 'outside' | 'cautions'> {
   readonly checkOptions?: CommandOptions;
 }
 
-type ListedNetworkPlan = Pick<NetworkPlanResult, 'plan' | 'steps' | 'run'>;
+type ListedNetworkPlan = Pick<NetworkPlanResult, 'plan' | 'steps' | 'notices' | 'run'>;
 
 /** Builds the network's plan, and writes its folder if it restores anything. */
 export async function writeNetworkPlan(ctx: Context, input: NetworkPlanInput): Promise<NetworkPlanResult> {
@@ -102,10 +105,11 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
     cautions,
   });
   const source = { ctx, vault, identity: checkOptions?.identity };
-  const steps = isPlanned ? (await buildRecovery(source, network, file, plans)).steps : [];
+  const { steps, notices = [] } = isPlanned ? await buildRecovery(source, network, file, plans) : { steps: [] };
   return {
     plan: { ...network, stop: listDirections(steps, 'stop'), start: listDirections(steps, 'start') },
     steps: steps.map(toListedStep),
+    notices,
     run: ctx.formatCommand(['restore', 'run', quoteShellPath(file)], checkOptions),
   };
 }
@@ -160,7 +164,7 @@ async function writePlanFolder(
     await writePlan(join(path, NETWORK_PLAN_FILE), listed.plan);
     await writeNewFile(
       join(path, 'runbook.md'),
-      joinRunbookLines(formatNetworkRunbook(listed.plan, listed.steps, listed.run)),
+      joinRunbookLines(formatNetworkRunbook(listed.plan, listed.steps, listed.run, listed.notices)),
     );
   } catch (error) {
     await rm(path, { recursive: true });

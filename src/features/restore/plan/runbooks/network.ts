@@ -1,4 +1,5 @@
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import type { Notice } from '../../../../core/restore/notices.ts';
 import type { ListedStep } from '../../../../core/restore/steps.ts';
 import {
   describeAfterStart,
@@ -12,7 +13,12 @@ import {
 import { formatBullets, formatCodeBlock, formatSection, formatStepSections, formatTableRow } from './markdown.ts';
 
 /** Formats a network plan as a Markdown runbook. */
-export function formatNetworkRunbook(plan: NetworkPlan, steps: readonly ListedStep[], run: string): string[] {
+export function formatNetworkRunbook(
+  plan: NetworkPlan,
+  steps: readonly ListedStep[],
+  run: string,
+  notices: readonly Notice[] = [],
+): string[] {
   const { network, createdAt, parts, restores, servers, check, waits, loses, after } = plan;
   const lost = parts.filter((part) => part.lost).map(formatPartId);
   return [
@@ -41,7 +47,10 @@ export function formatNetworkRunbook(plan: NetworkPlan, steps: readonly ListedSt
         `- ${text}`,
       ]),
     ),
-    ...formatSection('Before you begin', formatBullets(listSetCautions(plan))),
+    ...formatSection(
+      'Before you begin',
+      formatBullets([...listSetCautions(plan), ...notices.map(({ message }) => message)]),
+    ),
     ...formatStepSections(steps, run),
     ...formatSection('Afterwards', [
       ...formatBullets([...describeAfterStart(plan), ...after]),

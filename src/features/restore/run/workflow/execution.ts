@@ -30,7 +30,14 @@ import { findPlanFile, loadPlan, toUndoDigest, writePlans } from '../plans.ts';
 import { abandonRecovery, DEFAULT_TIMEOUT_SECONDS, type RunRequest, runRecovery } from '../run.ts';
 import { describeRunningNodes } from '../running.ts';
 import { explainNoUndo } from '../undo.ts';
-import { describeAbandoned, describeDryRun, describeRecovered, describeWait, describeWiderPlan } from './report.ts';
+import {
+  describeAbandoned,
+  describeDryRun,
+  describeRecovered,
+  describeWait,
+  describeWiderPlan,
+  toFindingFields,
+} from './report.ts';
 import { assertRecoveredByWorkflow } from './scope.ts';
 import { readStoredPlan, type StoredPlan, storePlan } from './stored-plans.ts';
 
@@ -170,7 +177,10 @@ export async function carryOut(job: Job, digest: Sha256): Promise<WorkflowReport
   if (entry === undefined) throw new TypeError('a recovery without a record');
   if (result instanceof PlanWidened) return describeWiderPlan(result.recovery, toResumeInput(entry, input));
   if (result.pending === undefined)
-    return describeRecovered(ctx, entry, await mayUndo(ctx, entry), result.recovery.after);
+    return {
+      ...describeRecovered(ctx, entry, await mayUndo(ctx, entry), result.recovery.after),
+      ...toFindingFields(result),
+    };
   return describeWait(ctx, job.deployed, result.pending, toResumeInput(entry, input));
 }
 

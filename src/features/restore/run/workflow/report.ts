@@ -19,8 +19,9 @@ const FENCE_NOTE =
 
 const PLAN_NOTES = 'The summary names any group or KMS key whose state could not be read';
 
-const describePlan = ({ summary, facts, loses, steps }: Recovery) => ({
+const describePlan = ({ summary, facts, notices = [], loses, steps }: Recovery) => ({
   summary: [...summary, ...facts],
+  ...(notices.length > 0 && { notices: [...notices] }),
   loses: [...loses],
   steps: steps.map((step) => `${step.id}: ${formatStepTitle(toListedStep(step))}`),
 });
@@ -141,6 +142,15 @@ export function describeRecovered(
     ...outcome,
   };
 }
+
+/** The fields for programs of what a finished run has found. */
+export const toFindingFields = ({ findings }: RunResult): Pick<WorkflowReport, 'notices' | 'wallets'> => {
+  const { notices = [], wallets = [] } = findings ?? {};
+  return {
+    ...(notices.length > 0 && { notices: [...notices] }),
+    ...(wallets.length > 0 && { wallets: [...wallets] }),
+  };
+};
 
 export const describeAbandoned = (record: RunRecord, mayUndo: boolean): WorkflowReport => ({
   status: 'ABANDONED',

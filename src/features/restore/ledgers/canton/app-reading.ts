@@ -1,0 +1,148 @@
+import {
+  APP_OFFSET_TO_REACH,
+  APP_READING_ATTEMPTS,
+  APP_READING_PROBLEM,
+  RESTORED_APP_OFFSET,
+} from '../../../../core/restore/notes/ledgers.ts';
+import { UNMADE_CHECK } from '../../../../core/restore/notes/run.ts';
+import type { Notice } from '../../../../core/restore/notices.ts';
+import { APP_READING_STEP } from '../../../../core/restore/outcome.ts';
+import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import { findOffset, getOffsetToReach } from '../../../../protocols/canton/ingestion.ts';
+import type { RunState, Step } from '../../contracts/recovery.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
+import { hasNoOffset, listParticipantApps, type NodeDatabase, readIngestion, readPosition } from './apps.ts';
+
+// An app that fails to read the ledger retries for ever, and calls itself ready meanwhile. Only its offset shows that.
+
+interface App extends NodeDatabase {
+  /** `node/component`. */
+  readonly id: string;
+  readonly source: NodeDatabase;
+}
+
+const listApps = (node: RecoveredNode): App[] =>
+  listParticipantApps(node).flatMap(({ participant, apps }) =>
+    apps.map((app) => ({ ...app, id: `${node.name}/${app.component}`, source: participant })),
+  );
+
+const isReadable = ({ hasLogin, source }: App): boolean => hasLogin && source.hasLogin;
+
+/** Notes where each app is before the start. */
+export async function noteAppOffsets({ ctx, notes }: RunState, node: RecoveredNode): Promise<void> {
+  for (const app of listApps(node)) {
+    const offset = findOffset(await readPosition(ctx, node, app));
+    if (offset !== undefined) notes.set(RESTORED_APP_OFFSET, app.id, offset);
+  }
+}
+
+/** The number of attempts is only a bound for a clock that does not advance. */
+const PATIENCE = { milliseconds: 60_000, attempts: 100 };
+
+/** Empty if the node has no app whose offset can be compared with its participant. */
+export function buildReadingSteps(node: RecoveredNode, checksOnly: boolean): Step[] {
+  const apps = listApps(node).filter(isReadable);
+  if (apps.length === 0) return [];
+
+  const check = async (run: RunState): Promise<StepCheck> => {
+    const problems: Notice[] = [];
+    for (const app of apps) problems.push(...(await findReadingProblem(run, node, app)));
+    const stalled = problems.find(({ code }) => code === 'APP_NOT_READING');
+    const waiting = stalled && notDone(`${stalled.component} is still at offset ${stalled.offset}`);
+    if (checksOnly) return waiting ?? (problems.length === 0 ? DONE : cannotTell(problems[0]?.message));
+
+    // `progress` keeps a short time limit from ending the run during this minute.
+    const attempt = problems.length === 0 ? undefined : countAttempt(run, node);
+    if (waiting !== undefined && attempt !== undefined) return { ...waiting, progress: String(attempt) };
+
+    for (const app of apps)
+      noteProblem(
+        run,
+        app,
+        problems.find(({ component }) => component === app.component),
+      );
+    return DONE;
+  };
+
+  return [
+    {
+      id: `${APP_READING_STEP}${node.name}`,
+      title: `Wait until the ${apps.length === 1 ? `app of ${node.name} reads` : `apps of ${node.name} read`} the ledger`,
+      action: 'wait',
+      directions: [byHand('if an app’s offset does not move, read its log', 'the run continues after a minute')],
+      check,
+      isSkippable: true,
+    },
+  ];
+}
+
+/** Empty if the app has advanced, has nothing to read, or keeps no offset that we know. */
+async function findReadingProblem({ ctx, notes }: RunState, node: RecoveredNode, app: App): Promise<Notice[]> {
+  const { id, component, source } = app;
+  // The participant comes first, so that an app that keeps up is never behind it.
+  const ledgerEnd = findOffset(await readPosition(ctx, node, source));
+  const toReach =
+    ledgerEnd === undefined ? undefined : getOffsetToReach(ledgerEnd, await readIngestion(ctx, node, source));
+  const reading = await readPosition(ctx, node, app);
+  if (hasNoOffset(reading)) return [];
+
+  const offset = findOffset(reading);
+  if (offset === undefined || toReach === undefined) return [toUncheckedNotice(node, app)];
+
+  notes.getOrSet(APP_OFFSET_TO_REACH, id, toReach);
+  // A run that an earlier release began has noted no offset.
+  const hasAdvanced = offset > notes.getOrSet(RESTORED_APP_OFFSET, id, offset);
+  if (hasAdvanced || offset >= toReach) return [];
+
+  const message = `${id} does not read the ledger: it has stayed at offset ${offset}, and its participant is at ${ledgerEnd}. What it shows is outdated. Read its log. \`${ctx.formatCommand(['status'])}\` warns until it reads.`;
+  return [{ code: 'APP_NOT_READING', node: node.name, component, offset: String(offset), message }];
+}
+
+const toUncheckedNotice = ({ name }: RecoveredNode, { id, component }: App): Notice => ({
+  code: 'APP_NOT_CHECKED',
+  node: name,
+  component,
+  message: `Make sure that ${id} reads the ledger: its offset could not be compared with its participant’s.`,
+});
+
+/** Returns the number of this attempt, or undefined if the time is up. */
+function countAttempt({ ctx, notes }: RunState, { name }: RecoveredNode): number | undefined {
+  const now = ctx.clock.now().getTime();
+  const { count = 0, since = now } = notes.get(APP_READING_ATTEMPTS, name) ?? {};
+  notes.set(APP_READING_ATTEMPTS, name, { count: count + 1, since });
+  return count < PATIENCE.attempts && now - since < PATIENCE.milliseconds ? count + 1 : undefined;
+}
+
+function noteProblem({ ctx, notes }: RunState, { id }: App, problem: Notice | undefined): void {
+  const checkId = `${APP_READING_STEP}${id}`;
+  if (problem === undefined) {
+    notes.delete(APP_READING_PROBLEM, id);
+    notes.delete(UNMADE_CHECK, checkId);
+    return;
+  }
+
+  notes.set(APP_READING_PROBLEM, id, problem);
+  notes.set(UNMADE_CHECK, checkId, `Make sure that ${id} reads the ledger`);
+  if (problem.code === 'APP_NOT_READING') ctx.report({ type: 'warning', message: problem.message });
+}
+
+/** Another app without a login may have no offset at all, but Splice's always has one. */
+export const listReadingNotices = ({ notes }: RunState, node: RecoveredNode): Notice[] =>
+  listApps(node).flatMap((app) => {
+    if (isReadable(app)) return notes.get(APP_READING_PROBLEM, app.id) ?? [];
+    return app.role === 'validator-app' ? toUncheckedNotice(node, app) : [];
+  });
+
+/** Whether the app has read what its participant had when the node was back. False if that is not known. */
+export async function hasAppCaughtUp(
+  { ctx, notes }: RunState,
+  node: RecoveredNode,
+  component: string,
+): Promise<boolean> {
+  const app = listApps(node).find((each) => each.component === component);
+  const toReach = app && notes.get(APP_OFFSET_TO_REACH, app.id);
+  if (app === undefined || toReach === undefined) return false;
+
+  const offset = findOffset(await readPosition(ctx, node, app));
+  return offset !== undefined && offset >= toReach;
+}

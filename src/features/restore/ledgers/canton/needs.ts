@@ -1,0 +1,71 @@
+import type { Notice } from '../../../../core/restore/notices.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
+import type { DatabasePlan, LedgerNeeds } from '../../contracts/ledger.ts';
+import type { StepSource } from '../../contracts/recovery.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
+import { buildReadingSteps, listReadingNotices, noteAppOffsets } from './app-reading.ts';
+import { listParticipantApps, restoresParticipant } from './apps.ts';
+import {
+  buildResumeSteps,
+  buildSuspendSteps,
+  decideSuspension,
+  listPruningTasks,
+  type PrunedParticipant,
+} from './pruning.ts';
+import { findPruningNotice } from './pruning-window.ts';
+
+/** What a Canton node needs besides its data. */
+export async function buildCantonNeeds(
+  source: StepSource,
+  node: RecoveredNode,
+  plan: DatabasePlan,
+): Promise<LedgerNeeds> {
+  const needs = await buildParticipantNeeds(source, node, plan, { isScheduleSetByApp: false });
+  const holdsAppsBack = node.control?.split !== undefined;
+  if (holdsAppsBack || !restoresParticipant(node)) return needs;
+
+  const message = `Until ${node.name} has caught up, it can accept a command a second time, and so repeat a payment. The run does not hold its apps back. Before the start, stop those that retry commands. ${WHEN_TO_SUBMIT}`;
+  return { ...needs, notices: [...needs.notices, { code: 'DUPLICATE_PAYMENTS', node: node.name, message }] };
+}
+
+export const WHEN_TO_SUBMIT = 'They may continue after the recovery, unless its result tells you to wait.';
+
+/** What the participants of a node and their apps need, with or without Splice. */
+export async function buildParticipantNeeds(
+  source: StepSource,
+  node: RecoveredNode,
+  plan: DatabasePlan,
+  { isScheduleSetByApp }: { readonly isScheduleSetByApp: boolean },
+): Promise<LedgerNeeds> {
+  const checksOnly = source.checksOnly === true;
+  const groups = listParticipantApps(node);
+  const notices: Notice[] = [];
+  const pruned: PrunedParticipant[] = [];
+
+  for (const group of groups) {
+    const notice = await findPruningNotice(source, plan, node, group);
+    if (notice !== undefined) notices.push(notice);
+    if (notice?.code !== 'PRUNING_WINDOW_PASSED' || group.apps.length === 0) continue;
+
+    const { component } = group.participant;
+    const name = groups.length === 1 ? node.name : `${node.name}-${component}`;
+    pruned.push({ ...group, node, id: `${node.name}/${component}`, name, isSetByApp: isScheduleSetByApp });
+  }
+
+  return {
+    facts: [],
+    notices,
+    version: [],
+    databases: [],
+    noteRestored: async (run) => {
+      await noteAppOffsets(run, node);
+      for (const each of pruned) await decideSuspension(run, each);
+    },
+    beforeStart: pruned.flatMap((each) => buildSuspendSteps(each, checksOnly)),
+    readiness: [...buildReadingSteps(node, checksOnly), ...pruned.flatMap(buildResumeSteps)],
+    listFindings: async (run) => {
+      const tasks = await mapConcurrent(pruned, (each) => listPruningTasks(run, each));
+      return { notices: [...listReadingNotices(run, node), ...tasks.flat()] };
+    },
+  };
+}

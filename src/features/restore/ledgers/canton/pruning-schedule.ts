@@ -1,0 +1,59 @@
+import type { PruningSchedule } from '../../../../core/aws/probe.ts';
+import { parseConnection } from '../../../../io/postgres/connection.ts';
+import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
+import { type OwnedSession, openSession, quoteLiteral } from '../../../../io/postgres/sessions/session.ts';
+import { SCHEDULE_TABLE } from '../../../../protocols/canton/ingestion.ts';
+import type { Context } from '../../../shared/context.ts';
+import type { RecoveredNode } from '../../deployment/node.ts';
+import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
+
+// The row with a participant's pruning schedule. The participant reads it when it starts.
+
+export interface ScheduleTable {
+  /** False in RDS, whose logins only read, and for a user without the permissions. */
+  readonly isWritable: () => Promise<boolean>;
+  readonly clear: () => Promise<void>;
+  /** Leaves a schedule that somebody has set meanwhile. */
+  readonly putBack: () => Promise<void>;
+}
+
+export function openScheduleTable(
+  ctx: Context,
+  { prepared }: RecoveredNode,
+  component: string,
+  schedule: PruningSchedule,
+): ScheduleTable {
+  const table = `${quoteIdentifier(schedule.schema)}.${SCHEDULE_TABLE}`;
+  const connect = async (): Promise<OwnedSession | undefined> => {
+    const source = prepared && (await resolveSourcesWithSuperuserLogin(ctx, prepared)).get(component);
+    return source && openSession(parseConnection(source), { environment: ctx.childEnv });
+  };
+  const run = async (sql: string): Promise<void> => {
+    await using session = await connect();
+    await session?.run(sql);
+  };
+
+  const { cron, maxDurationSeconds, retentionSeconds, isInternalOnly } = schedule;
+  const values = [quoteLiteral(cron), maxDurationSeconds, retentionSeconds, isInternalOnly].join(', ');
+  const permissions = ['DELETE', 'INSERT'].map((each) => `has_table_privilege(${quoteLiteral(table)}, '${each}')`);
+
+  return {
+    isWritable: async () => {
+      await using session = await connect();
+      const rows = await session?.queryRows(`SELECT 1 WHERE ${permissions.join(' AND ')}`);
+      return rows?.length === 1;
+    },
+    clear: () => run(`DELETE FROM ${table}`),
+    putBack: () =>
+      run(
+        `INSERT INTO ${table} (cron, max_duration, retention, prune_internally_only) SELECT ${values} WHERE NOT EXISTS (SELECT FROM ${table})`,
+      ),
+  };
+}
+
+/** The command of Canton's console that sets the schedule, also on a running participant. */
+export function formatSetSchedule(schedule: PruningSchedule): string {
+  const { cron, maxDurationSeconds, retentionSeconds, isInternalOnly } = schedule;
+  const internal = isInternalOnly ? ', pruneInternallyOnly = true' : '';
+  return `pruning.set_participant_schedule(${JSON.stringify(cron)}, ${maxDurationSeconds}.seconds, ${retentionSeconds}.seconds${internal})`;
+}

@@ -1,0 +1,89 @@
+import { queryWithFallback } from '../../../../core/errors.ts';
+import { listRestoredParts } from '../../../../core/restore/network-plan.ts';
+import type { Notice } from '../../../../core/restore/notices.ts';
+import type { Manifest } from '../../../../core/sets/manifest.ts';
+import { readNotes } from '../../../../core/sets/notes.ts';
+import { StartReceipt } from '../../../../core/sets/receipts.ts';
+import { formatSeconds } from '../../../../core/time/format-seconds.ts';
+import type { Vault } from '../../../../core/vault.ts';
+import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
+import { readDocument } from '../../../../vault/logs/documents.ts';
+import { findNewestManifest } from '../../../../vault/sets/newest.ts';
+import type { DatabasePlan } from '../../contracts/ledger.ts';
+import type { StepSource } from '../../contracts/recovery.ts';
+import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
+import type { ParticipantApps } from './apps.ts';
+
+// A participant's pruning counts from the clock, and no app holds it back. So after a restore from before its window,
+// it may prune all that it came back with, also what its apps have yet to read.
+
+/** The window may end while the restore runs. A short window gets a tenth of itself instead. */
+const MARGIN_SECONDS = 1800;
+
+/** Windows in production are hours or days, so a younger backup with an unknown window is not worth a notice. */
+const SHORTEST_USUAL_WINDOW_SECONDS = 3600;
+
+/** Undefined if the restored state is within the participant's pruning window, or if it has none. */
+export async function findPruningNotice(
+  { ctx, vault }: StepSource,
+  plan: DatabasePlan,
+  node: RecoveredNode,
+  group: ParticipantApps,
+): Promise<Notice | undefined> {
+  const { component } = group.participant;
+  const manifest =
+    findSetOf(node, component)?.manifest ??
+    (await queryWithFallback(() => findNewestManifest(vault, node.name), undefined)).answer;
+  const { pruningSeconds: window, historyEnd } = readNotes(manifest ?? { facts: {} }, component);
+  const hasNoSchedule = window === undefined && historyEnd !== undefined;
+  if (hasNoSchedule) return undefined;
+
+  const restoredTo = await findOldestRestoredTime(vault, plan, node, group);
+  if (restoredTo === undefined) return undefined;
+
+  const age = (ctx.clock.now().getTime() - restoredTo) / 1000;
+  const id = `${node.name}/${component}`;
+  if (window === undefined) {
+    if (age < SHORTEST_USUAL_WINDOW_SECONDS) return undefined;
+    const message = `The pruning window of ${id} was not checked, because the backup does not record it. If it is shorter than ${formatSeconds(age)}, suspend pruning before the start: docs/protocols/canton.md#a-backup-older-than-the-pruning-window`;
+    return { code: 'PRUNING_NOT_CHECKED', node: node.name, component, message };
+  }
+
+  if (age < window - Math.min(MARGIN_SECONDS, window / 10)) return undefined;
+  const risk = `The restored state is ${formatSeconds(age)} old, and the pruning window of ${id} is ${formatSeconds(window)}. Once started, the participant may prune what an app has yet to read, and that app then fails permanently.`;
+  const action =
+    group.apps.length === 0
+      ? 'The config has no app of it, so the run leaves the schedule in place.'
+      : 'If an app of the config is behind, the steps suspend pruning until it has caught up.';
+  const others =
+    'For other apps, suspend it yourself before the start: docs/protocols/canton.md#a-backup-older-than-the-pruning-window';
+  return { code: 'PRUNING_WINDOW_PASSED', node: node.name, component, message: `${risk} ${action} ${others}` };
+}
+
+/** In milliseconds since 1970. Undefined if neither the participant nor one of its apps goes back. */
+async function findOldestRestoredTime(
+  vault: Vault,
+  plan: DatabasePlan,
+  node: RecoveredNode,
+  { participant, apps }: ParticipantApps,
+): Promise<number | undefined> {
+  const components = [participant, ...apps].map(({ component }) => component);
+  const parts = listRestoredParts(plan).filter(
+    (part) => part.node === node.name && components.includes(part.component),
+  );
+
+  const times = await mapConcurrent(parts, async ({ component, choice }) => {
+    if (choice.kind === 'time') return [Date.parse(choice.at)];
+    const manifest = findSetOf(node, component)?.manifest;
+    return manifest === undefined ? [] : [await readCaptureTime(vault, manifest, component)];
+  });
+  return times.flat().length === 0 ? undefined : Math.min(...times.flat());
+}
+
+/** A dump has the state of its start, which may be hours before the backup's end. */
+async function readCaptureTime(vault: Vault, { components, sealedAt }: Manifest, component: string): Promise<number> {
+  const key = components.find((each) => each.component === component)?.start.key;
+  const read = async () => (key === undefined ? undefined : readDocument(vault, key, StartReceipt));
+  const { answer: receipt } = await queryWithFallback(read, undefined);
+  return Date.parse(receipt?.value.startedAt ?? sealedAt);
+}
