@@ -8,6 +8,7 @@ import { basename, join } from 'node:path';
  * the node has no state. TOY_HANGS: an import never ends. The file TOY_LOG gets each subcommand, and TOY_COMMANDS its
  * arguments. As GoQuorum, `admin_importChain` appends too, but refuses the bytes in TOY_REFUSES_ONCE the first time,
  * and `eth_getQuorumPayload` returns TOY_PAYLOAD, or fails with TOY_PAYLOAD_ERROR.
+ * With TOY_USES_PATHS, an import also writes where its arguments, variables and config file lead, like geth.
  * The file TOY_MOVED is moved into `geth` during an import.
  * If `chain.rlp` ends before TOY_HEAD, its last block is the newest. TOY_CRASHES: an import ends before these bytes.
  */
@@ -44,6 +45,7 @@ if (subcommand === 'init') {
     process.stderr.write('Fatal: out of memory\n');
     process.exitCode = 1;
   } else appendFileSync(join(datadir, 'chain.rlp'), bytes);
+  if (process.env['TOY_USES_PATHS'] !== undefined && process.exitCode === undefined) writeToNamedPaths(bytes);
 } else {
   const newest = await readNewestBlock(JSON.parse(TOY_HEAD));
   const results = new Map<unknown, unknown>([
@@ -94,4 +96,23 @@ async function readNewestBlock(given: { readonly number?: string }): Promise<obj
   if (Number(number) >= Number(given.number)) return given;
   const { keccak } = await import('hash-wasm');
   return { number, hash: `0x${await keccak(RLP.encode(header), 256)}`, stateRoot: `0x${toHex(3)}` };
+}
+
+/** Old blocks go into the ancient folder, and a line into each file whose name ends with `.log`. */
+function writeToNamedPaths(blocks: Buffer): void {
+  const commandLine = args.join(' ');
+  const file = /-config[= ](\S+)/.exec(commandLine)?.[1] ?? process.env['GETH_CONFIG'];
+  const config = file === undefined ? '' : readFileSync(file, 'utf8');
+
+  const ancient =
+    /-datadir\.ancient[= ](\S+)/.exec(commandLine)?.[1] ??
+    process.env['GETH_DATADIR_ANCIENT'] ??
+    /DatabaseFreezer = "(.+)"/.exec(config)?.[1] ??
+    join(datadir, 'geth/chaindata/ancient');
+  for (const folder of [join(datadir, 'geth/chaindata'), ancient]) mkdirSync(folder, { recursive: true });
+  appendFileSync(join(ancient, 'blocks'), blocks);
+
+  const variables = Object.entries(process.env).flatMap(([name, value]) => (name.startsWith('GETH_') ? [value] : []));
+  for (const [log] of [commandLine, config, ...variables].join(' ').matchAll(/\/[^\s"]+\.log\b/g))
+    appendFileSync(log, 'imported\n');
 }

@@ -1,5 +1,6 @@
 import type { FileCompression } from '../../../core/chain/chain.ts';
 import type { Client } from '../clients.ts';
+import { splitOptions } from './client-options.ts';
 
 /** Where a client and its files are. Paths are written as they appear in a command. */
 export interface ClientPaths {
@@ -114,7 +115,7 @@ const buildBesuArgv = ({ binary, datadir, genesis, args }: ClientPaths): string[
 
 /** Also drops the values that follow as arguments of their own. */
 const omitOptions = (args: readonly string[], name: RegExp): string[] =>
-  args.filter((_, n) => !name.test(args.findLast((arg, at) => at <= n && arg.startsWith('-')) ?? ''));
+  splitOptions(args).flatMap(({ flag, words }) => (name.test(flag) ? [] : words));
 
 const GETH_LISTENERS = /^--?(?:port|ws|graphql|metrics|pprof|authrpc|http|discovery\.port)(?:[.=]|$)/;
 const BESU_LISTENERS =

@@ -7,6 +7,7 @@ import { getStepLabel } from '../../../../core/sets/drill-step-labels.ts';
 import { getChainFileKey } from '../../../../vault/layout/layout.ts';
 import type { RunStep } from '../../shared/drill-steps.ts';
 import { PlanOutdated } from '../../shared/errors.ts';
+import { assertAncientFolderUsable, claimAncientFolder, releaseAncientFolder } from './ancient-folder.ts';
 import { type InstalledClient, requireCompatibleClientBinary } from './compatible-client.ts';
 import { allowDamageInRestore } from './covered-damage.ts';
 import { assertDatadirUsable, forgetEmptiedDatadir, giveFilesToOwner, markRestored, WORK_FOLDER } from './datadir.ts';
@@ -40,7 +41,7 @@ export interface CheckedPlan extends InstalledClient {
 
 /**
  * Checks everything that needs no changes. Rejects with `ClientMissing`, `ClientFailed`, `ClientTooNew`, `DatadirNotEmpty`,
- * `PrivateStateMissing`, `NoRoomForChain`, `PlanOutdated`, `SetNotProven` or `HistoryDamaged`.
+ * `AncientFolderNotEmpty`, `PrivateStateMissing`, `NoRoomForChain`, `PlanOutdated`, `SetNotProven` or `HistoryDamaged`.
  */
 export async function checkChainPlan(
   plan: ChainRestorePlan,
@@ -50,6 +51,7 @@ export async function checkChainPlan(
   const { binary, version } = await requireCompatibleClientBinary(plan.client, options.places, options.environment);
   const chain = { ...options, client: plan.client, version };
   await assertDatadirUsable(chain, plan);
+  await assertAncientFolderUsable(chain);
   if (options.hasTessera) assertTesseraConfiguredOrWaived(chain, `${plan.node} has a Tessera`);
   const planned = verified ?? (await readPlannedRecords(plan, chain));
   const lack = await explainLackOfRoom({ ...chain, ...planned });
@@ -69,15 +71,17 @@ export function applyChainPlan(
   return withDatadirLock(work, async () => {
     try {
       await forgetEmptiedDatadir(datadir);
+      await claimAncientFolder(job);
       const restored = await restoreChain(job, createReportingStepRunner(options));
       if (restored === undefined) throw new TypeError('a restore that neither failed nor ended');
+      await releaseAncientFolder(job);
       await markRestored(datadir, plan, restored.head);
       await rm(work, { recursive: true, force: true });
       return restored;
     } catch (error) {
       throw getErrorCode(error) === 'ENOSPC' ? new NoRoomForChain(`${datadir}: ${getErrorMessage(error)}`) : error;
     } finally {
-      await giveFilesToOwner(datadir);
+      await giveFilesToOwner(datadir, options.ancientFolder);
     }
   });
 }

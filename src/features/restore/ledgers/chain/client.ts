@@ -9,6 +9,7 @@ import { type SupervisedProgram, startSupervisedProgram } from '../../../../io/p
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { importWithAgent, type RunImport } from '../../../../protocols/ethereum/restore/besu-agent.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { splitOptions } from '../../../../protocols/ethereum/restore/client-options.ts';
 import { skipCompaction } from '../../../../protocols/ethereum/restore/geth-import.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { ClientFailed, ClientMissing, ImportRefused } from './errors.ts';
@@ -20,6 +21,8 @@ export interface ChainClient {
   /** As `askClient` has returned it. */
   readonly version?: string | undefined;
   readonly places: ClientPaths;
+  /** The node's separate folder for old blocks. A restore test has none. */
+  readonly ancientFolder?: string | undefined;
   /** A folder for temporary files. */
   readonly work: string;
   /** The environment of the client's programs. */
@@ -135,10 +138,14 @@ async function runClientUntilExit(
   return end;
 }
 
-export const isolatePlaces = ({ client, places, work }: ChainClient): ClientPaths => ({
-  ...places,
-  args: CLIENT_COMMANDS[client].isolateArgs(places.args, work),
-});
+export function isolatePlaces({ client, places, work, ancientFolder }: ChainClient): ClientPaths {
+  const args = CLIENT_COMMANDS[client].isolateArgs(places.args, work);
+  if (ancientFolder === undefined) return { ...places, args };
+
+  // An import ignores the folder in a config file.
+  const others = splitOptions(args).flatMap(({ name, words }) => (name === 'datadir-ancient' ? [] : words));
+  return { ...places, args: [...others, `--datadir.ancient=${ancientFolder}`] };
+}
 
 /** Besu and its start script give their reasons on standard output, so its last lines stand in for an empty `stderr`. */
 export function startClient(

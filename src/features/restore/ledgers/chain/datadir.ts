@@ -10,6 +10,7 @@ import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { createFile, writeFileAtomically } from '../../../../io/system/replace-file.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
+import { discardAncientData, setAncientDataAside } from './ancient-folder.ts';
 import type { ChainClient } from './client.ts';
 import { ClientFailed, DatadirNotEmpty } from './errors.ts';
 
@@ -77,7 +78,7 @@ export async function readRestoredHead(datadir: string, plan: ChainRestorePlan):
 /** A restore does not create the parent, because its absence may mean that a disk is not mounted. */
 export const isParentMissing = (datadir: string): boolean => !existsSync(dirname(datadir));
 
-type Datadir = Pick<ChainClient, 'client' | 'places'>;
+type Datadir = Pick<ChainClient, 'client' | 'places' | 'ancientFolder' | 'report'>;
 
 /** Rejects with `DatadirNotEmpty` unless the directory is new or empty, or this plan may continue a restore in it. */
 export async function assertDatadirUsable(chain: Datadir, plan: ChainRestorePlan): Promise<void> {
@@ -120,17 +121,21 @@ async function listFolderEntries(folder: string): Promise<string[]> {
 }
 
 /** Removes the database of a restore that was never finished, and no other file. Does nothing after a finished one. */
-export async function discardUnfinishedDatabase({ client, places: { datadir } }: Datadir): Promise<void> {
+export async function discardUnfinishedDatabase(chain: Datadir): Promise<void> {
+  const { client, places } = chain;
+  const { datadir } = places;
   if ((await readMark(datadir)).plan !== undefined) return;
   // After a kill, the next run must not trust the half that is left.
   await updateMark(datadir, { reached: undefined, database: NO_DATABASE });
+  await discardAncientData(chain);
   for (const path of [...CLIENT_COMMANDS[client].database, MARK_FILE])
     await rm(join(datadir, path), { recursive: true, force: true });
 }
 
 /** A database that the client has not confirmed may be one that a person or a node has put there since, so it is kept. */
-export async function setUnknownDatabaseAside(chain: Datadir & Pick<ChainClient, 'report'>): Promise<void> {
+export async function setUnknownDatabaseAside(chain: Datadir): Promise<void> {
   const { datadir } = chain.places;
+  await setAncientDataAside(chain);
   const aside = join(datadir, `replaced-${randomBytes(4).toString('hex')}`);
   const paths = CLIENT_COMMANDS[chain.client].database.filter((path) => existsSync(join(datadir, path)));
   for (const path of paths) {
@@ -163,10 +168,13 @@ export async function withTemporaryNodeKey<T>(
 }
 
 /** Under root, the new files go to whoever owns the directory, or else the node could not open them. */
-export async function giveFilesToOwner(datadir: string): Promise<void> {
+export async function giveFilesToOwner(datadir: string, ancientFolder?: string): Promise<void> {
   const { uid, gid } = await stat(datadir);
   if (process.getuid?.() !== 0 || uid === 0) return;
-  const patterns = ['**/*', MARK_FILE, WORK_FOLDER, `${WORK_FOLDER}/**/*`];
-  for (const name of globSync(patterns, { cwd: datadir, exclude: ['lost+found'] }))
-    if (lstatSync(join(datadir, name)).uid === 0) await lchown(join(datadir, name), uid, gid);
+
+  const patterns = ['**', MARK_FILE, WORK_FOLDER, `${WORK_FOLDER}/**/*`];
+  const folders = ancientFolder !== undefined && existsSync(ancientFolder) ? [datadir, ancientFolder] : [datadir];
+  for (const cwd of folders)
+    for (const name of globSync(patterns, { cwd, exclude: ['lost+found'] }))
+      if (lstatSync(join(cwd, name)).uid === 0) await lchown(join(cwd, name), uid, gid);
 }

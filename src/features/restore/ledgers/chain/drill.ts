@@ -1,7 +1,6 @@
-import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ChainRecord } from '../../../../core/chain/chain.ts';
+import type { BlockRef, ChainRecord } from '../../../../core/chain/chain.ts';
 import { UNPACK_STEP } from '../../../../core/chain/recovery-time.ts';
 import type { DrillOrder } from '../../../../core/drills/task.ts';
 import { toInstant } from '../../../../core/names.ts';
@@ -11,6 +10,7 @@ import { buildDrillRecord } from '../../../../core/sets/drill.ts';
 import { formatCount } from '../../../../core/text/format-count.ts';
 import { NoRoomForTest } from '../../../../local/disk/test-folder.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
+import type { ClientOptions } from '../../../../protocols/ethereum/restore/client-options.ts';
 import { listOwnFiles } from '../../../../protocols/schema/chain-node.ts';
 import { readChainState } from '../../../../vault/chain/state.ts';
 import { HISTORY, readHeadManifest, readSealedManifest } from '../../../../vault/logs/manifest-log.ts';
@@ -48,6 +48,7 @@ import { type ClientSettings, findChainNode, requireGenesis, resolveClientSettin
 import { type FoundState, findStates, type StateSource } from './state-source.ts';
 import { listChainSteps } from './steps.ts';
 import { createStateWriter, type StateStore, type StateWriter } from './store-state.ts';
+import { chooseClientOptions, excuseClientFailures, selectOptionsWithoutConfig } from './test-client.ts';
 import { GENESIS_NEED, locateTestedFiles, requireStoredGenesis } from './test-needs.ts';
 import { assertHistoryVerified, hasPayloadSets, readValidHistory, type ValidHistory } from './valid-history.ts';
 
@@ -230,45 +231,72 @@ function createTemporaryImport(
   writer: StateWriter | undefined,
 ): Run['apply'] {
   let installed: InstalledClient = { binary: paths.binary, version: undefined };
-  // The options name the node's files, such as its config file, where the live node has them.
-  const toTestedPath = (path: string) => [identity?.locate(path)].find((each) => each && existsSync(each)) ?? path;
-  return async (_plan, _file, { genesis, checksOnly } = {}) => {
-    const job = {
-      ...options,
-      now: options.clock.now(),
-      version: installed.version,
-      places: {
-        ...paths,
-        binary: installed.binary,
-        args: paths.args.map((arg) => arg.replace(/(?<=^|=)\/.+/, toTestedPath)),
-        genesis: requireGenesis({ genesis }),
-      },
-      work: join(options.dir, 'work'),
-      records,
-      states: options.states && { ...options.states, ...(writer && { onTried: writer.onTried }) },
-      hasTessera: await hasPayloadSets(options.vault, plan.node),
-      // No node runs on a drill's data. The drill's last step reports what is missing.
-      acceptsNoPrivateState: true,
-    };
-    if (checksOnly === true) {
-      try {
-        installed = await checkChainPlan(plan, job, { records, newest: plan.head.number });
-      } catch (error) {
-        if (error instanceof ClientFailed) await runStep('start the client', () => Promise.reject(error));
-        else throw error instanceof NoRoomForChain ? new NoRoomForTest(error.message) : error;
-      }
-      // The client would fail without the file, and the backup would be blamed.
-      await readGenesisJson(job.places.genesis);
-      return TESTED;
+  const tested = {
+    client: options.client,
+    dir: options.dir,
+    environment: options.environment,
+    args: paths.args,
+    identity,
+  };
+
+  const buildJob = async ({ args, environment }: ClientOptions, genesis: string | undefined) => ({
+    ...options,
+    environment,
+    now: options.clock.now(),
+    version: installed.version,
+    places: { ...paths, binary: installed.binary, args, genesis: requireGenesis({ genesis }) },
+    work: join(options.dir, 'work'),
+    records,
+    hasTessera: await hasPayloadSets(options.vault, plan.node),
+    // No node runs on a drill's data. The drill's last step reports what is missing.
+    acceptsNoPrivateState: true,
+  });
+
+  const check = async (genesis: string | undefined): Promise<void> => {
+    const job = await buildJob(selectOptionsWithoutConfig(tested), genesis);
+    try {
+      installed = await checkChainPlan(plan, job, { records, newest: plan.head.number });
+    } catch (error) {
+      if (error instanceof ClientFailed) await runStep('start the client', () => Promise.reject(error));
+      else throw error instanceof NoRoomForChain ? new NoRoomForTest(error.message) : error;
     }
-    const restored = await restoreChain(job, runStep, writer && createPartialStateSaver(writer, options, runStep));
-    if (restored === undefined) return TESTED;
-    const found = await writer?.store(job, restored.head, false);
-    if (options.hasPassingKey === true && found?.state.archive.encodings.includes('age'))
-      if ((await runStep(NEW_STATE_STEP, () => restoreFromState(job, found))) === undefined) return TESTED;
-    await markRestored(paths.datadir, plan, restored.head);
+    // The client would fail without the file, and the backup would be blamed.
+    await readGenesisJson(job.places.genesis);
+  };
+
+  const restore = async (genesis: string | undefined): Promise<void> => {
+    const chosen = await chooseClientOptions(tested, runStep, options.report);
+    if (chosen === undefined) return;
+
+    const job = await buildJob(chosen, genesis);
+    // A real restore has all options, and could not tell that a state was made without one.
+    const stateWriter = chosen.unknown.length === 0 ? writer : undefined;
+    const head = await importAndStore(job, options, excuseClientFailures(runStep, chosen.unknown), stateWriter);
+    if (head !== undefined) await markRestored(paths.datadir, plan, head);
+  };
+
+  return async (_plan, _file, { genesis, checksOnly } = {}) => {
+    await (checksOnly === true ? check(genesis) : restore(genesis));
     return TESTED;
   };
+}
+
+/** Resolves to the restored head, unless a step has failed. */
+async function importAndStore(
+  request: ChainRestore,
+  options: ChainDrillOptions,
+  runStep: RunStep,
+  writer: StateWriter | undefined,
+): Promise<BlockRef | undefined> {
+  const states = options.states && { ...options.states, ...(writer && { onTried: writer.onTried }) };
+  const job = { ...request, states };
+  const restored = await restoreChain(job, runStep, writer && createPartialStateSaver(writer, options, runStep));
+  if (restored === undefined) return undefined;
+
+  const found = await writer?.store(job, restored.head, false);
+  if (options.hasPassingKey === true && found?.state.archive.encodings.includes('age'))
+    if ((await runStep(NEW_STATE_STEP, () => restoreFromState(job, found))) === undefined) return undefined;
+  return restored.head;
 }
 
 /** It does not count toward the recovery time. */

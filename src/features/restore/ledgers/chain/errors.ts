@@ -8,6 +8,11 @@ export const DatadirNotEmpty = defineError('DatadirNotEmpty', 'refused', (folder
   'Name a new folder with --to (`restore run`: --datadir), or stop its node and move it aside.',
 ]);
 
+export const AncientFolderNotEmpty = defineError('AncientFolderNotEmpty', 'refused', (folder: string) => [
+  `${folder}, the client’s folder for old blocks, is not empty; it was left as it is`,
+  'Stop its node and move the contents of that folder aside, or name a new folder with --datadir.ancient in `restore.args`.',
+]);
+
 export const DatadirBusy = defineError('DatadirBusy', 'refused', (folder: string) => [
   `another restore is working in ${folder}`,
   'Wait until it has ended, or for 30 seconds if it was killed. Then run this again.',
@@ -39,6 +44,16 @@ export const ClientFailed = defineError('ClientFailed', 'external', (what: strin
   `${what}${output === '' ? '' : `: ${output}`}`,
   'Read what the client says. Check its version, the genesis and the disk. Then run this again.',
 ]);
+
+/** The client of a restore test has failed, and lacked options that a real restore gives it. */
+export const OptionsLeftOut = defineError(
+  'OptionsLeftOut',
+  'unknown',
+  (failure: string, options: readonly string[]) => [
+    `${failure}. The cause may be an option that the test has left out: ${options.join(', ')}`,
+    'If the chain needs such an option, test it with `ledgerhold restore apply` on a machine without a node. Otherwise remove the option, and test again.',
+  ],
+);
 
 /** The client refuses the blocks. */
 export const ImportRefused = defineError('ImportRefused', 'violation', (blocks: string, output: string) => [

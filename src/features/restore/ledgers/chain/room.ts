@@ -17,7 +17,8 @@ export async function explainLackOfRoom(
     places,
     records,
     states,
-  }: Pick<ChainRestore, 'client' | 'version' | 'places' | 'records' | 'states'>,
+    ancientFolder,
+  }: Pick<ChainRestore, 'client' | 'version' | 'places' | 'ancientFolder' | 'records' | 'states'>,
   readFree: (path: string) => Promise<number> = readFreeBytes,
 ): Promise<string | undefined> {
   const { reached } = await readMark(places.datadir);
@@ -33,6 +34,7 @@ export async function explainLackOfRoom(
       hasStagedState(places.datadir) ? 0 : (state?.archive.plain.size ?? 0),
     );
   const free = await readFree(places.datadir);
-  if (free >= needed) return undefined;
+  const freeForOldBlocks = ancientFolder === undefined ? 0 : await readFree(ancientFolder);
+  if (free + freeForOldBlocks >= needed) return undefined;
   return `${places.datadir} has ${formatBytes(free)} free, and the chain needs at least ${formatBytes(Math.ceil(needed))}`;
 }

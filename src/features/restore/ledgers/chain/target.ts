@@ -12,6 +12,7 @@ import { openPlanVault } from '../../../shared/vaults.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import type { ChainPreviewed, ChainRestored } from '../../contracts/results.ts';
 import type { ApplyRequest, RestoreTarget } from '../../contracts/target.ts';
+import { findAncientFolder } from './ancient-folder.ts';
 import { applyChainPlan, type ChainApplyOptions, checkChainPlan } from './apply.ts';
 import { isParentMissing } from './datadir.ts';
 import { DatadirUnusable, RestoreConflict } from './errors.ts';
@@ -120,11 +121,13 @@ async function prepareApplyOptions(job: ChainJob, loaded: LoadedConfig | undefin
   const genesis = resolveNetworkGenesisPath(job, loaded);
   const vault = await openPlanVault(ctx, plan);
   const config = findChainConfig(loaded, plan);
+  const places = { datadir, binary, genesis, args: plan.args };
   return {
     vault,
     publicKeys: await ctx.readTrustedKeys(),
     now: ctx.clock.now(),
-    places: { datadir, binary, genesis, args: plan.args },
+    places,
+    ancientFolder: await findAncientFolder({ client: plan.client, places, environment: ctx.childEnv }),
     environment: ctx.childEnv,
     hasTessera:
       plan.client === 'quorum' && (config?.components !== undefined || (await hasPayloadSets(vault, plan.node))),

@@ -13,6 +13,7 @@ import { parseClientVersion } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
 import { IdentityNeeded, openDecodedArtifactStream, tapStream } from '../../../../vault/transfer/artifact.ts';
+import { DEFAULT_ANCIENT_FOLDER, moveAncientData } from './ancient-folder.ts';
 import { verifyHeadWithClient } from './check-head.ts';
 import { discardUnfinishedDatabase, WORK_FOLDER } from './datadir.ts';
 import { ClientFailed } from './errors.ts';
@@ -83,7 +84,9 @@ async function unpackCheckedState(job: PreparedImport, found: FoundState): Promi
   const datadir = join(job.work, UNCHECKED);
   await mkdir(datadir, { mode: 0o700 });
   await unpackStateArchive(job, found.vault, found.state.archive, datadir);
-  const staged = { ...job, places: { ...job.places, datadir } };
+  // A state has its old blocks in the default place, and one that fails its check must leave nothing behind.
+  const ancientFolder = job.ancientFolder && join(datadir, DEFAULT_ANCIENT_FOLDER);
+  const staged = { ...job, ancientFolder, places: { ...job.places, datadir } };
   await applyGenesis(staged, job.importGenesis);
   const installed = parseClientVersion((await verifyHeadWithClient(staged, head)).client);
   // A program that prints no version tells it only now.
@@ -115,9 +118,13 @@ export function unpackStateArchive(
 }
 
 /** Moves a checked state into the data directory, also after a kill half way, and drops one that was not checked. */
-export async function finishMovingState({ work, places }: ChainRestore): Promise<void> {
+export async function finishMovingState(job: ChainRestore): Promise<void> {
+  const { work, places } = job;
   await rm(join(work, UNCHECKED), { recursive: true, force: true });
-  if (existsSync(join(work, CHECKED))) await mergeFolder(join(work, CHECKED), places.datadir);
+  if (!existsSync(join(work, CHECKED))) return;
+
+  await moveAncientData(job, join(work, CHECKED));
+  await mergeFolder(join(work, CHECKED), places.datadir);
 }
 
 /** Never replaces a file: a person may have put it there. */
