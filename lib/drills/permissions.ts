@@ -46,6 +46,11 @@ export function allowRestoringSnapshots(
     actions: ['rds:DescribeDBSnapshots', 'rds:DescribeDBClusterSnapshots'],
     resources: [...listRdsArns(role, ['db', 'cluster'], '*'), ...snapshots],
   });
+  addRolePermission(role, {
+    because: 'It chooses a later minor version if RDS has retired that of a snapshot. The call has no resource.',
+    actions: ['rds:DescribeDBEngineVersions'],
+    resources: ['*'],
+  });
   allowDescribingCopies(role);
   allowKmsKeyUseViaRds(role);
 }

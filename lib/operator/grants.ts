@@ -321,6 +321,7 @@ const DESCRIBE_ACTIONS = [
   'DBClusterSnapshots',
   'DBClusterAutomatedBackups',
   'DBClusterParameterGroups',
+  'DBEngineVersions',
   'DBProxies',
   'DBProxyTargets',
   'OptionGroups',

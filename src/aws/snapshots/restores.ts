@@ -11,17 +11,23 @@ import {
   type ServerlessV2ScalingConfiguration,
 } from '@aws-sdk/client-rds';
 import { DRILL_TAG } from '../../core/drills/copies.ts';
+import { queryWithFallback } from '../../core/errors.ts';
 import { type FoundCopy, isAuroraClusterTarget, type RdsTarget, type SnapshotCopies } from '../../core/restore/rds.ts';
 import {
+  DUAL_STACK,
   describeRequestedSettings,
   getSourceTagsUpToLimit,
+  hasSetting,
+  NO_MINOR_UPGRADES,
   REFUSED_SETTINGS_TAG,
   selectRequestableStorageSettings,
 } from '../../core/restore/rds-settings.ts';
+import { chooseOfferedVersion } from '../../core/restore/rds-versions.ts';
 import { ANSWERING_STATUSES, BACKING_UP, SourceUnusable } from '../../core/snapshots/rds.ts';
 import { fetchCluster, fetchInstance, fetchSnapshotFacts, toRdsTags, toTagRecord } from './describe.ts';
 import { callRds, callRdsIgnoringError, RdsRefused } from './errors.ts';
 import { listProxiesOfDatabase } from './proxies.ts';
+import { listOfferedVersions } from './versions.ts';
 
 /** Restores RDS snapshots and points in time. It deletes nothing. */
 export function createSnapshotRestorer(client: RDSClient): SnapshotCopies {
@@ -137,17 +143,18 @@ async function prepareSnapshot(
   return copy?.status === 'available' ? beside : undefined;
 }
 
-/** The errors with which RDS may refuse a kind of storage or a log export. */
+/** The errors with which RDS may refuse a kind of storage, a log export or a network type. */
 const SETTINGS_REFUSED = [
   'InvalidParameterCombination',
   'InvalidParameterValue',
   'StorageTypeNotSupported',
   'ProvisionedIopsNotAvailableInAZ',
+  'NetworkTypeNotSupported',
 ];
 
 /**
- * Retries without the storage and log export settings if RDS refuses them: another Region may not support them, and the
- * source may have changed since the set was taken. A tag records the refusal, so that later calls can report it too.
+ * Retries without the storage, log export and network type settings if RDS refuses them: another Region may not support
+ * them, and the source may have changed since the set was taken. A tag records the refusal, so that later calls can report it too.
  */
 async function restoreWithFallback(client: RDSClient, target: RdsTarget, tags: Tags): Promise<void> {
   const restore = target.snapshot.kind === 'cluster' ? restoreCluster : restoreInstance;
@@ -158,7 +165,8 @@ async function restoreWithFallback(client: RDSClient, target: RdsTarget, tags: T
     if (!(error instanceof RdsRefused) || !SETTINGS_REFUSED.includes(error.code)) throw error;
     if (describeRequestedSettings(snapshot).length === 0) throw error;
     const { storageType: _storageType, logExports: _logExports, ...settings } = snapshot.settings;
-    const plain = { ...target, snapshot: { ...snapshot, settings } };
+    const notRestored = settings.notRestored?.filter((each) => each !== DUAL_STACK);
+    const plain = { ...target, snapshot: { ...snapshot, settings: { ...settings, notRestored } } };
     await restore(client, plain, { ...tags, [REFUSED_SETTINGS_TAG]: error.code });
   }
 }
@@ -174,6 +182,7 @@ async function restoreInstance(client: RDSClient, target: RdsTarget, tags: Tags)
     DBParameterGroupName: settings.parameterGroup,
     OptionGroupName: settings.optionGroup,
     MultiAZ: settings.multiAz,
+    AutoMinorVersionUpgrade: getAutoMinorVersionUpgrade(target),
     AllocatedStorage: target.gibibytes,
     StorageThroughput: selectRequestableStorageSettings(target.snapshot).storageThroughput,
     PubliclyAccessible: false,
@@ -195,7 +204,7 @@ async function restoreInstance(client: RDSClient, target: RdsTarget, tags: Tags)
 
 async function restoreCluster(client: RDSClient, target: RdsTarget, tags: Tags): Promise<void> {
   const { beside, log } = target;
-  const { id, engine, engineVersion, settings } = target.snapshot;
+  const { id, engine, settings } = target.snapshot;
   const params = {
     DBClusterIdentifier: beside,
     KmsKeyId: target.key,
@@ -211,13 +220,23 @@ async function restoreCluster(client: RDSClient, target: RdsTarget, tags: Tags):
   };
   await callRdsIgnoringError(beside, 'DBClusterAlreadyExistsFault', async () => {
     if (log === undefined) {
-      const from = { SnapshotIdentifier: id, Engine: engine, EngineVersion: engineVersion };
+      const from = {
+        SnapshotIdentifier: id,
+        Engine: engine,
+        EngineVersion: await chooseClusterVersion(client, target),
+      };
       return client.send(new RestoreDBClusterFromSnapshotCommand({ ...params, ...from }));
     }
     const { source, deleted, to } = log;
     const from = deleted === undefined ? { SourceDBClusterIdentifier: source } : { SourceDbClusterResourceId: deleted };
     return client.send(new RestoreDBClusterToPointInTimeCommand({ ...params, ...from, RestoreToTime: new Date(to) }));
   });
+}
+
+/** A request without a version would get the engine's default, which may be another major version. */
+async function chooseClusterVersion(client: RDSClient, { snapshot }: RdsTarget): Promise<string> {
+  const { answer: offered } = await queryWithFallback(() => listOfferedVersions(client, snapshot.engine), []);
+  return chooseOfferedVersion(snapshot.engineVersion, offered) ?? snapshot.engineVersion;
 }
 
 const SERVERLESS = 'db.serverless';
@@ -252,6 +271,7 @@ async function addInstanceToRestoredCluster(
     DBInstanceClass: reader?.instanceClass ?? getInstanceClass(target),
     Engine: snapshot.engine,
     DBParameterGroupName: snapshot.settings.writerParameterGroup,
+    AutoMinorVersionUpgrade: getAutoMinorVersionUpgrade(target),
     PubliclyAccessible: false,
     // The cluster decides this, but a common service control policy denies a request without it.
     StorageEncrypted: (target.key ?? snapshot.kmsKey) ? true : undefined,
@@ -285,6 +305,10 @@ async function tryEnableStorageAutoscaling(
   }
 }
 
+/** RDS turns it on by default. */
+const getAutoMinorVersionUpgrade = ({ snapshot }: RdsTarget): false | undefined =>
+  hasSetting(snapshot.settings, NO_MINOR_UPGRADES) ? false : undefined;
+
 /** The parameters that instances and clusters have in common. */
 function buildCommonRestoreParams(target: RdsTarget, tags: Tags) {
   const { settings } = target.snapshot;
@@ -294,6 +318,7 @@ function buildCommonRestoreParams(target: RdsTarget, tags: Tags) {
     DBSubnetGroupName: settings.subnetGroup,
     VpcSecurityGroupIds: settings.securityGroups,
     Port: settings.port,
+    NetworkType: hasSetting(settings, DUAL_STACK) ? 'DUAL' : undefined,
     EnableIAMDatabaseAuthentication: iamAuthentication,
     DeletionProtection: deletionProtection,
     StorageType: storageType,

@@ -1,4 +1,5 @@
 import type { DBCluster, DBInstance } from '@aws-sdk/client-rds';
+import { DUAL_STACK, NO_MINOR_UPGRADES } from '../../core/restore/rds-settings.ts';
 import { isLedgerholdTag, type SourceSettings } from '../../core/snapshots/snapshots.ts';
 
 export const extractInstanceSettings = (instance: DBInstance): SourceSettings =>
@@ -10,7 +11,7 @@ export const extractInstanceSettings = (instance: DBInstance): SourceSettings =>
     optionGroup: instance.OptionGroupMemberships?.[0]?.OptionGroupName,
     port: instance.Endpoint?.Port,
     maxStorageGibibytes: instance.MaxAllocatedStorage,
-    notRestored: listFeaturesNotRestored(instance, instance.ReadReplicaDBInstanceIdentifiers),
+    notRestored: listOtherSettings(instance, instance.NetworkType, instance.ReadReplicaDBInstanceIdentifiers),
   });
 
 /** Pass `writer` for an Aurora cluster, whose instances may differ. A Multi-AZ cluster has its instances' settings. */
@@ -28,7 +29,7 @@ export function extractClusterSettings(cluster: DBCluster, writer: DBInstance | 
     writerParameterGroup: writer?.DBParameterGroups?.[0]?.DBParameterGroupName,
     port: cluster.Port,
     serverless: extractServerlessCapacityRange(cluster),
-    notRestored: listFeaturesNotRestored(writer ?? cluster, replicas),
+    notRestored: listOtherSettings(writer ?? cluster, cluster.NetworkType, replicas),
   });
 }
 
@@ -48,9 +49,13 @@ function extractCommonSettings(source: DBInstance | DBCluster) {
   };
 }
 
-/** Lists the features that a restore omits: they need their own role, key or instances, or are off on purpose. */
-function listFeaturesNotRestored(
+/**
+ * Lists the features that a restore omits: they need their own role, key or instances, or are off on purpose. The last
+ * two entries are settings that have no field of their own.
+ */
+function listOtherSettings(
   source: DBInstance | DBCluster,
+  networkType: string | undefined,
   replicas: readonly string[] = [],
 ): string[] | undefined {
   const names = [
@@ -60,6 +65,8 @@ function listFeaturesNotRestored(
     ...(source.PubliclyAccessible === true ? ['public access'] : []),
     ...(source.CopyTagsToSnapshot === true ? ['copying tags to snapshots'] : []),
     ...('DedicatedLogVolume' in source && source.DedicatedLogVolume === true ? ['a dedicated log volume'] : []),
+    ...(source.AutoMinorVersionUpgrade === false ? [NO_MINOR_UPGRADES] : []),
+    ...(networkType === 'DUAL' ? [DUAL_STACK] : []),
   ];
   return names.length === 0 ? undefined : names;
 }

@@ -4,6 +4,7 @@ import {
   type DBInstance,
   type DBSnapshot,
   paginateDescribeDBClusterSnapshots,
+  paginateDescribeDBEngineVersions,
   paginateDescribeDBSnapshots,
   paginateDescribeOrderableDBInstanceOptions,
   type RDSClient,
@@ -70,6 +71,17 @@ function toDatedVersion(snapshot: Snapshot): DatedVersion[] {
   if (/^(rds:)?preupgrade-/.test(id)) return [{ at: time.getTime(), version, source: 'pre-upgrade' }];
   return SnapshotType === 'automated' ? [{ at: time.getTime(), version, source: 'automated' }] : [];
 }
+
+/** The versions with which RDS creates new databases. Rejects with `RdsUnavailable` or `RdsRefused`. */
+export const listOfferedVersions = (client: RDSClient, engine: string): Promise<string[]> =>
+  callRds('the list of versions', async () => {
+    const pages = await Array.fromAsync(paginateDescribeDBEngineVersions({ client }, { Engine: engine }));
+    const all = pages.flatMap(({ DBEngineVersions = [] }) => DBEngineVersions);
+    return all.flatMap(({ EngineVersion, Status }) => (Status === 'deprecated' ? [] : (EngineVersion ?? [])));
+  });
+
+export const fetchOfferedVersions = (region: string, engine: string): Promise<string[]> =>
+  listOfferedVersions(createRdsClient(region), engine);
 
 /**
  * Whether RDS offers a class for a version. Undefined if it lists no class at all, as for a deprecated version. Rejects

@@ -6,8 +6,18 @@ const GP3_PROVISIONED_GIBIBYTES = 400;
 /** RDS allows 50 tags on a resource, and a restore adds up to five. */
 const MAX_OWNER_TAGS = 45;
 
-/** Marks a database that was restored with default storage and without log exports. Its value is the error code of RDS. */
+/** Marks a database that was restored with default storage, without log exports and for IPv4 only. Its value is the error code of RDS. */
 export const REFUSED_SETTINGS_TAG = 'ledgerhold:restored-without-settings';
+
+// Earlier releases refuse a snapshot reference with an unknown field. So these two settings are stored as entries of
+// `notRestored`, which those releases show, and this one applies. Their texts are part of the format.
+export const NO_MINOR_UPGRADES = 'AutoMinorVersionUpgrade=false';
+export const DUAL_STACK = 'NetworkType=DUAL';
+
+export const hasSetting = (
+  { notRestored = [] }: SourceSettings,
+  entry: typeof NO_MINOR_UPGRADES | typeof DUAL_STACK,
+): boolean => notRestored.includes(entry);
 
 type Storage = Pick<SourceSettings, 'storageType' | 'iops' | 'storageThroughput'>;
 
@@ -21,7 +31,7 @@ export function selectRequestableStorageSettings({ settings, allocatedGibibytes 
   return { storageType };
 }
 
-/** Describes the storage and log export settings that a restore requests. Empty if it requests none. */
+/** Describes the storage, log export and network type settings that a restore requests. Empty if it requests none. */
 export function describeRequestedSettings(snapshot: SnapshotReference): string[] {
   const { storageType, iops, storageThroughput } = selectRequestableStorageSettings(snapshot);
   const { logExports = [] } = snapshot.settings;
@@ -30,6 +40,7 @@ export function describeRequestedSettings(snapshot: SnapshotReference): string[]
     ...(iops === undefined ? [] : [`${iops} IOPS`]),
     ...(storageThroughput === undefined ? [] : [`${storageThroughput} MiB/s`]),
     ...(logExports.length === 0 ? [] : [`log exports ${logExports.join(', ')}`]),
+    ...(hasSetting(snapshot.settings, DUAL_STACK) ? ['network type DUAL'] : []),
   ];
 }
 
@@ -47,11 +58,14 @@ export function describeSettingsNotRestored(snapshot: SnapshotReference): string
   }
   const throughput = selectRequestableStorageSettings(snapshot).storageThroughput;
   const tags = Object.keys(settings.tags).slice(MAX_OWNER_TAGS);
+  // Only the calls that create an instance have `AutoMinorVersionUpgrade`, and a Multi-AZ cluster creates its own.
+  const isMultiAzCluster = kind === 'cluster' && !snapshot.engine.startsWith('aurora');
+  const applied = isMultiAzCluster ? [DUAL_STACK] : [DUAL_STACK, NO_MINOR_UPGRADES];
   const dropped = [
     // The RDS calls that restore a cluster have no parameter for storage throughput, so that setting is lost.
     ...(kind === 'cluster' && throughput !== undefined ? [`a storage throughput of ${throughput} MiB/s`] : []),
     ...(tags.length > 0 ? [`the tags ${tags.join(', ')}`] : []),
-    ...(settings.notRestored ?? []),
+    ...(settings.notRestored ?? []).filter((each) => !applied.includes(each)),
   ];
   return dropped.length === 0
     ? []

@@ -1,4 +1,5 @@
 import { formatIsoSeconds } from '../names.ts';
+import { isOlderVersion } from '../parsing/versions.ts';
 import { OutsideLog } from './points.ts';
 
 /** Before PostgreSQL 10, a major version had two numbers. */
@@ -8,6 +9,18 @@ export function getMajorVersion(version: string): string {
 }
 
 export const isSameMajorVersion = (a: string, b: string): boolean => getMajorVersion(a) === getMajorVersion(b);
+
+/** Such as `-limitless`: a cluster cannot change between variants. */
+const getVariant = (version: string): string => version.replace(/^[\d.]+/, '');
+
+/** The version itself if RDS offers it, else the lowest later minor version. Undefined if there is none. */
+export function chooseOfferedVersion(version: string, offered: readonly string[]): string | undefined {
+  const candidates = offered.filter(
+    (each) =>
+      isSameMajorVersion(each, version) && getVariant(each) === getVariant(version) && !isOlderVersion(each, version),
+  );
+  return candidates.find((each) => !candidates.some((other) => isOlderVersion(other, each)));
+}
 
 /** The family of the parameter groups that RDS accepts for a version, such as `aurora-postgresql15`. */
 export const getGroupFamily = (engine: string, version: string): string => `${engine}${getMajorVersion(version)}`;

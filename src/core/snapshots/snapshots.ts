@@ -71,7 +71,7 @@ export const SourceSettings = z.strictObject({
   tags: z.record(z.string(), z.string()).optional(),
   /** The logs that go to CloudWatch. */
   logExports: z.array(z.string()).optional(),
-  /** Other settings of the source that a restore does not reproduce, for display. */
+  /** Other settings of the source, for display. A restore applies only `NO_MINOR_UPGRADES` and `DUAL_STACK`. */
   notRestored: z.array(z.string()).optional(),
 });
 export type SourceSettings = z.infer<typeof SourceSettings>;

@@ -301,6 +301,45 @@ describe('storage, tags and log exports', () => {
     ]);
   });
 
+  test('a restore keeps the network type, and keeps automatic minor version upgrades off', async () => {
+    const settings = { AutoMinorVersionUpgrade: false, NetworkType: 'DUAL' };
+    rds.addInstance('ledger', settings);
+    rds.addInstance('writer', { DBClusterIdentifier: 'aurora', ...settings });
+    rds.addCluster('aurora', {
+      ...settings,
+      DBClusterMembers: [{ DBInstanceIdentifier: 'writer', IsClusterWriter: true }],
+    });
+    rds.addCluster('multi-az', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', ...settings });
+    const instance = await target({ kind: 'instance', id: 'ledger' });
+    const aurora = await target({ kind: 'cluster', id: 'aurora' });
+    const multiAz = await target({ kind: 'cluster', id: 'multi-az' });
+
+    for (const each of [instance, aurora]) await runRestoreSteps(each, place);
+
+    expect(restoreCalls()).toMatchObject([
+      { AutoMinorVersionUpgrade: 'false', NetworkType: 'DUAL' },
+      { NetworkType: 'DUAL' },
+    ]);
+    expect(asked('CreateDBInstance')).toMatchObject([{ AutoMinorVersionUpgrade: 'false' }]);
+    expect([instance, aurora, multiAz].map(({ snapshot }) => describeSettingsNotRestored(snapshot))).toEqual([
+      [],
+      [],
+      [expect.stringMatching(/by hand: AutoMinorVersionUpgrade=false$/)],
+    ]);
+  });
+
+  test('subnets without IPv6 do not stop the restore of a dual-stack database', async () => {
+    rds.addInstance('ledger', { NetworkType: 'DUAL' });
+    const instance = await target({ kind: 'instance', id: 'ledger' });
+    rds.onCall(({ params }) =>
+      'NetworkType' in params ? { code: 'NetworkTypeNotSupported', status: 400 } : undefined,
+    );
+
+    await runRestoreSteps(instance, place);
+
+    expect(restoreCalls().map((params) => params['NetworkType'])).toEqual(['DUAL', undefined]);
+  });
+
   test('an RDS cluster restore lists the settings and tags that it could not carry over', async () => {
     const TagList = Array.from({ length: 48 }, (_, n) => ({ Key: `tag-${n + 10}`, Value: '' }));
     const storage = { StorageType: 'gp3', Iops: 12_000, StorageThroughput: 750, AllocatedStorage: 500 };

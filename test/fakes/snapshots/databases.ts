@@ -14,7 +14,7 @@ import {
   requireParam,
   requireResource,
 } from './state.ts';
-import { assertFitsVersion, requireVersionAt } from './versions.ts';
+import { assertFitsVersion, requireOfferedVersion, requireVersionAt } from './versions.ts';
 import { type Params, Refusal } from './wire.ts';
 
 /** The calls about instances and clusters; what they do is in `rds.md`. */
@@ -139,7 +139,8 @@ export const databaseCalls: Handlers = {
     assertNameFree(state.clusters, id, 'DBClusterAlreadyExistsFault');
     assertSnapshotAvailable(state, from, 'InvalidDBClusterSnapshotStateFault');
     assertKeyEnabled(state, from.shape.KmsKeyId);
-    return createCluster(state, id, { ...from.shape, Engine: requireParam(params, 'Engine') }, params);
+    const EngineVersion = requireOfferedVersion(state, params, from.shape.EngineVersion);
+    return createCluster(state, id, { ...from.shape, Engine: requireParam(params, 'Engine'), EngineVersion }, params);
   },
   CreateDBInstance: (params, state) => {
     const id = parseIdParam(params, 'DBInstanceIdentifier');

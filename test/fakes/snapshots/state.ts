@@ -37,6 +37,8 @@ export interface RdsState {
   groups?: Map<string, string>;
   /** The classes that are offered for each major version. Default: every class is accepted, and none is listed. */
   classes?: Map<string, readonly string[]>;
+  /** The versions that RDS offers. Default: that of each cluster and cluster snapshot. */
+  versions?: readonly string[];
   /** Major upgrades, oldest first. */
   upgrades?: readonly (Record<'resourceId' | 'from', string | undefined> & Record<'began' | 'ended', number>)[];
   /** By name: the instance to which each RDS Proxy leads. */

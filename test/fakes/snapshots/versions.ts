@@ -21,6 +21,17 @@ function requireFamily({ groups }: RdsState, params: Params, name: GroupParam): 
   return requireResource(groups, requireParam(params, name), NOT_FOUND[name], name);
 }
 
+const listOfferedVersions = ({ versions, clusters, clusterSnapshots }: RdsState): readonly string[] =>
+  versions ?? [...clusters.values(), ...clusterSnapshots.values()].flatMap(({ shape }) => shape.EngineVersion ?? []);
+
+/** The version of a cluster that is restored from a snapshot. Refuses one that is not in `state.versions`. */
+export function requireOfferedVersion({ versions }: RdsState, params: Params, ofSnapshot = ''): string {
+  const version = 'EngineVersion' in params ? requireParam(params, 'EngineVersion') : ofSnapshot;
+  if (versions?.includes(version) === false)
+    throw new Refusal('InvalidParameterCombination', `Cannot find version ${version}`);
+  return version;
+}
+
 /** The calls about what belongs to a version; what they do is in `rds.md`. */
 export const versionCalls: Handlers = {
   DescribeDBParameterGroups: (params, state) => ({
@@ -33,6 +44,9 @@ export const versionCalls: Handlers = {
     const [EngineName, MajorEngineVersion] = requireFamily(state, params, 'OptionGroupName').split(/(\d+)/);
     return { OptionGroupsList: [{ EngineName, MajorEngineVersion }] };
   },
+  DescribeDBEngineVersions: (_, state) => ({
+    DBEngineVersions: listOfferedVersions(state).map((EngineVersion) => ({ EngineVersion, Status: 'available' })),
+  }),
   DescribeOrderableDBInstanceOptions: (params, { classes }) => {
     const offered = classes?.get(getMajor(requireParam(params, 'EngineVersion'))) ?? [];
     const matching = offered.filter((each) => each === (params['DBInstanceClass'] ?? each));

@@ -19,7 +19,7 @@ import { listChoiceNames, parseRdsChoices, type RdsOptions, selectGroups } from 
 import { checkPositionsLogin, chooseKey, chooseSecret, findOwnSecret } from './key-and-secret.ts';
 import { chooseOldName, describeReplaced } from './old-name.ts';
 import type { Planning } from './planning.ts';
-import { describeVersionChange, queryRestoredVersion } from './version.ts';
+import { describeVersionChange, queryRestoredVersion, queryVersionOffer } from './version.ts';
 
 /** The fields that planning adds to a database's target, and the settings that replace those of its snapshot. */
 interface PlannedDatabase extends Pick<RdsTarget, 'gibibytes' | 'key' | 'secret' | 'replaces'> {
@@ -114,6 +114,8 @@ async function planDatabase(planning: Planning, options: RdsOptions): Promise<Pl
 
   const restored = await queryRestoredVersion(planning.target, options.at === 'latest');
   if (restored.note !== undefined) planning.notes.push(restored.note);
+  const offer = await queryVersionOffer(planning.target);
+  if (offer.state === 'replaced') planning.notes.push(offer.note);
 
   // A database that takes the name of a stack's database also takes its settings, key and size.
   const { facts } = present;

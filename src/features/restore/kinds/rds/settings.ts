@@ -14,7 +14,7 @@ import { ConditionFailed, RecoveryConflict } from '../../shared/run-errors.ts';
 import { correctTarget, findRdsComponent, parseTargetChoices } from './choices.ts';
 import { chooseKey } from './key-and-secret.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
-import { getTargetRegion, queryRestoredVersion } from './version.ts';
+import { getTargetRegion, queryRestoredVersion, queryVersionOffer, type VersionOffer } from './version.ts';
 
 // Checks the settings of the databases that a recovery has yet to create.
 
@@ -46,17 +46,38 @@ const listReaders = ({ replaces }: RdsTarget) => replaces?.members.slice(1) ?? [
 const correct = ({ config }: Context, { plan, target }: PlannedDatabase, use: readonly string[]): RdsTarget =>
   correctTarget(target, parseTargetChoices(plan, target, config, use));
 
-/** A plan may be older than an upgrade or a deployment. Rejects if RDS would refuse its groups, class or time. */
+/** A plan may be older than an upgrade or a deployment. Rejects if RDS would refuse its version, groups, class or time. */
 export async function inspectSettings(
   checker: Checker,
   plans: readonly RestorePlan[],
   corrections: readonly string[] = [],
 ): Promise<Inspection> {
   const pending = (await listDatabases(plans)).filter(({ missing }) => missing !== 'nothing');
-  const lines = await mapConcurrent(pending, (each) => checkDatabase(checker, each, corrections));
+  const results = await mapConcurrent(pending, async (each) => {
+    const offer = await queryPendingOffer(each);
+    const uncheckedVersion = checkVersionOffer(checker, each.target, offer);
+    return {
+      changed: offer.state === 'replaced' ? [`Version of ${each.target.snapshot.component}: ${offer.note}`] : [],
+      unchecked: [...uncheckedVersion, ...(await checkDatabase(checker, each, corrections, offer))],
+    };
+  });
 
-  const unchecked = [...new Set(lines.flat())];
-  return { summary: unchecked, unchecked, checks: [] };
+  const unchecked = [...new Set(results.flatMap((each) => each.unchecked))];
+  return { summary: [...results.flatMap(({ changed }) => changed), ...unchecked], unchecked, checks: [] };
+}
+
+/** A cluster that exists has its version already. */
+const queryPendingOffer = async ({ target, missing }: PlannedDatabase): Promise<VersionOffer> =>
+  missing === 'database' ? queryVersionOffer(target) : { state: 'offered' };
+
+/** Returns what could not be checked. Throws `ConditionFailed` if no version can restore the snapshot. */
+function checkVersionOffer({ done }: Checker, { snapshot }: RdsTarget, offer: VersionOffer): string[] {
+  const title = `RDS offers ${snapshot.engine} ${snapshot.engineVersion} or a later minor version`;
+  if (offer.state === 'unknown') return [`Version: not checked whether ${title} (${offer.why})`];
+  if (offer.state !== 'retired' || done?.includes(PERMISSIONS_CHECK) === true) return [];
+
+  const remedy = `Choose a backup of a later major version with --set, or restore the snapshot ${snapshot.id} in RDS yourself, with a version that RDS offers for it. To try this one anyway, add --done ${PERMISSIONS_CHECK}.`;
+  throw new ConditionFailed({ title, remedy }, 'it lists none');
 }
 
 /** Resolves to what could not be checked. */
@@ -64,6 +85,7 @@ async function checkDatabase(
   { ctx, done }: Checker,
   database: PlannedDatabase,
   use: readonly string[],
+  offer: VersionOffer,
 ): Promise<string[]> {
   const target = correct(ctx, database, use);
   const { component, engine, settings } = target.snapshot;
@@ -75,7 +97,7 @@ async function checkDatabase(
   await assertGroupsUsable(groups, needs, engine, restored);
 
   if (restored.version === undefined || done?.includes(PERMISSIONS_CHECK) === true) return [];
-  const { version } = restored;
+  const version = offer.state === 'replaced' ? offer.version : restored.version;
   const classes = listUntriedClasses(target, needs, version);
   return (await mapConcurrent(classes, (instanceClass) => checkClass(target, version, instanceClass))).flat();
 }
@@ -135,7 +157,7 @@ export async function assertRdsCorrections(
 
   for (const database of databases.filter(({ missing }) => missing !== 'nothing')) {
     await assertKeyUsable(ctx, database, given);
-    await checkDatabase(checker, database, merged);
+    await checkDatabase(checker, database, merged, await queryPendingOffer(database));
   }
 }
 

@@ -1,6 +1,11 @@
 import { queryWithFallback } from '../../../../core/errors.ts';
 import { isAuroraClusterTarget, type RdsTarget } from '../../../../core/restore/rds.ts';
-import { type DatedVersion, findVersionAt, type RestoredVersion } from '../../../../core/restore/rds-versions.ts';
+import {
+  chooseOfferedVersion,
+  type DatedVersion,
+  findVersionAt,
+  type RestoredVersion,
+} from '../../../../core/restore/rds-versions.ts';
 
 export const getTargetRegion = ({ snapshot }: RdsTarget): string => snapshot.arn.split(':')[3] ?? '';
 
@@ -34,6 +39,32 @@ async function querySnapshotVersion(target: RdsTarget): Promise<RestoredVersion>
   const rds = (await import('../../../../aws/snapshots/open.ts')).openSnapshotRestorer(getTargetRegion(target));
   const { answer: found } = await queryWithFallback(() => rds.snapshot(target), undefined);
   return { version: found?.engineVersion || target.snapshot.engineVersion, isCertain: true };
+}
+
+/** What RDS says about the version that the request for a cluster's snapshot must name. */
+export type VersionOffer =
+  /** Also for an instance and a point in time, whose requests name no version. */
+  | { readonly state: 'offered' }
+  | { readonly state: 'replaced'; readonly version: string; readonly note: string }
+  /** RDS offers no later version of that major version either. */
+  | { readonly state: 'retired' }
+  | { readonly state: 'unknown'; readonly why: string };
+
+export async function queryVersionOffer(target: RdsTarget): Promise<VersionOffer> {
+  const { kind, engine, engineVersion } = target.snapshot;
+  if (kind !== 'cluster' || target.log !== undefined) return { state: 'offered' };
+
+  const { fetchOfferedVersions } = await import('../../../../aws/snapshots/versions.ts');
+  const { answer: offered, unasked } = await queryWithFallback(
+    () => fetchOfferedVersions(getTargetRegion(target), engine),
+    [],
+  );
+  if (offered.length === 0) return { state: 'unknown', why: unasked ?? 'it lists no version' };
+
+  const version = chooseOfferedVersion(engineVersion, offered);
+  if (version === undefined) return { state: 'retired' };
+  if (version === engineVersion) return { state: 'offered' };
+  return { state: 'replaced', version, note: `it gets version ${version}, because RDS has retired ${engineVersion}` };
 }
 
 const GUIDE = 'docs/upgrade-postgres.md';
