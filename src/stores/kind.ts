@@ -44,6 +44,8 @@ export interface Store {
    * backup. Rejects with `VaultUnavailable` or `VaultUnfit`.
    */
   testUpload(fileBytes: number): Promise<TestedUpload>;
+  /** The header Date of an answer from the bucket's server. Undefined if there is none. Absent for a folder. */
+  readDateHeader?(): Promise<string | undefined>;
   /** Whether deleted backups stay as versions that never expire. False if that cannot be seen. */
   hasEndlessVersions?(): Promise<boolean>;
   /** Present if the settings ask for it. */

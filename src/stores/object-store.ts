@@ -46,6 +46,8 @@ export interface ObjectClient {
   /** In byte order. May leave out the keys before `from`. */
   list(prefix: string, from: string, pageSize: number): AsyncIterable<StoredObject>;
   remove(key: string): Promise<void>;
+  /** Lists one key under `prefix`, for the header Date of the answer. */
+  readDateHeader(prefix: string): Promise<string | undefined>;
   /** Whether the bucket keeps the deleted objects under `prefix` for ever. */
   hasEndlessVersions(prefix: string): Promise<boolean>;
 }
@@ -208,6 +210,7 @@ export function createObjectStore(
     // Both clouds drop unfinished uploads after a week.
     janitor: { remove, sweepUnfinished: async () => 0 },
     probe: (retest) => probeVault(vault, retest),
+    readDateHeader: () => call((sdk) => sdk.readDateHeader(folder)).catch(ignoreError(LedgerholdError)),
     testUpload: async (fileBytes) => {
       const upload = createUpload(url, AbortSignal.any([]));
       const sending = getClient().then((sdk) => sdk.testUpload(folder + TEST_PART_KEY, fileBytes, upload));

@@ -6,6 +6,7 @@ import type { RangeRequest } from '../../src/vault/transfer/range-source.ts';
 
 /** A bucket in which every key exists. */
 const FULL_BUCKET: ObjectClient = {
+  readDateHeader: async () => undefined,
   create: async (_key, body) => void (body instanceof Uint8Array || (await Array.fromAsync(body))),
   readWriteId: async () => 'another write',
   async *list(key) {

@@ -167,6 +167,7 @@ async function connect(settings: AzureSettings, sources: StoreSources): Promise<
     },
     remove: async (key) => void (await sendRequest(() => container.getBlobClient(key).deleteIfExists())),
     // Only the management API shows lifecycle rules, so this looks at the first page for a version that none has removed.
+    readDateHeader: async (prefix) => (await listPage({ prefix }, { maxPageSize: 1 })).date?.toUTCString(),
     async hasEndlessVersions(prefix) {
       const page = await listPage({ prefix, includeVersions: true });
       return page.segment.blobItems.some(

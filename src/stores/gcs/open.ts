@@ -70,6 +70,13 @@ async function connect(
       }
     },
     remove: async (key) => void (await send(() => bucket.file(key).delete({ ignoreNotFound: true }))),
+    async readDateHeader(prefix) {
+      // The SDK's own listing does not pass on the headers.
+      const { storageTransport, apiEndpoint } = bucket.storage;
+      const request = { url: new URL(`/storage/v1/b/${name}/o`, apiEndpoint), params: { prefix, maxResults: 1 } };
+      const { headers } = await send(() => storageTransport.authClient.request(request));
+      return headers.get('date') ?? undefined;
+    },
     async hasEndlessVersions(prefix) {
       const [{ versioning, lifecycle }] = await send(() => bucket.getMetadata());
       const expires = lifecycle?.rule?.some(({ action, condition: { isLive, matchesPrefix = [''] } }) => {

@@ -13,6 +13,7 @@ import {
 } from '../../aws/s3/credentials.ts';
 import { createLockClock, createLockRenewer } from '../../aws/s3/locks.ts';
 import { createObjectLockResolver } from '../../aws/s3/object-lock.ts';
+import { readDateHeader } from '../../aws/s3/server-time.ts';
 import { testPartUpload } from '../../aws/s3/test-upload.ts';
 import { createS3Janitor, createS3Vault } from '../../aws/s3/vault.ts';
 import { createS3Versions } from '../../aws/s3/versions.ts';
@@ -51,6 +52,7 @@ export const openStore: StoreOpener<S3Settings> = (settings, sources) => {
       return testCompatibilityIfNotAws(options, retest);
     },
     testUpload: (fileBytes) => testPartUpload(options, fileBytes),
+    readDateHeader: () => readDateHeader(options),
     ...(lock?.renew && { renewLocks: createLockRenewer(options, lock, now) }),
   };
 };

@@ -18,6 +18,7 @@ import { readBytesAddedByNewestSet } from '../../../vault/sets/newest.ts';
 import { isReadOnly, openStore } from '../../shared/vaults.ts';
 import { toEndlessVersionsFinding } from '../aws/bucket.ts';
 import type { Check, CheckContext } from '../check.ts';
+import { checkStoreClock } from './store-clock.ts';
 import { checkTransfers } from './store-transfers.ts';
 
 export const networkCheck: Check = {
@@ -41,8 +42,9 @@ export const vaultCheck: Check = {
   run: async (ctx) => {
     const { vault, config } = ctx;
     const store = await openStore(config.vault, ctx);
+    const clock = await checkStoreClock(ctx, store);
     if (config.vault.readOnly === true)
-      return [toOkFinding(`${vault.url} is only read`), ...(await checkTransfers(ctx, store, false))];
+      return [toOkFinding(`${vault.url} is only read`), ...clock, ...(await checkTransfers(ctx, store, false))];
     const isProbed = await store.probe(true);
     const versions = (await store.hasEndlessVersions?.()) === true ? [toEndlessVersionsFinding(vault.url)] : [];
     const format = await readVaultFormat(vault);
@@ -51,7 +53,7 @@ export const vaultCheck: Check = {
 
     // A deployment uploads with its own roles.
     const transfers = await checkTransfers(ctx, store, mayUpload(ctx, config.vault) && config.aws === undefined);
-    const risks = [...transfers, ...versions, ...checkOutlivesNamespace(ctx)];
+    const risks = [...clock, ...transfers, ...versions, ...checkOutlivesNamespace(ctx)];
     if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...risks];
 
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
@@ -115,7 +117,8 @@ export const secondStoreCheck: Check = {
     const store = await openStore(secondVault, ctx);
     const isProbed = await store.probe(true);
     const writable = isProbed ? [toOkFinding(`${store.vault.url} can be written to, and refuses to overwrite`)] : [];
-    return [...writable, ...(await checkTransfers(ctx, store, mayUpload(ctx, secondVault)))];
+    const clock = await checkStoreClock(ctx, store);
+    return [...writable, ...clock, ...(await checkTransfers(ctx, store, mayUpload(ctx, secondVault)))];
   },
 };
 

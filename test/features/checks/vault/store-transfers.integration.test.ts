@@ -63,6 +63,19 @@ test('`doctor` uploads one part of 16 MiB, aborts the upload, and reads ranges o
   expect(s3.log.some(({ headers }) => 'range' in headers && 'if-match' in headers)).toBe(true);
 });
 
+test('`doctor` fails if this machine’s clock is two hours ahead of the bucket’s', async () => {
+  await useBucket();
+  expect(await listFindings()).not.toContainEqual(expect.stringContaining('clock'));
+
+  const { answer } = s3.memory;
+  intercept((request) => {
+    const response = answer(request);
+    return { ...response, headers: { ...response.headers, date: new Date(Date.now() - 7_200_000).toUTCString() } };
+  });
+
+  expect(await listFindings()).toContainEqual(expect.stringMatching(/^fail: this machine’s clock is 2 h.* ahead of/));
+});
+
 test('`doctor` tests a large file in a folder, and leaves nothing there', async () => {
   const before = await readdir(fixture.cwd);
 
