@@ -32,6 +32,7 @@ import {
 } from './database-properties.ts';
 import { listHeirs, queryDatabaseOwner, queryServerFacts, type ServerFacts } from './facts.ts';
 import { queryFreeSpace, queryLogGrowth } from './free-space.ts';
+import { listMissingLocales } from './locales.ts';
 
 /** Somebody is connected to a database that must be replaced. */
 export const TargetInUse = defineError(
@@ -65,6 +66,8 @@ export interface DatabaseServer {
   /** Disk space of a database. Undefined if the user may not see it. */
   querySize(name: string): Promise<number | undefined>;
   queryFacts(): Promise<ServerFacts>;
+  /** The locales among these options that the server lacks. */
+  listMissingLocales(options: CreateDatabaseOptions): Promise<LeftOut[]>;
   /** The roles that have the permissions of this one, including itself. */
   listHeirs(role: string): Promise<string[]>;
   queryCapacity(): Promise<ServerCapacity>;
@@ -124,6 +127,7 @@ export async function openDatabaseServer(
     listDatabases: () => listDatabases(session),
     querySize: (name) => queryDatabaseSize(session, name),
     queryFacts: () => queryServerFacts(session),
+    listMissingLocales: (wanted) => listMissingLocales(wanted, connectToMaintenanceDatabase),
     listHeirs: (role) => listHeirs(session, role),
     queryCapacity: () => queryServerCapacity(session),
     queryFreeSpace: () => queryFreeSpace(session, parseConnection(source), options),

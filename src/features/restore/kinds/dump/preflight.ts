@@ -6,6 +6,7 @@ import { type PostgresSource, parseConnection } from '../../../../io/postgres/co
 import { formatPasswordHintIfLoginRole, parseCreatedRole } from '../../../../io/postgres/dumps/entry-sql.ts';
 import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
 import { listManualRestoreSteps, listMissingReplacePermission } from '../../../../io/postgres/restores/preflight.ts';
+import { parseDatabaseOptions } from '../../../../io/postgres/servers/database-options.ts';
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -102,7 +103,11 @@ async function listFixesForServer(
     return await withDatabaseServer(source, { environment: ctx.childEnv }, async (server) => {
       const ownership = await server.queryOwnership(database);
       const missing = ownership === undefined ? [] : listMissingReplacePermission(database, ownership);
-      return [...missing.map(toBefore), ...listManualRestoreSteps(notes, await server.queryFacts(), database)];
+      const locales = await server.listMissingLocales(parseDatabaseOptions(notes['database'] ?? ''));
+      return [
+        ...[...missing, ...locales].map(toBefore),
+        ...listManualRestoreSteps(notes, await server.queryFacts(), database),
+      ];
     });
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -117,7 +117,8 @@ async function inspectReadiness(
     if (missing.length === 0 && options.acceptsLockout !== true)
       await assertOwnersRestorable(destination, dump, pending.positionTables, facts);
     doubts.push(...findMissingPublicSchemaAccess(entries, facts));
-    return { missing: [...missing, ...inside.missing], leftOut: [...form.leftOut, ...inside.leftOut], bytes, doubts };
+    const leftOut = [...form.leftOut, ...(await server.listMissingLocales(form.form)), ...inside.leftOut];
+    return { missing: [...missing, ...inside.missing], leftOut, bytes, doubts };
   } catch (error) {
     if (error instanceof IdentityNeeded) return { missing, leftOut: undefined, bytes, doubts };
     throw error;
