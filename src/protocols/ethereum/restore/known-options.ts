@@ -22,14 +22,14 @@ const rule = (use: OptionUse, names: string): Rules[number] => [
 // Options have the names of `toOptionName`.
 
 const GETH_OPTIONS: Rules = [
-  rule('drop', 'datadir datadir-ancient datadir-era cache-trie-(re)?journal ethash-.* dev-period'),
+  rule('drop', 'datadir datadir-ancient datadir-era cache-trie-(re)?journal history-logs-export ethash-.* dev-period'),
   rule('read', 'ptm-.* override-genesis'),
   rule(
     'keep',
     `gcmode syncmode snapshot db-engine state-scheme state-size-tracking txlookuplimit history-.* immutabilitythreshold
      cache cache-.* fdlimit datadir-minfreedisk crypto-kzg gogc memorylimit nocompaction verbosity vmdebug
      networkid mainnet sepolia holesky hoodi goerli rinkeby ropsten dev dev-gaslimit fakepow override-.*
-     istanbul-.* allowedfutureblocktime revertreason privacymarker-enable vm-calltimeout`,
+     istanbul-.* allowedfutureblocktime bintrie-groupdepth revertreason privacymarker-enable vm-calltimeout`,
   ),
   rule(
     'drop',
@@ -38,7 +38,8 @@ const GETH_OPTIONS: Rules = [
      (http|ws|graphql|authrpc|rpc|ipc|metrics|pprof).* ethstats gpo-.* exec preload jspath docroot
      nodekey nodekeyhex keystore unlock password allow-insecure-unlock signer lightkdf usb nousb pcscdpath
      mine miner-.* txpool-.* blobpool-.* raft.* emitcheckpoints permissioned multitenancy plugins plugins-.*
-     log-.* vmodule debug backtrace trace go-execution-trace vmtrace.* debug-logslowblock`,
+     log-.* vmodule debug backtrace trace go-execution-trace vmtrace.* debug-logslowblock pyroscope.*
+     engine-maxreorgdepth snap-v2 stateless-self-validation vmwitnessstats`,
   ),
 ];
 
@@ -48,7 +49,8 @@ const GETH_CONFIG_KEYS: Rules = [
     'keep',
     String.raw`Eth\.(NetworkId|SyncMode|NoPruning|NoPrefetch|TxLookupLimit|StateScheme|Preimages|EnablePreimageRecording)
      Eth\.(HistoryMode|(Transaction|State|Trienode|Log|LogNo)History|NodeFullValueCheckpoint|EnableStateSizeTracking)
-     Eth\.(Database|TrieClean|TrieDirty|Snapshot)Cache Eth\.(TrieTimeout|FilterLogCacheSize|Override\w+|Istanbul\.\w+)
+     Eth\.(Database|TrieClean|TrieDirty|Snapshot)Cache Eth\.(NoPrecompileCache|BinTrieGroupDepth)
+     Eth\.(TrieTimeout|FilterLogCacheSize|Override\w+|Istanbul\.\w+)
      Eth\.(SaveRevertReason|EVMCallTimeOut|PrivateTrieCleanCache|QuorumChainConfig\.\w+) Node\.DBEngine`,
   ),
   rule(
@@ -56,7 +58,8 @@ const GETH_CONFIG_KEYS: Rules = [
     String.raw`(Node|Metrics|Ethstats|Shh|Dashboard)\..* Eth\.(Miner|TxPool|BlobPool|GPO|Ethash|QuorumLight\w*)\..*
      Eth\.(DatabaseFreezer|DatabaseEra|\w*TrieCleanCache(Journal|Rejournal)|TrieJournalDirectory|LogExportCheckpoints)
      Eth\.(\w*DiscoveryURLs|(Ultra)?Light\w+|QuorumLight\w+|RPC\w+|TxSync\w+|LogQueryLimit|RangeLimit|VMTrace\w*)
-     Eth\.(RaftMode|EnableNodePermission|EnableMultitenancy|EWASMInterpreter|EVMInterpreter|SlowBlockThreshold)`,
+     Eth\.(RaftMode|EnableNodePermission|EnableMultitenancy|EWASMInterpreter|EVMInterpreter|SlowBlockThreshold)
+     Eth\.(EnableWitnessStats|StatelessSelfValidation|SnapV2|EngineMaxReorgDepth)`,
   ),
 ];
 

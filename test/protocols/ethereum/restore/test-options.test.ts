@@ -27,7 +27,10 @@ describe('arguments', () => {
   test.each<[Client, string]>([
     ['geth', '--datadir.ancient=/live --datadir.ancient /live -datadir.ancient /live -datadir.ancient=../live'],
     ['geth', '--datadir /live --datadir.era /live --keystore /live --log.file live.log --pprof.cpuprofile /live'],
-    ['geth', '--txpool.journal /live --blobpool.datadir /live --vmtrace supply --authrpc.jwtsecret /live --mine'],
+    [
+      'geth',
+      '--txpool.journal /live --blobpool.datadir /live --history.logs.export live --authrpc.jwtsecret /live --mine',
+    ],
     ['quorum', '--raft --raftlogdir /live --cache.trie.journal live --ethash.dagdir /live --plugins file:///live'],
     ['besu', '--data-path /live --pid-path=/live --tx-pool-save-file=/live --rpc-http-api ETH NET --identity=private'],
   ])('%s loses the places and services of the live node without a notice: %s', (client, args) => {
