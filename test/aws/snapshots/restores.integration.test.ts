@@ -199,6 +199,7 @@ describe('restoring an RDS snapshot', () => {
     expect([...new Set(rds.log.map(({ action }) => action))].toSorted()).toEqual([
       'CreateDBInstance',
       'DescribeDBClusters',
+      'DescribeDBEngineVersions',
       'DescribeDBInstances',
       'RestoreDBClusterFromSnapshot',
     ]);
@@ -310,9 +311,13 @@ describe('storage, tags and log exports', () => {
       DBClusterMembers: [{ DBInstanceIdentifier: 'writer', IsClusterWriter: true }],
     });
     rds.addCluster('multi-az', { Engine: 'postgres', DBClusterInstanceClass: 'db.m6gd.large', ...settings });
-    const instance = await target({ kind: 'instance', id: 'ledger' });
-    const aurora = await target({ kind: 'cluster', id: 'aurora' });
-    const multiAz = await target({ kind: 'cluster', id: 'multi-az' });
+    const capture = (source: RdsSource) => {
+      place = { ...place, vault: new MemoryVault() };
+      return target(source);
+    };
+    const instance = await capture({ kind: 'instance', id: 'ledger' });
+    const aurora = await capture({ kind: 'cluster', id: 'aurora' });
+    const multiAz = await capture({ kind: 'cluster', id: 'multi-az' });
 
     for (const each of [instance, aurora]) await runRestoreSteps(each, place);
 

@@ -36,6 +36,7 @@ const ITEMS: Readonly<Record<string, string>> = {
   DBParameterGroups: 'DBParameterGroup',
   DBClusterParameterGroups: 'DBClusterParameterGroup',
   OptionGroupsList: 'OptionGroup',
+  DBEngineVersions: 'DBEngineVersion',
   OrderableDBInstanceOptions: 'OrderableDBInstanceOption',
   OptionGroupMemberships: 'OptionGroupMembership',
   VpcSecurityGroups: 'VpcSecurityGroupMembership',
