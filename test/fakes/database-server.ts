@@ -45,6 +45,7 @@ export class FakeDatabaseServer<Content> {
   countChangedRows = async () => this.changedRows;
   tryLock = async () => !this.isLocked;
   listLostSettings = async () => [];
+  listMissingLocales = async () => [];
   listHeirs = async (role: string) => [role];
   listForeignSubscriptions = async () => this.subscriptions;
   create = async (name: string) => {

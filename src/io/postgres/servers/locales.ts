@@ -9,7 +9,7 @@ const INVALID_PARAMETER_VALUE = '22023';
 const BUILT_IN = ["'C'", "'POSIX'"];
 
 /** Each locale gets a session of its own, because a failed statement may end one. */
-type Connect = () => Promise<Session>;
+type Connect = () => Promise<Session & AsyncDisposable>;
 
 /**
  * Lists the locales of a database that the server's operating system lacks. Changes nothing. `pg_collation` cannot tell:
@@ -33,8 +33,8 @@ export async function listMissingLocales(options: CreateDatabaseOptions, connect
 /** Every user may set `lc_time`. False if the server refuses for another reason. */
 async function lacksLocale(literal: string, connect: Connect): Promise<boolean> {
   try {
-    const session = await connect();
-    await session.queryRows(`SELECT pg_catalog.set_config('lc_time', ${literal}, true)`).finally(() => session.close());
+    await using session = await connect();
+    await session.queryRows(`SELECT pg_catalog.set_config('lc_time', ${literal}, true)`);
     return false;
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

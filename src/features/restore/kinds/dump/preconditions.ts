@@ -5,13 +5,15 @@ import { CaptureFailed } from '../../../../core/sets/receipts.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { LoginRefused, WrongPassword } from '../../../../io/postgres/errors.ts';
+import { parseDatabaseOptions } from '../../../../io/postgres/servers/database-options.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import type { PlannedSet, RunCondition, RunState } from '../../contracts/recovery.ts';
+import { PERMISSIONS_CHECK, type PlannedSet, type RunCondition, type RunState } from '../../contracts/recovery.ts';
 import { LOCKED_OUT, NotReadyToRestore } from '../../shared/errors.ts';
 import { loadSetOfPlan } from '../../shared/planned-set.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
+import { ConditionFailed } from '../../shared/run-errors.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { resolvePlanSources } from '../../shared/sources.ts';
 import { formatRemoveCommand } from '../../survey/leftover-databases.ts';
@@ -31,6 +33,7 @@ export const requireRoomAndRights = (sets: readonly PlannedSet[], accept: readon
       for (const { plan } of sets) for await (const each of openAnsweringServers(run.ctx, plan)) opened.push(each);
       const pending = (await mapConcurrent(opened, (each) => listPending(run.ctx, each))).flat();
       if (run.done?.includes(ROOM_CONDITION) !== true) await assertRoom(run.ctx, pending);
+      if (run.done?.includes(PERMISSIONS_CHECK) !== true) for (const each of pending) await assertLocales(each);
       for (const each of pending) await assertRights(run, each, accept.includes(LOCKED_OUT));
       const isAllChecked =
         opened.flatMap(({ all }) => all).length === sets.flatMap(({ plan }) => listDumpComponents(plan)).length;
@@ -83,6 +86,15 @@ async function assertRoom(ctx: Context, pending: readonly PendingRestore[]): Pro
     const remove = unfinished.length === 0 ? undefined : formatRemoveCommand(ctx, unfinished);
     throw new NoRoomToRestore(`the server at ${address}`, { free: room.free, needed }, remove);
   }
+}
+
+async function assertLocales({ destination: { server, component }, receipt }: PendingRestore): Promise<void> {
+  const missing = await server.listMissingLocales(parseDatabaseOptions(receipt?.notes['database'] ?? ''));
+  if (missing.length === 0) return;
+
+  const title = `the server of ${component.component} has its database’s locale`;
+  const remedy = `Install it on the server’s machine, as with locale-gen, restart PostgreSQL, and run this again. To use the server’s default, which may sort text differently, add --done ${PERMISSIONS_CHECK}.`;
+  throw new ConditionFailed({ title, remedy }, `${missing.map(({ what }) => what).join(' and ')} is missing`);
 }
 
 async function assertRights(

@@ -23,6 +23,7 @@ export async function predictMissingObjects(
   ctx: Context | undefined,
   plan: RestorePlan,
   { proof }: VerifiedSet,
+  { acceptsOtherLocale = false } = {},
 ): Promise<PreflightItems> {
   const placed = plan.components.filter(({ target }) => target.kind === 'database');
   const sources =
@@ -35,7 +36,7 @@ export async function predictMissingObjects(
     const items =
       ctx === undefined || source === undefined
         ? listFixesForUnreachableServer(notes, source, database)
-        : await listFixesForServer(ctx, notes, source, database);
+        : await listFixesForServer(ctx, notes, source, { database, acceptsOtherLocale });
     return items.map((each) => ({ component, ...each }));
   });
   return dedupeStatementsPerServer(plan, [...all.flat(), ...listRoleStatementsForFileTargets(plan, proof)]);
@@ -96,14 +97,15 @@ async function listFixesForServer(
   ctx: Context,
   notes: Notes,
   source: PostgresSource,
-  database: string,
+  { database, acceptsOtherLocale }: { readonly database: string; readonly acceptsOtherLocale: boolean },
 ): Promise<Fixes> {
   const toBefore = (missing: LeftOut) => ({ ...missing, when: 'before' as const });
   try {
     return await withDatabaseServer(source, { environment: ctx.childEnv }, async (server) => {
       const ownership = await server.queryOwnership(database);
       const missing = ownership === undefined ? [] : listMissingReplacePermission(database, ownership);
-      const locales = await server.listMissingLocales(parseDatabaseOptions(notes['database'] ?? ''));
+      const options = parseDatabaseOptions(notes['database'] ?? '');
+      const locales = acceptsOtherLocale ? [] : await server.listMissingLocales(options);
       return [
         ...[...missing, ...locales].map(toBefore),
         ...listManualRestoreSteps(notes, await server.queryFacts(), database),

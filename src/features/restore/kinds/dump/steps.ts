@@ -3,7 +3,7 @@ import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { listPlacedComponents } from '../../../../core/restore/targets.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
-import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
+import { PERMISSIONS_CHECK, type PlannedSet, type RunState, type Step } from '../../contracts/recovery.ts';
 import { toSqlDirection } from '../../shared/foreseen.ts';
 import { loadSetOfPlan } from '../../shared/planned-set.ts';
 import { listDumpComponents } from './dumps.ts';
@@ -13,11 +13,12 @@ import { predictMissingObjects } from './preflight.ts';
 export function buildSqlSteps({ foreseen = [] }: RestorePlan | NetworkPlan, sets: readonly PlannedSet[]): Step[] {
   const needs = foreseen.filter(({ when }) => when === 'before');
   if (needs.length === 0) return [];
-  const check = async ({ ctx }: RunState) => {
+  const check = async ({ ctx, done }: RunState) => {
+    const acceptsOtherLocale = done?.includes(PERMISSIONS_CHECK) === true;
     const missing: string[] = [];
     for (const { plan } of sets) {
       const set = await loadSetOfPlan(ctx, await openPlanVault(ctx, plan), plan);
-      const found = await predictMissingObjects(ctx, plan, set);
+      const found = await predictMissingObjects(ctx, plan, set, { acceptsOtherLocale });
       // Nothing is known about the server of a dump that is restored by hand.
       const loaded = listDumpComponents(plan);
       const seen = found.filter(({ when, component }) => when === 'before' && loaded.includes(component));
