@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -14,6 +14,7 @@ import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { startLightningRpc } from '../../support/lightning-rpc.ts';
 import { serveTcp } from '../../support/loopback.ts';
+import { describeFolders } from '../../support/restore/decoy.ts';
 import { expectSameSteps } from '../../support/restore/step-lists.ts';
 import { createSecretFinder, readAllFiles } from '../../support/secret-finder.ts';
 
@@ -43,6 +44,9 @@ beforeAll(async () => {
     listconfigs: { result: { configs: { 'important-plugin': { values_str: [PLUGIN], sources: ['config:1'] } } } },
   });
   await writeFile(join(node.folder, 'hsm_secret'), secret);
+  await mkdir(join(cwd, 'etc'));
+  await writeFile(join(node.folder, 'config'), `include ${cwd}/etc/more.conf\nlog-file=${cwd}/etc/log\n`);
+  await writeFile(join(cwd, 'etc/more.conf'), 'alias=shop\n');
   await writeFile(join(cwd, 'public-key.pem'), await generateSigningKeyFile(join(cwd, 'signing-key.pem')));
   const age = await generateAgeIdentity();
   await writeFile(join(cwd, 'identity.txt'), age.identity);
@@ -71,6 +75,19 @@ describe('a Core Lightning node', () => {
     expect(await json('show', 'shop/1')).toMatchObject({
       signed: { facts: { 'hsm-secret.identity': id, 'hsm-secret.form': 'raw', 'emergency-recover.channels': '2' } },
     });
+  });
+
+  test('a restore test leaves the node’s folders unchanged, and puts back no file that they have lost', async () => {
+    const included = join(cwd, 'etc/more.conf');
+    await rename(included, `${included}.away`);
+    const before = await describeFolders(node.folder, join(cwd, 'etc'));
+
+    const tested = await json('drill', '--set', '1', '--identity', 'identity.txt');
+    const after = await describeFolders(node.folder, join(cwd, 'etc'));
+    await rename(`${included}.away`, included);
+
+    expect(tested).toMatchObject({ code: 'DRILL_PASSED' });
+    expect(after).toEqual(before);
   });
 
   test.each([

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { extractShellBlocks, hasTools } from '../../support/multichain-shell.ts';
+import { describeFolders } from '../../support/restore/decoy.ts';
 import type { Operator } from '../../support/restore/recover.ts';
 import { CHAIN, locateFolder, type Machine, type OpenDriver } from './driver.ts';
 import { type Lab, openLab, PASSPHRASE } from './lab.ts';
@@ -77,17 +78,22 @@ async function loseWholeMachine(lab: Lab, chainFrom: 'peer' | 'state', hasLateBl
   await writeFile(join(cwd, 'ledgerhold.yaml'), JSON.stringify(config));
   await lab.pay(master, 45);
   await type('backup');
+  for (const peer of peers) await lab.catchUp(peer, master);
+
+  const kept = [join(cwd, 'ledgerhold-recovery.txt'), join(cwd, 'identity.txt'), join(folder, 'multichain.conf')];
+  const [page = '', key = '', conf] = await Promise.all(kept.map((file) => readFile(file, 'utf8')));
+  await lab.driver.stop(master, 'SIGKILL');
+
+  // The stopped node's folder shows that a restore test writes nothing there.
+  const before = await describeFolders(dirname(folder));
   const tested = await lab.driver.ledgerhold(['restore', 'test', '--identity', 'identity.txt'], {
     cwd,
     env: process.env,
   });
   expect(tested).toMatchObject({ exit: 0 });
   if (hasLateBlock) expect(JSON.stringify(tested)).toContain('newer than the stored folder');
-  for (const peer of peers) await lab.catchUp(peer, master);
+  expect(await describeFolders(dirname(folder))).toEqual(before);
 
-  const kept = [join(cwd, 'ledgerhold-recovery.txt'), join(cwd, 'identity.txt'), join(folder, 'multichain.conf')];
-  const [page = '', key = '', conf] = await Promise.all(kept.map((file) => readFile(file, 'utf8')));
-  await lab.driver.stop(master, 'SIGKILL');
   for (const lost of [dirname(folder), cwd]) await rm(lost, { recursive: true });
   await mkdir(cwd);
   await writeFile(join(cwd, 'identity.txt'), key);
