@@ -70,12 +70,9 @@ nodes:
     await replaceMachine();
     await succeed(...(/ledgerhold (init --vault .*)/.exec(page)?.[1] ?? '').split(' '));
     await succeed('restore', 'test', ...IDENTITY);
-    expect((await runCli(RUN, { cwd, env })).stderr).toMatch(/paused.*max_connections/s);
-    expect(server.sql('SHOW archive_mode')).toBe('off');
-    restartWith('max_connections=160');
     await succeed(...RUN);
     const state = `SELECT ledger_end, current_setting('max_connections'), current_setting('archive_mode') FROM lapi_parameters`;
-    expect(server.sql(state)).toBe('51|150|on');
+    expect(server.sql(state)).toBe('51|160|on');
     expect(server.shell('readlink host/data/pg_wal')).toBe(`${server.host}/wal`);
 
     // Now over the running server, which archives one more commit when it is stopped.
@@ -97,7 +94,7 @@ nodes:
     expect((await runCli(RUN, { cwd, env })).stderr).toContain('typo.conf');
     server.shell('rm host/etc/conf.d/typo.conf');
     await succeed(...RUN);
-    expect(server.sql(state)).toBe('81|150|on');
+    expect(server.sql(state)).toBe('81|160|on');
     const kept = server.shell(`cd host; find . -name '*.before-restore-*' ! -empty | sort`);
     expect(kept.match(/(?<=^\.\/)\w+/gm)).toEqual(['data', 'etc', 'space', 'wal']);
 

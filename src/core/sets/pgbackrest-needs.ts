@@ -13,6 +13,10 @@ export const PgBackRestNeeds = z.object({
   files: z.array(z.object({ path: z.string(), text: z.string().optional() })),
   /** The folders of `include_dir`, the log and the sockets, without which PostgreSQL does not start. */
   folders: z.array(z.string()),
+  /** Of the config files in the data folder, the settings that a recovery checks before it stops the server. */
+  excerpts: z.array(z.object({ path: z.string(), text: z.string() })).optional(),
+  /** The OIDs of the server's tablespaces when the backup had ended. */
+  tablespaces: z.array(z.string()).optional(),
 });
 export type PgBackRestNeeds = z.infer<typeof PgBackRestNeeds>;
 

@@ -76,7 +76,6 @@ lc_monetary = 'xx_YY.UTF-8'`);
   test.each([
     ['shared_bufers = 1GB', /shared_bufers.*\/host\/etc\/conf.d\/more.conf/],
     ...onlyInLongRun(['wal_level = minimal', /wal_level/]),
-    ['max_connections = 50', /max_connections = 50 is a lower.*restart it/s],
   ])('fails if the server cannot start with "%s", and the plan still takes the backup', async (setting, cause) => {
     await backUpWith(setting);
     const result = await testRestore();
@@ -88,6 +87,11 @@ lc_monetary = 'xx_YY.UTF-8'`);
       ]),
     });
     expect(await cli('status')).toMatchObject({ assessment: { recovery: [{ backup: result['set'] }] } });
+  });
+
+  test('passes with a limit that is lower than the log needs, because a recovery raises it', async () => {
+    await backUpWith('max_connections = 50');
+    expect(await testRestore()).toMatchObject({ outcome: 'passed' });
   });
 
   test('fails if the repository has lost the backup, and cannot tell if the repository is away', async () => {

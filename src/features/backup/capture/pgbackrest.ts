@@ -11,7 +11,7 @@ import {
   parseConnection,
 } from '../../../io/postgres/connection.ts';
 import { extractVersion } from '../../../io/postgres/tool-folder.ts';
-import { readPgBackRestNeeds } from '../../../io/postgres/wal/needs.ts';
+import { listTablespaceOids, readPgBackRestNeeds } from '../../../io/postgres/wal/needs.ts';
 import {
   assertBackupWithinLog,
   assertStanzaFitsServer,
@@ -51,14 +51,16 @@ export function createPgBackRestCaptures(prepared: PreparedNode, ports: CaptureP
         data: [{ id: formatPgBackRestId({ stanza, repo, label: `${full.label}_next` }) }],
       }).length === 0;
     const options = { environment, signal };
-    const found = await readPgBackRestNeeds(openServerShell(repository, options), stanza, data);
-    const needs = omitKeptNeeds(found, ports.encryption.encoding !== undefined);
+    const shell = openServerShell(repository, options);
+    const found = await readPgBackRestNeeds(shell, stanza, data);
     const logPositions = new Map<PostgresSource, string>();
     for (const [component, source] of prepared.databases)
       if (getServer(component) === server) logPositions.set(source, await queryLogPosition(source, options));
     const backup = await takeBackup(repository, first, canBuildOn, options);
     for (const [source, before] of logPositions)
       assertBackupWithinLog(stanza, backup, before, await queryLogPosition(source, options));
+    const tablespaces = await listTablespaceOids(shell, data);
+    const needs = omitKeptNeeds({ ...found, tablespaces }, ports.encryption.encoding !== undefined);
     const { label, info } = backup;
     return {
       id: formatPgBackRestId({ stanza, repo, label }),

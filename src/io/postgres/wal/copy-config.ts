@@ -42,8 +42,6 @@ const BLANK_CONFIG = {
 recovery_target = 'immediate'
 recovery_target_action = 'promote'
 recovery_target_timeline = 'current'
-max_prepared_transactions = 100
-max_connections = 500
 hot_standby = off
 `,
   'postgresql.auto.conf': '',

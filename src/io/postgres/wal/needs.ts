@@ -8,6 +8,7 @@ import {
   type Setting,
 } from '../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
+import { extractStartSettings } from './config-values.ts';
 import { readServerFiles, type ServerShell } from './server-shell.ts';
 
 export const KeptSettingMissing = defineError(
@@ -108,8 +109,17 @@ export async function readPgBackRestNeeds(shell: ServerShell, stanza: string, da
     command,
     files: [...files].filter(([path]) => isOutside(path)).map(([path, text]) => ({ path, text })),
     folders: [...folders].filter(isOutside),
+    excerpts: [...files]
+      .filter(([path]) => !isOutside(path))
+      .map(([path, text]) => ({ path, text: extractStartSettings(text) })),
   };
 }
+
+export const listTablespaceOids = async (shell: ServerShell, data: string): Promise<string[]> =>
+  (await shell(`ls ${quote(`${data}/pg_tblspc`)} 2>/dev/null || true`)).match(/^\d+$/gm) ?? [];
+
+export const findMainConfigFile = (data: string, command: readonly string[]): string =>
+  findFileOptions(command, 'config')[0] ?? resolve(findConfigFolder(command) ?? data, 'postgresql.conf');
 
 /** PostgreSQL's defaults, and the files of Debian's `pg_ctlcluster`. */
 const NEIGHBORS = ['pg_hba.conf', 'pg_ident.conf', 'start.conf', 'pg_ctl.conf', 'environment'];
@@ -126,8 +136,7 @@ export async function followConfigFiles(
   adapt = (text: string): string => text,
 ): Promise<{ files: Map<string, string>; folders: Set<string> }> {
   const findOption = (name: string) => findFileOptions(command, name);
-  const home = findConfigFolder(command) ?? data;
-  const [main = resolve(home, 'postgresql.conf')] = findOption('config');
+  const main = findMainConfigFile(data, command);
   const files = new Map<string, string>();
   const folders = new Set<string>();
   const first = [main, `${data}/postgresql.auto.conf`, ...findOption('hba'), ...findOption('ident'), ...NEIGHBORS];

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { defineError } from '../../../core/errors.ts';
 import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
 import { formatSettings, type PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
@@ -15,9 +16,19 @@ import {
 } from '../servers/server.ts';
 import { confineConfig, listIsolatingSettings, moveBelow, moveConfigBelow, writeBlankConfig } from './copy-config.ts';
 import type { CopyAddress } from './copy-logins.ts';
-import { completeSettings, readSettings } from './needs.ts';
+import { completeSettings, listTablespaceOids, readSettings } from './needs.ts';
+import { readLoggedLimits } from './recovery-limits.ts';
 import { LONG_TIMEOUT_SECONDS, type RepositoryOptions } from './repository.ts';
 import { openServerShell, ServerCommandFailed } from './server-shell.ts';
+
+export const TablespaceNotMoved = defineError(
+  'TablespaceNotMoved',
+  'unknown',
+  (label: string, oids: readonly string[]) => [
+    `the tablespace with OID ${oids.join(', ')} was created during the backup ${label}, so a restore test would write into its live folder`,
+    'Take a new backup, and test that one.',
+  ],
+);
 
 /** A folder that stands for a new machine, on which a restore test has the recovery restore a server. */
 export interface ServerCopy {
@@ -59,9 +70,11 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
   const findTools = memoizeFirstCall(() => requireServerToolFolder(search));
   const state: ServerCopy['state'] = {};
   let server: ServerProcess | undefined;
+  let tablespaces: readonly string[] = [];
 
   const prepare = async (): Promise<PgBackRestNeeds> => {
     const stored = await given.readNeeds();
+    tablespaces = stored?.tablespaces ?? [];
     const settings = await listCopySettings(backup, stored, { root, data }, given);
     await mkdir(root, { mode: 0o700 });
     await writeFile(file, formatSettings(backup.stanza, settings), { mode: 0o600 });
@@ -80,7 +93,9 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
     if (owner.uid !== undefined)
       await shell(`chown -hR ${owner.uid}:${owner.gid} ${quote(root)} ${quote(folder)}`, LONG_TIMEOUT_SECONDS);
     const apart = { data_directory: data, listen_addresses: given.listens ? '127.0.0.1' : '' };
-    const settings = { ...listIsolatingSettings(tools.major), ...apart };
+    // A recovery raises them too, if the config has less.
+    const limits = Object.fromEntries(await readLoggedLimits(shell, tools.folder, data));
+    const settings = { ...limits, ...listIsolatingSettings(tools.major), ...apart };
     const wait = { timeoutMs: LONG_TIMEOUT_SECONDS * 1000, readyText: 'ready to accept connections' };
     const started = await tryStartServer(tools.folder, folder, owner, settings, { ...options, ...wait, args });
     if (typeof started === 'string')
@@ -90,6 +105,7 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
   };
 
   const start = async (args: readonly string[]): Promise<void> => {
+    assertAllTablespacesMoved(backup, tablespaces, await listTablespaceOids(shell, data));
     if (state.hasOwnConfig === true)
       try {
         await confineConfig(shell, { root, data }, [join((await findTools()).folder, 'postgres'), ...args]);
@@ -118,6 +134,16 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
     start,
     stop,
   };
+}
+
+/** pgBackRest moves only the tablespaces that existed when the backup began. The log creates others in the live server's folders. */
+function assertAllTablespacesMoved(
+  { label }: PgBackRestReference,
+  all: readonly string[],
+  moved: readonly string[],
+): void {
+  const late = all.filter((oid) => !moved.includes(oid));
+  if (late.length > 0) throw new TablespaceNotMoved(label, late);
 }
 
 async function listCopySettings(
