@@ -1,4 +1,4 @@
-import { resolve } from 'node:path/posix';
+import { dirname, resolve } from 'node:path/posix';
 import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { ServiceControl } from '../../../../core/restore/deployments.ts';
@@ -22,6 +22,7 @@ import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
+import { assertServerWillStart, listLimitArgs, raiseLimits, type StartingServer } from './start.ts';
 
 /** A server that is restored in place. Its stanza, folder and commands come from the config. */
 export interface Server extends LoggedServer, ArchivedServer {
@@ -100,7 +101,7 @@ export async function prepareServer(server: Server, run: RunState): Promise<stri
       `its pg1-path is ${path}, but the config has ${data}`,
       'Write the server’s data folder into both.',
     );
-  const { layout, needs } = await readPrograms(server, run);
+  const { layout, needs, starting } = await readPrograms(server, run);
   if ((await readFolderState(server, run)).isContainer) return 'its container ends with PostgreSQL';
   if ((await shell('id -u')).trim() === '0') return 'our commands would run as root there, not as PostgreSQL’s user';
   if (!(await canSetAside(shell, layout))) return 'PostgreSQL’s user cannot rename its folders, as with a mount point';
@@ -112,6 +113,7 @@ export async function prepareServer(server: Server, run: RunState): Promise<stri
       stanza,
       kept.filter((file) => !present.has(file)),
     );
+  if (server.copy === undefined) await assertServerWillStart(starting, run);
   return undefined;
 }
 
@@ -129,7 +131,10 @@ async function readPrograms(server: Server, run: RunState) {
   const [layout, needs] = await Promise.all([readLayout(server, run), readNeeds(server, run)]);
   const [program, ...args] =
     needs?.command[0] === undefined ? await readStartCommand(shell, server.data) : needs.command;
-  return { layout, needs, args, pgCtl: quote(await findPgCtl(shell, server.stanza, layout.major, program)) };
+  const { stanza, data } = server;
+  const pgCtl = await findPgCtl(shell, stanza, layout.major, program);
+  const starting: StartingServer = { stanza, data, shell, needs, args, tools: dirname(pgCtl) };
+  return { layout, needs, args, starting, pgCtl: quote(pgCtl) };
 }
 
 export async function stopServer(server: Server, run: Run): Promise<void> {
@@ -171,10 +176,27 @@ const formatPgBackRest = ({ stanza, data }: Server): string =>
 
 const getLogFile = ({ data }: Server): string => quote(`${resolve(data)}.log`);
 
-/** Without a command in the config, starts the server with the arguments that it last had. */
+/** A restore test's server gets the limits of its log from the start. */
+const tryRaiseLimits = async (server: Server, run: Run): Promise<boolean> =>
+  server.copy === undefined &&
+  (await readFolderState(server, run)).isRecovering &&
+  raiseLimits((await readPrograms(server, run)).starting, run);
+
+/** Starts the server again whenever its log has ended it for a limit that is too low. */
 export async function startServer(server: Server, run: Run): Promise<void> {
+  await tryRaiseLimits(server, run);
+  try {
+    await launchServer(server, run);
+  } catch (error) {
+    if (!(error instanceof LedgerholdError) || !(await tryRaiseLimits(server, run))) throw error;
+    await startServer(server, run);
+  }
+}
+
+/** Without a command in the config, starts the server with the arguments that it last had. */
+async function launchServer(server: Server, run: Run): Promise<void> {
   if (server.control !== undefined) return run.execute(server.control.start);
-  const { pgCtl, args, needs } = await readPrograms(server, run);
+  const { pgCtl, args, needs, starting } = await readPrograms(server, run);
   // `-D` may name a folder that has only the config files.
   const home = args.find((word) => needs?.files.some(({ path }) => path === resolve(word, 'postgresql.conf')));
   const others = args.filter(
@@ -185,22 +207,31 @@ export async function startServer(server: Server, run: Run): Promise<void> {
   const namesArchiving = others.some((word) => /archive[_-]mode=/.test(word));
   if (namesArchiving && (await readFolderState(server, run)).isArchivingOff) all.push('--archive_mode=off');
   if (server.copy !== undefined) return server.copy.start(['-D', home ?? server.data, ...all]);
-  const options = quote(all.map(quote).join(' '));
+  const options = quote([...all, ...(await listLimitArgs(starting))].map(quote).join(' '));
   const log = getLogFile(server);
   const start = `${pgCtl} start -D ${quote(home ?? server.data)} -o ${options} -l ${log} -t ${LONG_TIMEOUT_SECONDS}`;
-  await openShell(server, run)(`${start} || { tail -n 10 ${log} >&2; exit 1; }`, LONG_TIMEOUT_SECONDS);
+  // The lines that give the cause, or else the end of the log.
+  const explain = `tail -n 10 ${log} | grep -E 'FATAL|PANIC|DETAIL|HINT|invalid|error|unrecognized' || tail -n 10 ${log}`;
+  await openShell(server, run)(`${start} || { { ${explain}; } >&2; exit 1; }`, LONG_TIMEOUT_SECONDS);
 }
 
 /** The log can take hours, so this has no time limit. Rejects if the server ends or pauses. */
 export async function waitForPromotion(server: Server, run: Run): Promise<void> {
   for (let seconds = 0.1; ; seconds = Math.min(seconds * 2, 5)) {
     const { isRunning, isRecovering } = await readFolderState(server, run);
+    const isPaused = isRunning && isRecovering && (await tryReadStatus(server, run))?.isPaused === true;
+    if ((isPaused || !isRunning) && (await tryRaiseLimits(server, run))) {
+      await stopServer(server, run);
+      await startServer(server, run);
+      continue;
+    }
+
     if (!isRunning) {
       const log = await openShell(server, run)(`grep -s FATAL ${getLogFile(server)} | tail -n 1`);
       throw new ServerCommandFailed(server.stanza, `PostgreSQL has ended: ${log.trim() || 'its log says why'}`);
     }
     if (!isRecovering) return;
-    if ((await tryReadStatus(server, run))?.isPaused === true)
+    if (isPaused)
       throw new ServerCommandFailed(
         server.stanza,
         'PostgreSQL has paused. If its log names a setting that was raised after the backup, such as max_connections, restart it with that value',
