@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { Digest } from '../canonical.ts';
 import { ComponentName, NodeName } from '../names.ts';
 import type { CantonInventory } from '../rotation/inventory.ts';
+import { KeyChange } from '../rotation/key-log.ts';
 import type { NodeKeys } from '../rotation/node-keys.ts';
 import { Commitments } from '../sets/commitments.ts';
 import type { Facts } from '../sets/facts.ts';
@@ -58,6 +59,7 @@ export const ANSWERS = {
     packages: names.optional(),
     keySerial: z.number().optional(),
     confirmedKeySerial: z.number().optional(),
+    keyLog: z.array(KeyChange).optional(),
   }),
   synchronizers: names,
   notes: z.record(z.string(), z.string()),

@@ -13,6 +13,7 @@ import {
   Sha256,
   Slot,
 } from '../names.ts';
+import { KeyChange } from '../rotation/key-log.ts';
 import { describeRestoreLossWithoutIdentities, findIdentitiesAbsence } from '../sets/absent-identities.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import { OutsideMembers } from '../sets/outside-members.ts';
@@ -136,6 +137,8 @@ export const RestorePlan = z.strictObject({
         keys: z.array(z.string()),
         packages: z.array(z.string()),
         keyChanges: z.int(),
+        /** Those changes, oldest first. Absent unless all of them are known. */
+        keyLog: z.array(KeyChange).optional(),
         isComplete: z.boolean(),
       }),
     )

@@ -15,6 +15,7 @@ import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { findSetOf, listReadableParts, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { requireNoLeftover, requireNotBegun, requireStillDone } from '../shared/conditions.ts';
+import { listKeyChangeDirections } from './key-changes.ts';
 import { buildMovingSteps, isCantonNode } from './moving.ts';
 import { listSilenceConditions } from './ordering.ts';
 import { checkStarted, isPartlyRunning, requireDown, requireNoOtherCopy, requireRunning } from './running.ts';
@@ -260,7 +261,7 @@ function buildAdditionsStep(
     id: `additions-${node.name}`,
     action: 'person',
     phase: 'start',
-    directions,
+    directions: [...directions, ...parts.flatMap(listKeyChangeDirections)],
     isSkippable: true,
   } as const;
   const changed = parts.filter((part) => describeChanges(part).length > 0);
