@@ -16,6 +16,7 @@ import {
   needsDestinationCheck,
 } from '../../src/core/members/members.ts';
 import type { ReadBack } from '../../src/core/members/read-back.ts';
+import { isDefaultSuspensionReason } from '../../src/core/text/released.ts';
 import { listKnownChains } from '../../src/vault/logs/manifests.ts';
 import {
   assertChangeRateLimit,
@@ -118,7 +119,7 @@ function toMemberView(member: Member): MemberView {
 
 /** If the operator gave no reason for a suspension, the message has their login and host. Members must not see it. */
 const redactOperatorLogin = (fault: MemberFault): MemberFault =>
-  fault.name === MANUAL_SUSPENSION_FAULT && /^suspended by \S+@\S+$/.test(fault.message)
+  fault.name === MANUAL_SUSPENSION_FAULT && isDefaultSuspensionReason(fault.message)
     ? { ...fault, message: 'suspended by the operator' }
     : fault;
 

@@ -1,8 +1,9 @@
 import { awsAlarms } from '../../src/core/alarms/alarms.ts';
 import { getStackName } from '../../src/core/aws/deployed-names.ts';
+import { toAssessment } from '../../src/core/checks/assessment.ts';
 import type { Assessment } from '../../src/core/checks/findings.ts';
 import { createStackSetup, type Setup } from '../../src/core/checks/remedy.ts';
-import { toAssessment } from '../../src/core/checks/results.ts';
+import {} from '../../src/core/checks/results.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
@@ -230,7 +231,7 @@ async function watchKeptBackups(
 
 function logAssessment(journal: Journal, { recovery, findings, notChecked }: Assessment): void {
   for (const { node, restorable, backup = '' } of recovery) journal.note('recovery', { node, restorable, backup });
-  for (const { id, subject, severity, level, code = '', alarm = '', waits, message, remedy = '' } of findings) {
+  for (const { id, subject, severity, level, code, alarm = '', waits, message, remedy = '' } of findings) {
     // The logger has a `level` of its own.
     const urgency = { alarmLevel: level, ...(waits && { waitsUntil: waits.until, waitsFor: waits.for }) };
     journal.note('found', { node: subject, check: id, severity, code, alarm, ...urgency, text: message, remedy });

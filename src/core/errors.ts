@@ -24,6 +24,9 @@ export abstract class LedgerholdError extends Error {
   /** What the reader should do now, in one sentence. */
   readonly remedy: string;
 
+  /** What has failed, such as a server. Errors with the same name and source have one cause. */
+  declare readonly source?: string;
+
   constructor(message: string, remedy: string, options?: ErrorOptions) {
     super(message, options);
     this.remedy = remedy;

@@ -68,6 +68,14 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ['export const { remove } = janitor;', 'no-vault-deletion'],
     ['export const d = (ports: ExpirePorts) => ports.snapshots.remove(snapshot);'],
   ],
+  'src/cli/render/searcher.ts': [
+    ["export const a = finding.message.includes('down');", 'no-message-search'],
+    ['export const b = ({ text }: Finding) => /down/.test(text);', 'no-message-search'],
+    ["export const c = getErrorMessage(error).startsWith('Bad');", 'no-message-search'],
+    ["export const d = recovery.reason?.split(':');", 'no-message-search'],
+    ["export const parse = (text: string) => text.split(',');"],
+    ["export const e = finding.nodes.includes('a');"],
+  ],
   'src/core/impure.ts': [
     ['export const time = Date.now();', 'no-restricted-properties'],
     ['export const chance = Math.random();', 'no-restricted-properties'],

@@ -11,6 +11,7 @@ import {
 } from '../../core/aws/probe.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import { LAMBDA_PASSING_ERRORS } from '../../core/step.ts';
+import { parseReleasedClient } from '../../core/text/released.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import {
   DatabaseNotReadable,
@@ -56,9 +57,9 @@ const DEFAULT_REMEDY =
 /** Lambda's payload if the function has crashed or timed out. */
 const FunctionError = z.object({ errorMessage: z.string() });
 
-/** A probe of 0.8.0 has no `isWriting`. Its text is released, and cannot change. */
+/** The probe of an earlier release has some fields only in its text. */
 const Clients = ANSWERS.clients.transform((clients) =>
-  clients.map((client) => ({ ...client, isWriting: client.isWriting ?? client.text.endsWith(', writing now)') })),
+  clients.map((client) => ({ ...parseReleasedClient(client.text), ...client })),
 );
 
 /** Asks the probe of a node, with the SDK's default credentials. */

@@ -1,5 +1,4 @@
 import type { Assessment } from '../../core/checks/findings.ts';
-import { isUndecided } from '../../core/checks/results.ts';
 import type { Status } from '../../core/verify/verify-report.ts';
 import type { CommandResult } from '../command.ts';
 import type { ExitCode } from '../exit-codes.ts';
@@ -12,9 +11,7 @@ export const STATUS_CODES: Readonly<Record<Status, Pick<CommandResult, 'exit' | 
 };
 
 /** The exit code for an assessment that needs attention. */
-export function getCheckExitCode({ findings, recovery }: Assessment): ExitCode {
-  const isCertain =
-    findings.some(({ alarm, severity }) => alarm !== undefined && !isUndecided(alarm, severity)) ||
-    recovery.some(({ restorable }) => restorable === 'no');
+export function getCheckExitCode({ state, recovery }: Assessment): ExitCode {
+  const isCertain = state === 'fail' || recovery.some(({ restorable }) => restorable === 'no');
   return isCertain ? 1 : 3;
 }

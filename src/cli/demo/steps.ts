@@ -19,6 +19,7 @@ export const silenceProgress = (cli: CliContext): CliContext => ({
 export function createPrintingStepRunner(cli: CliContext): RunDemoStep {
   /** `restore run` repeats the steps of its plan. */
   const shorten = (title: string, text: readonly string[]) =>
+    // oxlint-disable-next-line ledgerhold/no-message-search -- the title is a command
     title.startsWith('restore plan') ? text.slice(0, text.indexOf('')) : text;
   return async (title, exit, command) => {
     cli.note('');

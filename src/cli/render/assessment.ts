@@ -1,13 +1,39 @@
-import type { Assessment, HealthFinding, Recovery } from '../../core/checks/findings.ts';
-import { createFirstOccurrenceFilter, NEEDS } from '../../core/checks/results.ts';
+import { type Assessment, type HealthFinding, type Recovery, type State } from '../../core/checks/findings.ts';
+import { listProblems } from '../../core/checks/problems.ts';
+import { NEEDS } from '../../core/checks/results.ts';
+import { getNodeState, isUrgent } from '../../core/checks/verdict.ts';
 import { describeCounterpartyCounts } from '../../core/sets/commitments.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import { formatSeconds, formatTable } from '../../features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';
+import { formatProblems } from './problems.ts';
 
-export const formatVerdict = ({ needsAttention, recovery }: Assessment): string =>
-  `${needsAttention ? 'NEEDS ATTENTION. ' : ''}${formatRestorable(recovery)}.`;
+/** The first line of `status`, on a terminal and in a pipe. */
+export function formatVerdict(assessment: Assessment): string {
+  const restorable = formatRestorable(assessment.recovery);
+  if (assessment.needsAttention) return `NEEDS ATTENTION${formatUrgentSubjects(assessment)}. ${restorable}.`;
 
-export function formatRestorable(recovery: readonly Recovery[]): string {
+  const warnings = listProblems(assessment).length;
+  return warnings === 0 ? `${restorable}.` : `${restorable}, with ${formatCount(warnings, 'warning')}.`;
+}
+
+/** The verdict names at most this many nodes. */
+const MAX_NAMED = 5;
+
+/** `: a, b`. Members and the network are named too. Empty for the only node. */
+function formatUrgentSubjects({ nodes, findings }: Assessment): string {
+  const isOfNoNode = (finding: HealthFinding) => !nodes.some(({ node }) => finding.nodes.includes(node));
+  const others = findings.filter((each) => each.alarm !== undefined && isOfNoNode(each)).map(({ subject }) => subject);
+  const urgent = nodes.length === 1 && others.length === 0 ? [] : nodes.filter(({ state }) => isUrgent(state));
+
+  const names = [...urgent.map(({ node }) => node), ...new Set(others)];
+  if (names.length === 0) return '';
+
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  return `: ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
+}
+
+function formatRestorable(recovery: readonly Recovery[]): string {
   const [only, ...others] = recovery;
   if (only === undefined) return 'There is no backup';
   if (others.length === 0) return `${only.node} ${ONE_NODE[only.restorable]}`;
@@ -16,30 +42,11 @@ export function formatRestorable(recovery: readonly Recovery[]): string {
 
 const ONE_NODE = { yes: 'can be restored', no: 'cannot be restored', unknown: 'may not be restorable' } as const;
 
-/** ` [page]`, ` [notify]`, or what the alarm waits for. Empty if the finding raises none. */
-export function formatLevel({ level, waits }: HealthFinding): string {
-  if (waits !== undefined) return ` [no alarm before ${waits.until.replace(/\.\d+/, '')}: waiting for ${waits.for}]`;
-  return level === 'show' ? '' : ` [${level}]`;
-}
+/** The states that need a person are in capitals, so that they stand out without color too. */
+export const formatState = (state: State): string => (isUrgent(state) ? state.toUpperCase() : state);
 
-/** Says a message once, even if it concerns every node. Neighbours with the same advice share it. */
-export function formatFindings(findings: readonly HealthFinding[], render: RenderAdvice): string[] {
-  const shown = findings.filter(createFirstOccurrenceFilter(({ message, runbook }) => `${render(message)} ${runbook}`));
-  return shown.flatMap((finding, index) => {
-    const { severity, level, message, remedy, alarm, runbook } = finding;
-    const word = level === 'page' && severity === 'warn' ? 'fail' : severity;
-    const line = `${word.padEnd(7)}  ${render(message)}${formatLevel(finding)}`;
-    const next = shown[index + 1];
-    if (next?.remedy === remedy && next?.runbook === runbook) return [line];
-    return [
-      line,
-      ...(remedy === undefined ? [] : [`         → ${render(remedy)}`]),
-      ...(runbook === undefined
-        ? []
-        : [render(`         → Runbook: \`ledgerhold status --runbook ${alarm}\` (${runbook})`)]),
-    ];
-  });
-}
+export const formatAssessmentProblems = (assessment: Assessment, isVerbose: boolean, render: RenderAdvice): string[] =>
+  formatProblems(listProblems(assessment), { render, isVerbose, nodes: assessment.nodes.map(({ node }) => node) });
 
 /** `yes, from validator-1/7; 3 h 5 min would be lost`. */
 export function formatRecovery(recovery: Recovery): string {
@@ -72,19 +79,22 @@ export function formatNextRun({ nextRunAt, maxLossSeconds }: Recovery, now: Date
   return `${formatTimeUntil(nextRunAt, now)}, at ${nextRunAt.replace('.000', '')}`;
 }
 
-/** Stand for long lists of checks, by the reason why they were left out. */
+/** Stand for long lists of checks, by what the caller lacked. */
 const SUMMARIES: Readonly<Record<string, string>> = {
-  [NEEDS.probe]: 'this machine, the logins and the keys (`ledgerhold doctor` tests them)',
-  [NEEDS.config]: `schedules, running nodes, second vault and AWS (${NEEDS.config})`,
+  NEEDS_PROBE: 'this machine, the logins and the keys (`ledgerhold doctor` tests them)',
+  NEEDS_CONFIG: `schedules, running nodes, second vault and AWS (${NEEDS.config})`,
 };
 
-/** One line for each reason why checks did not run. That only `doctor` runs the probes is a detail. */
-export function formatNotChecked({ notChecked }: Assessment, isVerbose: boolean, render: RenderAdvice): string[] {
-  const shown = notChecked.filter(({ reason }) => isVerbose || reason !== NEEDS.probe);
-  return [...Map.groupBy(shown, ({ reason }) => reason)].map(
-    ([reason, checks]) =>
-      `not checked: ${render(SUMMARIES[reason] ?? `${[...new Set(checks.map(({ title }) => title))].join(', ')} (${reason})`)}`,
+/** One line for each reason why checks were not tried. That only `doctor` runs the probes is a detail. */
+export function formatNotTried({ notChecked }: Assessment, isVerbose: boolean, render: RenderAdvice): string[] {
+  const shown = notChecked.filter(
+    ({ subject, problem }) => subject === undefined && (isVerbose || problem !== 'NEEDS_PROBE'),
   );
+
+  return [...Map.groupBy(shown, ({ problem }) => problem)].map(([problem, checks]) => {
+    const titles = [...new Set(checks.map(({ title }) => title))].join(', ');
+    return `not checked: ${render(SUMMARIES[problem] ?? `${titles} (${checks[0]?.reason})`)}`;
+  });
 }
 
 export const formatRecoveryTable = (assessment: Assessment): string[] =>
@@ -93,7 +103,10 @@ export const formatRecoveryTable = (assessment: Assessment): string[] =>
       const known = formatConfirmations(recovery);
       const reads = formatReadBack(recovery);
       return [
-        [recovery.node, `restorable: ${formatRecovery(recovery)}`],
+        [
+          recovery.node,
+          `restorable: ${formatRecovery(recovery)}; state: ${formatState(getNodeState(assessment, recovery.node))}`,
+        ],
         ...(known === undefined ? [] : [['', known]]),
         ...(reads === undefined ? [] : [['', `read-back: ${reads}`]]),
       ];
@@ -103,7 +116,7 @@ export const formatRecoveryTable = (assessment: Assessment): string[] =>
 /** The whole assessment, for a vault without a config. */
 export const formatAssessment = (assessment: Assessment, render: RenderAdvice): string[] => [
   formatVerdict(assessment),
-  ...formatFindings(assessment.findings, render),
+  ...formatAssessmentProblems(assessment, false, render),
   ...formatRecoveryTable(assessment),
-  ...formatNotChecked(assessment, true, render),
+  ...formatNotTried(assessment, true, render),
 ];

@@ -11,6 +11,7 @@ export function formatFailure(error: unknown, exitCode: number, render = createA
     // The problems of a config say how to correct them.
     ...others.map(render),
     ...(exitCode === 70 ? getStackLines(error) : []),
+    // oxlint-disable-next-line ledgerhold/no-message-search -- only avoids printing it twice
     ...because.flatMap((cause) => (message.includes(cause) ? [] : [`  because: ${cause}`])),
     `  ${render(remedy)}`,
   ];

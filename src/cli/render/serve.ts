@@ -1,9 +1,11 @@
-import { getErrorMessage } from '../../core/errors.ts';
+import { groupSymptoms, toSymptom } from '../../core/checks/problems.ts';
+import { formatCause, getCause } from '../../core/checks/results.ts';
+import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import { type ServeResult } from '../../features/serve/serve.ts';
 import { describeOrder, hasRaised, type RunResult, type SlotResult } from '../../features/serve/slots/slot-work.ts';
 import { describeError } from '../../features/shared/errors/describe-error.ts';
 import type { RenderAdvice } from '../command.ts';
-import { formatFindings } from './assessment.ts';
+import { formatProblems } from './problems.ts';
 
 /** Says each cause once, although a run, a later step and several checks may all have met it. */
 export function formatServeResult(
@@ -24,13 +26,22 @@ export function formatServeResult(
       `  ${render(describeError(error).remedy)}`,
     ]),
   ];
-  const findings = assessment.findings.flatMap((finding) => {
-    const { alarm, subject, message } = finding;
+  const errors = [
+    ...slots.flatMap(({ end }) => (end.state === 'failed' ? end.errors : [])),
+    ...failures.map(({ error }) => error),
+  ];
+  const causes = errors.flatMap((error) => (error instanceof LedgerholdError ? formatCause(getCause(error)) : []));
+
+  const symptoms = assessment.findings.flatMap((finding) => {
+    const { alarm, subject, cause = '' } = finding;
     if (alarm === undefined) return [];
-    const isSaid = said.some((each) => message.endsWith(each)) || slots.some((slot) => hasRaised(slot, finding));
-    return isSaid ? { ...finding, message: `${subject}: see the error above` } : finding;
+
+    const isSaid = causes.includes(cause) || slots.some((slot) => hasRaised(slot, finding));
+    return toSymptom(
+      isSaid ? { ...finding, cause: `above ${subject}`, message: `${subject}: see the error above` } : finding,
+    );
   });
-  return [...lines, ...formatFindings(findings, render)];
+  return [...lines, ...formatProblems(groupSymptoms(symptoms), { render })];
 }
 
 function describeSlotResult(result: SlotResult, describe: (error: unknown) => string): string {

@@ -81,7 +81,13 @@ export const ANSWERS = {
   }),
   commitments: Commitments,
   clients: z.array(
-    z.object({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean(), isWriting: z.boolean().optional() }),
+    z.object({
+      text: z.string(),
+      program: z.string().optional(),
+      mayWrite: z.boolean(),
+      ours: z.boolean(),
+      isWriting: z.boolean().optional(),
+    }),
   ),
   changedRows: z.number(),
   databases: z.array(ServerDatabase),

@@ -12,10 +12,10 @@ import { formatSetId } from '../names.ts';
 import type { Manifest } from '../sets/manifest.ts';
 import { getRecipients, hasAllRecipients, RECIPIENTS_CHANGED_IN } from '../sets/recipients.ts';
 import { getAgeSeconds } from '../time/age.ts';
-import { formatSeconds } from '../time/format-seconds.ts';
+import { formatAge } from '../time/format-seconds.ts';
 import type { Confirmation } from './findings.ts';
 
-const formatAgo = (at: string, now: Date): string => `${formatSeconds(Math.floor(getAgeSeconds(at, now)))} ago`;
+const formatAgo = (at: string, now: Date): string => `${formatAge(getAgeSeconds(at, now))} ago`;
 
 const confirm = (what: string, at: string, now: Date, staleSeconds: number): Confirmation => ({
   state: getAgeSeconds(at, now) > staleSeconds ? 'stale' : 'good',
@@ -67,8 +67,6 @@ export function judgeRead(
   return limitConfirmation(found, data, left, 'cannot be read back');
 }
 
-export const NOT_COPIED = 'is not copied to the second vault';
-
 /** For a config with a second vault. */
 export function judgeCopy(evidence: Evidence, extent: Extent, now: Date, data: readonly BackupData[]): Confirmation {
   const [damage] =
@@ -79,12 +77,12 @@ export function judgeCopy(evidence: Evidence, extent: Extent, now: Date, data: r
   const at = getReadAt(evidence, extent, 'second')?.toISOString();
   const found: Confirmation =
     at === undefined
-      ? { state: 'never', text: 'second copy not verified from here' }
+      ? { state: 'never', text: 'second copy not read back from here' }
       : confirm('second copy verified', at, now, getStaleSeconds(extent));
   const { none = [], aws = [] } = Object.groupBy(data, ({ kind }) => kind.copy);
-  return none.length > 0
-    ? limitConfirmation(found, data, none, NOT_COPIED)
-    : limitConfirmation(found, data, aws, 'has no copy that is checked from here');
+  if (none.length === 0) return limitConfirmation(found, data, aws, 'has no copy that is checked from here');
+
+  return { ...limitConfirmation(found, data, none, 'is not copied to the second vault'), lacksData: true };
 }
 
 export function judgeRestore(evidence: Evidence, node: string, now: Date, staleSeconds: number): Confirmation {

@@ -20,6 +20,16 @@ export const RemedyAction = z.discriminatedUnion('type', [
 ]);
 export type RemedyAction = z.infer<typeof RemedyAction>;
 
+/** What every problem says about itself in fields, so that no program needs to read its message. */
+const problemFields = {
+  /** The kind of problem, such as `BACKUP_DAMAGED`. For an error, it is the error's name. */
+  problem: z.string(),
+  /** The nodes that it concerns. Empty if it concerns a member, the vault or this machine. */
+  nodes: z.array(z.string()).readonly(),
+  /** Problems with the same value have one cause, such as a database server that is down. */
+  cause: z.string().optional(),
+};
+
 /** What one check found about one subject. Commands, alarms, metrics and the console all report this type. */
 export const HealthFinding = z.object({
   /** The check's id. */
@@ -30,8 +40,11 @@ export const HealthFinding = z.object({
   /** That of its alarm. `show` if it has none, or while the alarm waits. */
   level: Level,
   message: z.string(),
-  /** Names the cause, and stays the same while figures in the message change. */
-  code: z.string().optional(),
+  ...problemFields,
+  /** `occurrence` if there is one, and otherwise `problem`. */
+  code: z.string(),
+  /** Identifies this instance of the problem. `serve` sends its alarm again if the value changes. */
+  occurrence: z.string().optional(),
   remedy: z.string().optional(),
   /** The commands and settings in the remedy, in its order. Some may be alternatives: the remedy says when. */
   actions: z.array(RemedyAction).optional(),
@@ -55,6 +68,8 @@ export const Confirmation = z.object({
   backup: z.string().optional(),
   /** This kind of backup does not allow it. No command changes that, so it is said, but is no warning. */
   isImpossible: z.literal(true).optional(),
+  /** Only for the second copy: nothing copies some of the backup's data. */
+  lacksData: z.literal(true).optional(),
 });
 export type Confirmation = z.infer<typeof Confirmation>;
 
@@ -115,11 +130,42 @@ export const Recovery = z.object({
 });
 export type Recovery = z.infer<typeof Recovery>;
 
+/** A check that did not run, or that left something out. */
+export const NotChecked = z.object({
+  id: z.string(),
+  title: z.string(),
+  /** Absent if the caller did not try the check, which is then not a problem. */
+  subject: z.string().optional(),
+  reason: z.string(),
+  /** For a check that was not tried, this is `NEEDS_` and what the caller lacked, such as `NEEDS_CONFIG`. */
+  ...problemFields,
+  remedy: z.string().optional(),
+});
+export type NotChecked = z.infer<typeof NotChecked>;
+
+/** The verdict on a node or a network. With `fail` and `unknown`, a person must act. */
+export const State = z.enum(['fail', 'unknown', 'warn', 'ok']);
+export type State = z.infer<typeof State>;
+
+export const NodeVerdict = z.object({
+  node: z.string(),
+  state: State,
+  /** Why the state is not `ok`, worst first. Each is the `problem` of a finding, or follows from the node's `recovery`. */
+  reasons: z.array(z.string()).readonly(),
+  /** The state is `ok`, and rests on complete evidence. Some kinds of backup cannot be read back or tested. */
+  isConfirmed: z.boolean(),
+});
+export type NodeVerdict = z.infer<typeof NodeVerdict>;
+
 /** The result of all checks at one time. */
 export const Assessment = z.object({
   checkedAt: z.string(),
   /** Whether a person must act. */
   needsAttention: z.boolean(),
+  /** The worst state of the nodes, and of the problems that concern no node. */
+  state: State,
+  /** Worst first. */
+  nodes: z.array(NodeVerdict).readonly(),
   recovery: z.array(Recovery),
   /** The announced maintenance that is under way, for each node. Absent if there is none. */
   maintenance: z.array(Maintenance).optional(),
@@ -130,8 +176,6 @@ export const Assessment = z.object({
   /** The problems, worst first. */
   findings: z.array(HealthFinding),
   /** The checks that did not run, and what each lacked. */
-  notChecked: z.array(
-    z.object({ id: z.string(), title: z.string(), subject: z.string().optional(), reason: z.string() }),
-  ),
+  notChecked: z.array(NotChecked),
 });
 export type Assessment = z.infer<typeof Assessment>;

@@ -1,6 +1,6 @@
-import { ALARMS, type AlarmName, getRunbookPath } from '../alarms/alarms.ts';
+import { type AlarmName } from '../alarms/alarms.ts';
 import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
-import { type Assessment, type HealthFinding, Level, type Recovery, type Severity } from './findings.ts';
+import { type Assessment, type HealthFinding, type Recovery, type Severity } from './findings.ts';
 import { advise, PLAIN_SETUP, type Remedy, renderRemedy, type Setup } from './remedy.ts';
 
 /** What a check needs besides the vault, and how a caller that lacks it says so. */
@@ -21,26 +21,49 @@ export interface CheckInfo {
   readonly alarm?: AlarmName;
 }
 
-/** A finding as a check returns it. `toFindings` adds what all findings of the check have in common. */
-export interface CheckFinding<R extends Remedy = Remedy> {
-  readonly level: Severity;
+/** Why several checks fail together. */
+export interface Cause {
+  /** The name of the error. */
+  readonly error: string;
+  /** What has failed, such as a server. A stored error has none, so it joins the same error of its node. */
+  readonly source?: string;
+}
+
+/** A finding as a check returns it. `toAssessment` adds what all findings of the check have in common. */
+export type CheckFinding<R extends Remedy = Remedy> = ProblemFinding<R> | OkFinding<R>;
+
+export interface ProblemFinding<R extends Remedy = Remedy> extends FindingFields<R> {
+  readonly level: Exclude<Severity, 'ok'>;
+  /** The kind of problem. Programs depend on it, so never change it. */
+  readonly problem: string;
+}
+
+export interface OkFinding<R extends Remedy> extends FindingFields<R> {
+  readonly level: 'ok';
+  readonly problem?: never;
+}
+
+interface FindingFields<R extends Remedy> {
+  /** For people only. */
   readonly text: string;
   readonly remedy?: R;
   /** What kind of problem this is. Default: `violation` for the level `fail`, `unknown` for the level `unknown`. */
   readonly kind?: ErrorKind;
   /** Overrides the check's alarm. A warning raises an alarm only if it names one. */
   readonly alarm?: AlarmName;
-  readonly code?: string;
+  /** Identifies this instance of the problem. It is stored with an open alarm, which is sent again if it changes. */
+  readonly occurrence?: string;
+  /** The nodes that the finding concerns. Default: its subject, if that is a node. */
+  readonly nodes?: readonly string[];
+  readonly cause?: Cause;
   /** Overrides the subject for which the check ran. */
   readonly subject?: string;
-  /** The error that kept the check from running. */
+  /** The error that this finding reports. */
+  readonly thrown?: LedgerholdError;
+  /** The error that kept the check from running. Unlike `thrown`, it is never a violation or a refusal. */
   readonly error?: unknown;
   /** The check has left something out, and the text says what. */
   readonly isSkipped?: boolean;
-  /** It says only that the decryption key was never tested. */
-  readonly isKeyUntested?: boolean;
-  /** A database could not be read. `doctor` has the cause from its check of the databases. */
-  readonly followsDatabaseError?: boolean;
   /** The node's next backup ends it. Its alarm waits while a scheduler is expected to take that backup. */
   readonly endsWithBackup?: boolean;
   /** With `endsWithBackup`: the time of the last backup without this problem. Default: the one that a restore takes. */
@@ -56,25 +79,44 @@ export interface CheckResult {
   readonly findings: readonly CheckFinding[];
 }
 
-export const toOkFinding = (text: string): CheckFinding<never> => ({ level: 'ok', text });
+export const toOkFinding = (text: string): OkFinding<never> => ({ level: 'ok', text });
 const defineFinding =
-  (level: Severity) =>
-  <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({ level, text, remedy });
+  (level: ProblemFinding['level']) =>
+  <R extends Remedy>(problem: string, text: string, remedy: R): ProblemFinding<R> => ({ level, problem, text, remedy });
 export const toWarnFinding = defineFinding('warn');
 export const toFailFinding = defineFinding('fail');
 export const toUnknownFinding = defineFinding('unknown');
 
 /** Listed as "not checked". `doctor` shows it as a warning. */
-export const toSkippedFinding = <R extends Remedy>(text: string, remedy: R): CheckFinding<R> => ({
-  ...toWarnFinding(text, remedy),
+export const toSkippedFinding = <R extends Remedy>(problem: string, text: string, remedy: R): ProblemFinding<R> => ({
+  ...toWarnFinding(problem, text, remedy),
   isSkipped: true,
 });
 
-/** For a check that was skipped because a database could not be read. */
-export const toUnreadDatabaseFinding = (text: string): CheckFinding => ({
-  ...toSkippedFinding(text, 'Run `ledgerhold doctor`.'),
-  followsDatabaseError: true,
+/** For a check that was skipped because a database could not be read. `error` is undefined if it did not answer. */
+export const toUnreadDatabaseFinding = (text: string, error: LedgerholdError | undefined): ProblemFinding => ({
+  ...toSkippedFinding(
+    'DATABASE_UNREAD',
+    text,
+    error?.remedy ?? 'Check that its server runs and can be reached from here.',
+  ),
+  cause: error === undefined ? { error: 'DatabaseUnavailable' } : getCause(error),
 });
+
+/** Errors without a source have one cause only if they are identical. */
+export const getCause = ({ name, source, message }: LedgerholdError): Cause => ({
+  error: name,
+  source: source ?? message,
+});
+
+/** Several checks may find that a backup is damaged. */
+export const getDamageCause = (backup: string): Cause => ({ error: 'BackupDamaged', source: backup });
+
+export const formatCause = ({ error, source }: Cause): string => `${error} ${source}`;
+
+/** For a check that runs once for the network: says which nodes these findings concern. */
+export const assignNodes = <F extends CheckFinding>(nodes: readonly string[], findings: readonly F[]): F[] =>
+  findings.map((finding) => ({ ...finding, nodes }));
 
 /** The kind of problem that a finding reports. Undefined for the levels `ok` and `warn`. */
 export function getProblemKind({ level, kind }: CheckFinding): ErrorKind | undefined {
@@ -83,12 +125,20 @@ export function getProblemKind({ level, kind }: CheckFinding): ErrorKind | undef
 }
 
 /** A violation or a refusal is a result of the check. Any other error means that the check could not run. */
-export function toErrorFinding(error: unknown): CheckFinding {
+export function toErrorFinding(error: unknown): ProblemFinding {
   if (!(error instanceof LedgerholdError)) {
-    return { ...toUnknownFinding(getErrorMessage(error), 'This may be a bug: please report it.'), error };
+    return { ...toUnknownFinding('Unexpected', getErrorMessage(error), 'This may be a bug: please report it.'), error };
   }
   const { name, message, kind, remedy } = error;
-  const finding = { text: `${name}: ${message}`, code: name, remedy, kind };
+  const finding = {
+    problem: name,
+    text: `${name}: ${message}`,
+    occurrence: name,
+    cause: getCause(error),
+    thrown: error,
+    remedy,
+    kind,
+  };
   if (kind === 'violation' || kind === 'refused') return { level: 'fail', ...finding };
   return { level: kind === 'unknown' ? 'unknown' : 'fail', ...finding, error };
 }
@@ -105,39 +155,15 @@ export async function catchErrorAsFinding(
   }
 }
 
-/**
- * A node or service that cannot be asked from here says nothing about the backups. Only an unreadable vault is a problem
- * in itself.
- */
-const isUnchecked = ({ needs }: CheckInfo, { level, alarm, error, isSkipped }: CheckFinding): boolean =>
-  isSkipped ?? (needs !== 'vault' && (error !== undefined || (level === 'unknown' && alarm === undefined)));
-
 /** The alarm that a finding of this check raises, if any. */
 export function getAlarm(check: CheckInfo, { alarm, level, error }: CheckFinding): AlarmName | undefined {
   if (alarm !== undefined || level === 'warn' || level === 'ok') return alarm;
   return (error === undefined ? check.alarm : undefined) ?? 'CHECK_FAILED';
 }
 
-function toFinding({ check, subject, checkedAt }: CheckResult, found: CheckFinding, setup: Setup): HealthFinding {
-  const { level, text, code, remedy, error, waits } = found;
-  const alarm = getAlarm(check, found);
-  return {
-    id: check.id,
-    subject: found.subject ?? subject,
-    severity: error === undefined ? level : 'unknown',
-    level: alarm === undefined || waits !== undefined ? 'show' : ALARMS[alarm].level,
-    message: text,
-    ...(code !== undefined && { code }),
-    ...(remedy !== undefined && renderRemedy(remedy, setup)),
-    ...(alarm !== undefined && { alarm, runbook: getRunbookPath(alarm) }),
-    ...(waits !== undefined && { waits }),
-    checkedAt: checkedAt.toISOString(),
-  };
-}
-
 export const FILL_UNFINISHED = 'FILL_UNFINISHED';
 
-export const isOpenFill = ({ code }: CheckFinding): boolean => code === FILL_UNFINISHED;
+export const isOpenFill = ({ problem }: CheckFinding): boolean => problem === FILL_UNFINISHED;
 
 /** Besides `backup`: the commands that are refused during a fill, or that would miss backups. */
 const NEEDS_FILLED_VAULT = /^(?:hold|import|prune|restore test|verify)\b/;
@@ -145,7 +171,7 @@ const NEEDS_FILLED_VAULT = /^(?:hold|import|prune|restore test|verify)\b/;
 /** A backup would be refused during a fill, or while a restore has paused its node. The remedy is then to end that. */
 export function replaceRefusedAdvice(results: readonly CheckResult[]): CheckResult[] {
   const all = results.flatMap(({ subject, findings }) => findings.map((found) => ({ subject, ...found })));
-  const pauses = all.filter(({ code }) => code === 'RestoreUnfinished');
+  const pauses = all.filter(({ problem }) => problem === 'RestoreUnfinished');
   const fill = all.find(isOpenFill);
 
   const replace = (found: CheckFinding): CheckFinding => {
@@ -166,13 +192,9 @@ export function replaceRefusedAdvice(results: readonly CheckResult[]): CheckResu
   return results.map((result) => ({ ...result, findings: result.findings.map(replace) }));
 }
 
-/** Whether a finding with an alarm says only that something could not be determined. */
-export const isUndecided = (alarm: string, severity: Severity): boolean =>
-  severity === 'unknown' || (severity === 'warn' && alarm === 'CHECK_FAILED');
-
 /** The vault refused, or did not answer. That says nothing about the backups in it. */
-export const isOutage = ({ severity, code }: HealthFinding): boolean =>
-  severity === 'unknown' && (code === 'VaultUnavailable' || code === 'CheckTimedOut');
+export const isOutage = ({ severity, problem }: HealthFinding): boolean =>
+  severity === 'unknown' && (problem === 'VaultUnavailable' || problem === 'CheckTimedOut');
 
 /** Whether there are findings with this alarm, and all of them wait. */
 export function isAlarmWaiting(findings: readonly HealthFinding[], alarm: string): boolean {
@@ -194,42 +216,6 @@ export interface CheckRun {
   readonly retired?: readonly string[];
   /** For whom the remedies are written. */
   readonly setup?: Setup;
-}
-
-export function toAssessment(run: CheckRun): Assessment {
-  const { now, results, skipped, recovery, maintenance = [], audits = [], retired = [], setup = PLAIN_SETUP } = run;
-  const problems = replaceRefusedAdvice(results).flatMap((result) =>
-    result.findings.flatMap((found) => (found.level === 'ok' ? [] : [{ result, found }])),
-  );
-  const { unchecked = [], checked = [] } = Object.groupBy(problems, ({ result, found }) =>
-    isUnchecked(result.check, found) ? 'unchecked' : 'checked',
-  );
-  const rank = ({ severity, level }: HealthFinding) =>
-    WORST_SEVERITY_FIRST.length * Level.options.indexOf(level) + WORST_SEVERITY_FIRST.indexOf(severity);
-  const findings = checked
-    .map(({ result, found }) => toFinding(result, found, setup))
-    // An unreachable vault fails every check in the same words.
-    .filter(createFirstOccurrenceFilter(({ subject, message }) => `${subject} ${message}`))
-    .sort((a, b) => rank(a) - rank(b));
-  const notChecked = [
-    ...unchecked.map(({ result: { check, subject }, found }) => ({ ...check, subject, reason: found.text })),
-    ...skipped.map((check) => ({ ...check, subject: undefined, reason: NEEDS[check.needs] })),
-  ].map(({ id, title, subject, reason }) => ({ id, title, ...(subject !== undefined && { subject }), reason }));
-  // Without a config, only a retired node is known to have no schedule on purpose.
-  const lacksConfig = skipped.some(({ needs }) => needs === 'config');
-  const hasActiveNode = recovery.some(({ node }) => !retired.includes(node));
-  const isAtRisk = ({ node, restorable, maxLossSeconds }: Recovery) =>
-    restorable !== 'yes' && !(hasActiveNode && retired.includes(node)) && (lacksConfig || maxLossSeconds !== undefined);
-  return {
-    checkedAt: now.toISOString(),
-    needsAttention: findings.some(({ alarm }) => alarm !== undefined) || recovery.some(isAtRisk),
-    recovery: [...recovery],
-    ...(maintenance.length > 0 && { maintenance }),
-    ...(audits.length > 0 && { audits }),
-    ...(retired.length > 0 && { retired: [...retired] }),
-    findings,
-    notChecked,
-  };
 }
 
 export function createFirstOccurrenceFilter<T>(getKey: (item: T) => string): (item: T) => boolean {

@@ -1,5 +1,6 @@
 import { parseSetSeq } from '../names.ts';
 import { type DrillRecord, findDecidingStep } from '../sets/drill.ts';
+import { parseErrorName } from '../text/released.ts';
 import { DAMAGE_ERRORS, type Result } from './record.ts';
 
 type Step = DrillRecord['steps'][number];
@@ -7,7 +8,7 @@ type Step = DrillRecord['steps'][number];
 /** Older records have only a step's name, and the error's name at the start of its text. */
 const parseOldStep = ({ name, text }: Step): Pick<Step, 'kind' | 'error'> => ({
   kind: /^(?:restore |open |import |check positions|check the head|read the databases)/.test(name) ? 'load' : 'prepare',
-  error: /^(\w+):/.exec(text)?.[1],
+  error: parseErrorName(text),
 });
 
 /** After `RestoreIncomplete` all rows are back, so a plan must not lose them for an older backup. The drill's record alarms. */

@@ -44,6 +44,7 @@ function getAlignedNameColumnWidth(
   attributes: readonly { readonly name: string; readonly text: string }[],
   attributeIndex: number,
 ): number {
+  // oxlint-disable-next-line ledgerhold/no-message-search -- this is HCL
   const isMultiline = ({ text }: { readonly text: string }) => text.includes('\n');
   const start = attributes.slice(0, attributeIndex).findLastIndex(isMultiline) + 1;
   const end = attributes.findIndex((each, n) => n >= attributeIndex && isMultiline(each));

@@ -86,6 +86,7 @@ export interface Replicated {
 /** A replication problem that the operator must fix. */
 export interface Concern {
   readonly level: 'fail' | 'warn' | 'unknown';
+  readonly problem: string;
   readonly text: string;
   readonly remedy: string;
 }
@@ -110,23 +111,33 @@ function buildSynchronousRemedy({ behind = [], toSynchronous }: DetectedReplicat
 export function listReplicationConcerns(component: Replicated, nodeComponents: readonly Replicated[]): Concern[] {
   const { id, declared, found } = component;
   const { mode, why, commit } = found;
-  const createConcern = (level: Concern['level'], text: string, remedy: string): Concern[] => [
-    { level, text: `${id}: ${text}`, remedy },
+  const createConcern = (level: Concern['level'], problem: string, text: string, remedy: string): Concern[] => [
+    { level, problem, text: `${id}: ${text}`, remedy },
   ];
   if (found.isStuck === true) {
     const remedy = 'Start the standby, or take it out of synchronous_standby_names and reload the settings.';
-    return createConcern('fail', `every commit waits, because ${why}`, remedy);
+    return createConcern('fail', 'COMMITS_BLOCKED', `every commit waits, because ${why}`, remedy);
   }
   const isSource = component.laws.some(({ upper, withinNode }) => upper.role === component.role && withinNode !== true);
   const isSafeLocalCommit = mode !== 'asynchronous' && commit === LOCAL_COMMIT;
   if (isSource && commit !== undefined && !SEQUENCER_COMMITS.includes(commit) && !isSafeLocalCommit) {
     const danger = commit === 'off' ? ', and after a crash its members can be ahead of it' : '';
     const text = `synchronous_commit is ${commit}; what other nodes read from needs ${SEQUENCER_COMMITS.join(' or ')}${danger}`;
-    return createConcern('fail', text, 'Set synchronous_commit = on on its server, and reload the settings.');
+    return createConcern(
+      'fail',
+      'COMMIT_MODE_UNSAFE',
+      text,
+      'Set synchronous_commit = on on its server, and reload the settings.',
+    );
   }
   if (isSource && mode === 'asynchronous') {
     const danger = 'If its standby takes over, members can be ahead of it, and the network forks';
-    return createConcern('fail', `it replicates asynchronously (${why}). ${danger}`, buildSynchronousRemedy(found));
+    return createConcern(
+      'fail',
+      'SOURCE_ASYNCHRONOUS',
+      `it replicates asynchronously (${why}). ${danger}`,
+      buildSynchronousRemedy(found),
+    );
   }
   const readers =
     mode === 'asynchronous' || mode === 'unknown' ? listReadersOnOtherServers(component, nodeComponents) : [];
@@ -135,6 +146,7 @@ export function listReplicationConcerns(component: Replicated, nodeComponents: r
     if (!isSource && declared === undefined && readers.length === 0 && sequencers.length === 0) return [];
     return createConcern(
       'unknown',
+      'REPLICATION_UNKNOWN',
       `its replication is not known: ${why}`,
       'Let a superuser GRANT pg_monitor TO this user.',
     );
@@ -144,18 +156,25 @@ export function listReplicationConcerns(component: Replicated, nodeComponents: r
     const remedy = `${mode === 'none' ? standby : 'Correct its server.'} Or correct \`replication\`.`;
     return createConcern(
       'fail',
+      'REPLICATION_DIFFERS',
       `the config says ${MODE_LABELS[declared]}, but it has ${MODE_LABELS[mode]} (${why})`,
       remedy,
     );
   }
   if (mode === 'asynchronous' && sequencers.length > 0) {
     const danger = `If its standby takes over, it can lack blocks of ${sequencers.join(', ')}. Unless another sequencer survives, the synchronizer then drops requests for a while, or cannot start`;
-    return createConcern('warn', `it replicates asynchronously (${why}). ${danger}`, buildSynchronousRemedy(found));
+    return createConcern(
+      'warn',
+      'ORDERER_ASYNCHRONOUS',
+      `it replicates asynchronously (${why}). ${danger}`,
+      buildSynchronousRemedy(found),
+    );
   }
   if (declared !== undefined || readers.length === 0) return [];
   const remedy = `${buildSynchronousRemedy(found)} Or declare it with \`replication: { mode: asynchronous }\`.`;
   return createConcern(
     'warn',
+    'REPLICATION_ASYNCHRONOUS',
     `it replicates asynchronously (${why}): ${readers.join(', ')} can be ahead after a failover`,
     remedy,
   );

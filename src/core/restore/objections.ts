@@ -137,6 +137,7 @@ export class NoSafeSet extends LedgerholdError {
   readonly kind = 'refused';
   /** The message, line by line. */
   get lines(): readonly string[] {
+    // oxlint-disable-next-line ledgerhold/no-message-search -- only lays the message out
     return this.message.split(/\n(?= {2})/);
   }
   constructor(

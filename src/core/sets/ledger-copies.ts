@@ -1,3 +1,5 @@
+import { parseReleasedCopyCause } from '../text/released.ts';
+
 /** Where a part of a node that no backup holds, such as its chain, would come from in a restore. */
 export interface LedgerCopy {
   /** Its name in the config's `acceptLoss`. */
@@ -5,6 +7,8 @@ export interface LedgerCopy {
   /** `missing`: it would be lost with the node. `failing`: the same, but another check raises the alarm. */
   readonly state: 'elsewhere' | 'unconfirmed' | 'missing' | 'failing';
   readonly text: string;
+  /** Selects the remedy, if the ledger has several. */
+  readonly cause?: string | undefined;
   /** It has each change at this moment, so a restore loses nothing of the ledger. */
   readonly isInStep?: boolean;
   /** Something other than Ledgerhold makes the copy, so the age of a backup says nothing about the loss. */
@@ -21,8 +25,9 @@ export interface LedgerCopy {
 
 /** What a ledger says about such a part. */
 export interface OutsidePart {
-  /** A function gets the text of the copy. */
-  readonly remedy: string | ((text: string) => string);
+  readonly remedy: string;
+  /** Replaces `remedy` for a copy with one of these causes. */
+  readonly remedyByCause?: Readonly<Record<string, string>>;
   /** A copy that is as old as the backup is still of use, so an outage counts only once a backup has seen it. */
   readonly mayLag?: true;
 }
@@ -33,6 +38,9 @@ export const buildCopyNotes = (
   accepted: readonly string[] = [],
 ): Record<string, string> => ({
   ...Object.fromEntries(copies.map(({ part, state, text }) => [`copy.${part}`, `${state}: ${text}`])),
+  ...Object.fromEntries(
+    copies.flatMap(({ part, cause }) => (cause === undefined ? [] : [[`copyCause.${part}`, cause]])),
+  ),
   ...(accepted.length > 0 && { acceptLoss: accepted.join() }),
 });
 
@@ -44,7 +52,14 @@ export function parseCopyNotes(facts: Readonly<Record<string, string>>): { copie
     const [, state, text = ''] = /^(elsewhere|unconfirmed|missing|failing): (.*)$/s.exec(value) ?? [];
     if (part === undefined || state === undefined) return [];
     const isExternal = facts[`${component}.database`] === 'external';
-    return { part, state: state as LedgerCopy['state'], text, ...(isExternal && { isExternal }) };
+    const cause = facts[`${component}.copyCause.${part}`] ?? parseReleasedCopyCause(text);
+    return {
+      part,
+      state: state as LedgerCopy['state'],
+      text,
+      ...(cause !== undefined && { cause }),
+      ...(isExternal && { isExternal }),
+    };
   });
   return { copies, accepted: entries.find(([key]) => key.endsWith('.acceptLoss'))?.[1].split(',') ?? [] };
 }
@@ -58,8 +73,8 @@ export function keepIfMissing(unasked: LedgerCopy, earlier: readonly LedgerCopy[
   return { ...copy, state: 'missing', text: `${copy.text}; the last check found no copy on another machine` };
 }
 
-export const formatCopyRemedy = (part: string, { remedy }: OutsidePart, text = ''): string =>
-  `${typeof remedy === 'string' ? remedy : remedy(text)} Or accept the loss: add \`acceptLoss: [${part}]\` to the node in the config.`;
+export const formatCopyRemedy = (part: string, { remedy, remedyByCause }: OutsidePart, cause = ''): string =>
+  `${remedyByCause?.[cause] ?? remedy} Or accept the loss: add \`acceptLoss: [${part}]\` to the node in the config.`;
 
 /** What `backup` says about the set that it has just stored. */
 export function warnOfMissingCopies(
@@ -68,9 +83,9 @@ export function warnOfMissingCopies(
   parts: Readonly<Record<string, OutsidePart>>,
 ): string[] {
   const { copies, accepted } = parseCopyNotes(facts);
-  return copies.flatMap(({ part, state, text }) =>
+  return copies.flatMap(({ part, state, text, cause }) =>
     state === 'missing' && parts[part] && !accepted.includes(part)
-      ? `${node}: ${text}. ${formatCopyRemedy(part, parts[part], text)}`
+      ? `${node}: ${text}. ${formatCopyRemedy(part, parts[part], cause)}`
       : [],
   );
 }

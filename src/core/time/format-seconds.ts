@@ -13,3 +13,7 @@ export function formatSeconds(seconds: number): string {
   const shown = parts.slice(first, first + 2).filter(([count]) => count > 0);
   return shown.map(([count, unit]) => `${count} ${unit}`).join(' ');
 }
+
+/** Like `formatSeconds`, but seconds count only in the first minute. */
+export const formatAge = (seconds: number): string =>
+  formatSeconds(seconds < 60 ? Math.floor(seconds) : Math.floor(seconds / 60) * 60);

@@ -2,14 +2,13 @@ import { setMaxListeners } from 'node:events';
 import { usesFormerSecondVault } from '../../config/aws/second-account.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isUnderWay, type Maintenance } from '../../core/alarms/maintenance.ts';
+import { toAssessment } from '../../core/checks/assessment.ts';
 import type { Assessment, Recovery } from '../../core/checks/findings.ts';
 import {
   type CheckInfo,
   type CheckResult,
   type CheckRun,
-  isOpenFill,
   type Need,
-  toAssessment,
   toFailFinding,
 } from '../../core/checks/results.ts';
 import { getErrorMessage, ignoreError, LedgerholdError } from '../../core/errors.ts';
@@ -64,6 +63,7 @@ export interface AssessOptions extends Partial<JobRunnerOptions> {
 
 const DEFAULT_REACH: readonly Need[] = ['vault', 'config', 'node', 'aws'];
 const NODE_TIMEOUT_SECONDS = 20;
+const FILL_TIMEOUT_SECONDS = 3;
 
 /** Runs all checks once: can each node be restored now, how much would be lost, and must a person act? */
 export const assessNetwork = (ctx: VaultContext, options: AssessOptions = {}): Promise<Assessment> =>
@@ -75,14 +75,24 @@ export function createAssessor(
   options: AssessOptions = {},
 ): (reads?: VaultReads) => Promise<Assessment> {
   const runChecks = createCheckRunner(ctx, options);
-  return async (reads) => {
-    const run = await runChecks(reads);
-    const lacksCopy = ctx.filledView === undefined && run.results.some(({ findings }) => findings.some(isOpenFill));
-    const configured = lacksCopy ? findContextOfVault(ctx) : undefined;
-    if (configured === undefined) return toAssessment(run);
+  const configured = findContextOfVault(ctx);
+  const mayBeInFill = configured !== undefined && configured.config.aws === undefined && ctx.filledView === undefined;
+
+  // The service continues a fill itself.
+  if (!mayBeInFill || options.watchedSince !== undefined) return async (reads) => toAssessment(await runChecks(reads));
+
+  return async (shared) => {
+    const reads = shared ?? createVaultReads(await ctx.openVault(), ctx.clock.now());
+    // The checks report a vault that fails or does not answer.
+    const fill = await withTimeLimit(FILL_TIMEOUT_SECONDS, ctx.signal, reads.readOpenFill).catch(
+      ignoreError(LedgerholdError),
+    );
+    if (fill === undefined) return toAssessment(await runChecks(reads));
 
     const { checkDuringFill } = await import('./open-fill.ts');
-    return toAssessment(await checkDuringFill(configured, run, (filled) => createCheckRunner(filled, options)()));
+    const runOn = (filled?: Context) =>
+      filled === undefined ? runChecks(reads) : createCheckRunner(filled, options)();
+    return toAssessment(await checkDuringFill(configured, reads, runOn));
   };
 }
 
@@ -228,7 +238,9 @@ async function listUnscheduledNodes(
 const createEmptyVaultJob = (url: string): CheckJob => ({
   check: { id: 'restorable', title: 'restore point', needs: 'vault', alarm: 'RPO_EXCEEDED' },
   subject: url,
-  run: async () => [toFailFinding(`${url} has no backups`, 'Check the vault’s address, and that its disk is mounted.')],
+  run: async () => [
+    toFailFinding('VAULT_EMPTY', `${url} has no backups`, 'Check the vault’s address, and that its disk is mounted.'),
+  ],
 });
 
 const toCheckThatNeedsConfig = (check: CheckInfo): CheckInfo => ({ ...check, needs: 'config' });

@@ -2,6 +2,7 @@ import type { AnyNode } from '../../config/nodes.ts';
 import type { Config } from '../../config/schema.ts';
 import type { AlarmName } from '../../core/alarms/alarms.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
+import { type LedgerholdError } from '../../core/errors.ts';
 import type { ByteFilter } from '../../core/ports.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { EthereumNode } from '../../protocols/schema/chain-node.ts';
@@ -46,7 +47,7 @@ export interface CheckContext extends Context {
   /** Resolves any node's addresses. All checks share the answer, which may cost a secret or a command. */
   readonly prepareNode: (node: SetNode) => Promise<PreparedNode>;
   readonly readLivePositions: () => Promise<ReadonlyMap<string, LivePosition>>;
-  readonly listMissingDatabases: () => Promise<ReadonlySet<string>>;
+  readonly readPositionErrors: () => Promise<ReadonlyMap<string, LedgerholdError>>;
   /** Whether a check may also write, as when it times a commit. */
   readonly isProbing: boolean;
   /** Whether `serve` repeats the check every few minutes. */

@@ -2,39 +2,52 @@ import type { Recovery } from '../../core/checks/findings.ts';
 import { type CheckResult, type CheckRun, FILL_UNFINISHED } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { mapNodes } from '../../vault/access/concurrency.ts';
 import { FORMAT_KEY } from '../../vault/layout/layout.ts';
 import { findOpenFill, readThroughCopy } from '../restore/records/fills.ts';
 import type { Context } from '../shared/context.ts';
 import { openVault, openVaultAt } from '../shared/vaults.ts';
+import { checkOpenFill, checkOpenRecovery, oldNodesCheck } from './nodes/old-nodes.ts';
+import { type VaultReads } from './vault-reads.ts';
 
 const OPEN_COPY_SECONDS = 20;
 
 /**
- * Until a fill ends, a recovery reads the first vault together with its copy. So the checks are repeated on that view.
- * `first` is what they found in the first vault alone.
+ * Until a fill ends, a recovery reads the first vault together with its copy, so the checks run on that view.
+ * `runChecks` without an argument checks the first vault alone.
  */
 export async function checkDuringFill(
   ctx: Context,
-  first: CheckRun,
-  runChecks: (filled: Context) => Promise<CheckRun>,
+  reads: VaultReads,
+  runChecks: (filled?: Context) => Promise<CheckRun>,
 ): Promise<CheckRun> {
   const opening = withTimeLimit(OPEN_COPY_SECONDS, ctx.signal, () => openFilledContext(ctx));
-  const run = await opening.then((filled) => filled && runChecks(filled)).catch(ignoreError(LedgerholdError));
-  if (run === undefined) return { ...first, recovery: first.recovery.map(doubtLackOfBackups) };
+  const onView = await opening.then((filled) => filled && runChecks(filled)).catch(ignoreError(LedgerholdError));
+  if (onView === undefined) {
+    const onFirst = await runChecks();
+    return { ...onFirst, recovery: onFirst.recovery.map(doubtLackOfBackups) };
+  }
 
-  const kept = first.results.map((result) => selectHiddenFindings(result, run));
-  return { ...run, results: [...kept.filter(({ findings }) => findings.length > 0), ...run.results] };
+  // The view hides the fill, and does not show which vault has the record of a recovery.
+  const first = { ...ctx, vault: await ctx.openVault(), reads };
+  const results = await mapNodes(onView.results, async (result) => {
+    if (result.check.id !== oldNodesCheck.id) return result;
+
+    const recoveries = await checkOpenRecovery(first, result.subject).catch(ignoreError(LedgerholdError));
+    const others = result.findings.filter(({ problem }) => problem !== FILL_UNFINISHED && problem !== 'RECOVERY_OPEN');
+    return { ...result, findings: [...(recoveries ?? []), ...(await checkOpenFill(first)), ...others] };
+  });
+  return { ...onView, results: omitRepeatedRecoveries(results) };
 }
 
-/** Scripts look for these codes. On the view, their check may fail, and a recovery in the copy has another code. */
-const KEPT_CODES: readonly unknown[] = [FILL_UNFINISHED, 'RECOVERY_OPEN'];
+/** On the view, a recovery in the copy also looks like one that has paused the first vault. */
+function omitRepeatedRecoveries(results: readonly CheckResult[]): CheckResult[] {
+  const reported = results.filter(({ findings }) => findings.some(({ problem }) => problem === 'RECOVERY_OPEN'));
 
-function selectHiddenFindings(result: CheckResult, onView: CheckRun): CheckResult {
-  const ofSubject = onView.results.filter(({ subject }) => subject === result.subject);
-  const shownCodes = new Set(ofSubject.flatMap(({ findings }) => findings.map(({ code }) => code)));
-
-  const findings = result.findings.filter(({ code }) => KEPT_CODES.includes(code) && !shownCodes.has(code));
-  return { ...result, findings };
+  return results.map((result) => {
+    if (!reported.some(({ subject }) => subject === result.subject)) return result;
+    return { ...result, findings: result.findings.filter(({ problem }) => problem !== 'RestoreUnfinished') };
+  });
 }
 
 /** Undefined if no copy is known, or if it is gone. */

@@ -187,10 +187,7 @@ const isBackedUpByStack = (config: Config, node: AnyNode): boolean =>
 
 /** Creates the jobs of `CHECKS` for the given nodes. Without `live`, those that need a running node must not be run. */
 export function createConfigCheckJobs(
-  ctx: Omit<
-    CheckContext,
-    'nodes' | 'setNodes' | 'chains' | 'prepareNode' | 'readLivePositions' | 'listMissingDatabases'
-  >,
+  ctx: Omit<CheckContext, 'nodes' | 'setNodes' | 'chains' | 'prepareNode' | 'readLivePositions' | 'readPositionErrors'>,
   checked: readonly AnyNode[],
   live: LiveNodes | undefined,
 ): CheckJob[] {
@@ -214,7 +211,7 @@ export function createConfigCheckJobs(
           signal,
           prepareNode: live?.prepare ?? ((node) => prepareSetNode(ctx, node)),
           readLivePositions,
-          listMissingDatabases: live?.listMissingDatabases ?? (async () => new Set()),
+          readPositionErrors: live?.readPositionErrors ?? (async () => new Map()),
           setNodes,
           nodes,
           chains: ofJob.filter(isChainNode),
@@ -223,7 +220,11 @@ export function createConfigCheckJobs(
         if (!isSecretDenied(error) || !ofJob.every((node) => isBackedUpByStack(ctx.config, node))) throw error;
         const remedy = 'Backups read it with their own role, and `ledgerhold backup` tests that.';
         return [
-          toSkippedFinding(`${subject}: not checked with these credentials, because ${getErrorMessage(error)}`, remedy),
+          toSkippedFinding(
+            'SECRET_DENIED',
+            `${subject}: not checked with these credentials, because ${getErrorMessage(error)}`,
+            remedy,
+          ),
         ];
       }
     },

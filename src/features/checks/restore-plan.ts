@@ -76,7 +76,9 @@ export async function assessBeforeRestore(
 const toEmptyAssessment = (now: Date, reason: string): Assessment => ({
   checkedAt: now.toISOString(),
   needsAttention: true,
+  state: 'unknown',
+  nodes: [],
   recovery: [],
   findings: [],
-  notChecked: ALL_CHECKS.map(({ id, title }) => ({ id, title, reason })),
+  notChecked: ALL_CHECKS.map(({ id, title }) => ({ id, title, reason, problem: 'CHECKS_FAILED', nodes: [] })),
 });

@@ -52,7 +52,7 @@ export async function planRetiredChecks(
 
 function toCopyFinding(node: string, { message, remedy, since, lastAt }: JobFailure): CheckFinding {
   const text = `${node}: its copy to the second vault has failed since ${since}: ${message}`;
-  const finding = toWarnFinding(text, `${remedy} \`ledgerhold serve\` tries again every hour.`);
+  const finding = toWarnFinding('RETIRED_COPY_FAILED', text, `${remedy} \`ledgerhold serve\` tries again every hour.`);
 
   const isOverdue = getAgeSeconds(since, new Date(lastAt)) >= FILE_COPY_LAG_SECONDS;
   return isOverdue ? { ...finding, alarm: 'SECOND_VAULT_BEHIND' } : finding;

@@ -1,6 +1,7 @@
 import type { Vault } from '../../core/vault.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { withRequestLimit } from '../../vault/access/request-limit.ts';
+import { readOpenFill } from '../../vault/catch-up/fill-log.ts';
 import { type ListedChainState, readChainState } from '../../vault/chain/state.ts';
 import { readMembers } from '../../vault/members/members.ts';
 import { readChainBackupStatus } from '../backup/chain/status.ts';
@@ -19,6 +20,7 @@ export function createVaultReads(given: Vault, now: Date, readChain?: (node: str
     readNodeStatus: memoize((node: string) => readNodeBackupStatus(vault, node, now)),
     readChainState: readState,
     readChainStatus: memoize((node: string) => readChainBackupStatus(vault, node, now, readState(node))),
+    readOpenFill: memoizeFirstCall(() => readOpenFill(vault)),
     readMembers: readRegistry,
     readMembersOverview: memoizeFirstCall(() => readMembersOverview(vault, readRegistry())),
   };

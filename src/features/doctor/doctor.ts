@@ -1,5 +1,14 @@
+import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
 import { isSetNode } from '../../config/order.ts';
-import type { Assessment } from '../../core/checks/findings.ts';
+import {
+  type CheckProblem,
+  isUnchecked,
+  listCheckProblems,
+  toAssessment,
+  toHealthFinding,
+} from '../../core/checks/assessment.ts';
+import { type Assessment, type Severity } from '../../core/checks/findings.ts';
+import { type Symptom } from '../../core/checks/problems.ts';
 import { advise, DEPLOY, renderRemedy, type Setup, setting } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
@@ -10,12 +19,12 @@ import {
   NEEDS,
   type Need,
   replaceRefusedAdvice,
-  toAssessment,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
 } from '../../core/checks/results.ts';
 import type { ErrorKind } from '../../core/errors.ts';
+import { KEY_UNTESTED } from '../../vault/checks/evidence.ts';
 import { resumeHaltedNodes } from '../backup/halted-nodes.ts';
 import { createCheckRunner } from '../checks/assess.ts';
 import { IDENTITY_HERE } from '../checks/machine/machine.ts';
@@ -35,20 +44,23 @@ export interface DoctorRequest {
   readonly identity?: string;
 }
 
-/** A check's result, with its remedies written for the reader. */
-type RenderedResult = Omit<CheckResult, 'findings'> & {
-  readonly findings: readonly (CheckFinding & { readonly remedy?: string })[];
-};
+/** A finding of any level, with its remedy written for the reader. */
+export interface DoctorFinding extends Omit<Symptom, 'state' | 'problem'> {
+  readonly check: CheckInfo;
+  /** Decides the exit code. Unlike in `status`, an alarm does not make a warning a failure. */
+  readonly severity: Severity;
+  /** Absent if the severity is `ok`. */
+  readonly problem?: string;
+  readonly code?: string;
+}
 
 export interface DoctorReport {
   readonly status: 'HEALTHY' | 'UNKNOWN' | 'UNHEALTHY';
   /** The distinct kinds of problem that were found. Warnings do not count. */
   readonly problemKinds: readonly ErrorKind[];
-  readonly checks: readonly RenderedResult[];
+  readonly findings: readonly DoctorFinding[];
   /** Absent before a deployment. */
   readonly assessment?: Assessment;
-  /** The text of the finding for each node that a killed run had left stopped, and that was started again. */
-  readonly restarted: readonly string[];
 }
 
 /** `doctor` is run to find out why something hangs, so it waits for the errors of the nodes' own time limits. */
@@ -58,6 +70,9 @@ const CHECK_TIMEOUT_SECONDS = 300;
 const SLOW_CHECK_MS = 5000;
 
 const CONFIG_CHECK: CheckInfo = { id: 'config', title: 'config', needs: 'config' };
+
+/** Reports the nodes that a killed run had left stopped, and that `doctor` has tried to start again. */
+export const RESTART_CHECK: CheckInfo = { id: haltedCheck.id, title: haltedCheck.title, needs: 'config' };
 
 /**
  * Runs every check, also the probes. A problem becomes a finding, not a rejection. The context's public keys, if given
@@ -92,13 +107,15 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
     toResult(ctx, CONFIG_CHECK, [toValidConfigFinding(ctx), ...disabled.map(({ node }) => toDisabledFinding(node))]),
     toResult(
       ctx,
-      { ...haltedCheck, needs: 'config' },
-      restarts.map(({ text, remedy }) => (remedy === undefined ? toOkFinding(text) : toFailFinding(text, remedy))),
+      RESTART_CHECK,
+      restarts.map(({ text, remedy }) =>
+        remedy === undefined ? toOkFinding(text) : toFailFinding('NODE_HALTED', text, remedy),
+      ),
     ),
     ...replaceRefusedAdvice(run.results),
   ];
-  const restarted = restarts.flatMap(({ text, remedy }) => (remedy === undefined ? [text] : []));
-  return { ...toReport(results, detectSetup(ctx)), assessment: toAssessment(run), restarted };
+
+  return { ...toReport(ctx, results), assessment: toAssessment(run) };
 }
 
 /**
@@ -119,16 +136,19 @@ export async function runPreDeployChecks(
       toResult(ctx, { id, title, needs: 'aws' }, await catchAccessDeniedAsWarning(() => run(deployContext))),
     );
   }
-  return toReport(results, detectSetup(ctx));
+  return toReport(ctx, results);
 }
 
 const toValidConfigFinding = (ctx: Context): CheckFinding => toOkFinding(`${describeConfig(ctx)} is valid`);
 
-const toDisabledFinding = (node: string): CheckFinding =>
-  toWarnFinding(
+const toDisabledFinding = (node: string): CheckFinding => ({
+  ...toWarnFinding(
+    'NODE_DISABLED',
     `${node} is not enabled, and was not checked`,
     advise`\`ledgerhold doctor --node ${node}\` checks it. To run its schedule, set ${setting('enabled', 'true')}.${DEPLOY}`,
-  );
+  ),
+  nodes: [node],
+});
 
 const toResult = ({ config, clock }: Context, check: CheckInfo, findings: readonly CheckFinding[]): CheckResult => ({
   check,
@@ -137,25 +157,61 @@ const toResult = ({ config, clock }: Context, check: CheckInfo, findings: readon
   findings,
 });
 
-function toReport(results: readonly CheckResult[], setup: Setup): DoctorReport {
-  // An unreachable vault fails every check in the same words.
-  const isFirst = createFirstOccurrenceFilter(({ text }: CheckFinding) => text);
-  // The warning about an identity on this machine already says to test the copy that is kept.
-  const hasIdentityHere = results.some(({ findings }) => findings.some(({ code }) => code === IDENTITY_HERE));
-  const isCovered = ({ isKeyUntested }: CheckFinding) => hasIdentityHere && isKeyUntested === true;
-  const isPlainOk = ({ level, remedy }: CheckFinding) => level === 'ok' && remedy === undefined;
-  const checks = results.map((result) => ({
-    ...result,
-    findings: result.findings
-      .filter((finding) => isPlainOk(finding) || (isFirst(finding) && !isCovered(finding)))
-      .map(({ remedy, ...rest }) => ({
-        ...rest,
-        ...(remedy !== undefined && { remedy: renderRemedy(remedy, setup).remedy }),
-      })),
-  }));
-  const kinds = checks.flatMap(({ findings }) => findings.flatMap((finding) => getProblemKind(finding) ?? []));
+function toReport(ctx: Context, all: readonly CheckResult[]): DoctorReport {
+  const results = omitRepeatedFindings(all);
+  const setup = detectSetup(ctx);
+  const nodeNames = [...ctx.config.nodes, ...listChainCompanionNodes(ctx.config)].map(({ name }) => name);
+  const problems = new Map<CheckFinding, CheckProblem>(
+    listCheckProblems(results, nodeNames).map((each) => [each.found, each]),
+  );
+
+  const findings = results.flatMap((result) =>
+    result.findings.map((found) => {
+      const problem = problems.get(found);
+      return problem === undefined ? toPassedFinding(result, found, setup) : toProblemFinding(problem, setup);
+    }),
+  );
+
+  const kinds = results.flatMap((result) => result.findings.flatMap((finding) => getProblemKind(finding) ?? []));
   const problemKinds = [...new Set(kinds)];
-  return { status: toHealthStatus(problemKinds), problemKinds, checks, restarted: [] };
+  return { status: toHealthStatus(problemKinds), problemKinds, findings };
+}
+
+function omitRepeatedFindings(results: readonly CheckResult[]): CheckResult[] {
+  // An unreachable vault fails every check in the same way.
+  const isFirst = createFirstOccurrenceFilter(({ problem, text }: CheckFinding) => `${problem} ${text}`);
+  // The warning about an identity on this machine already says to test the copy that is kept.
+  const hasIdentityHere = results.some(({ findings }) => findings.some(({ problem }) => problem === IDENTITY_HERE));
+
+  const isKept = (finding: CheckFinding): boolean => {
+    if (finding.level === 'ok' && finding.remedy === undefined) return true;
+    return isFirst(finding) && !(hasIdentityHere && finding.problem === KEY_UNTESTED);
+  };
+  return results.map((result) => ({ ...result, findings: result.findings.filter(isKept) }));
+}
+
+const toPassedFinding = (
+  { check, subject }: CheckResult,
+  { text, remedy }: CheckFinding,
+  setup: Setup,
+): DoctorFinding => ({
+  check,
+  subject,
+  severity: 'ok',
+  nodes: [],
+  message: text,
+  ...(remedy !== undefined && renderRemedy(remedy, setup)),
+});
+
+function toProblemFinding(problem: CheckProblem, setup: Setup): DoctorFinding {
+  const { result, found } = problem;
+  const { check } = result;
+  const { level, alarm, runbook, waits, ...finding } = toHealthFinding(problem, setup);
+  const common = { ...finding, check, severity: found.level };
+
+  if (!isUnchecked(check, found)) return { ...common, level, alarm, runbook, waits };
+  // A check that has failed explains the cause. One that only lacked an answer is listed under it.
+  return found.level === 'fail' ? common : { ...common, preventedCheck: check.title };
 }
 
 /** Picks the worst status. As with exit codes, "unknown" outranks a failed external service, but no other error. */

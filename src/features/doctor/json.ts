@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { Assessment } from '../../core/checks/findings.ts';
+import { Assessment, HealthFinding } from '../../core/checks/findings.ts';
 import type { Json } from '../shared/json.ts';
 import type { DoctorReport } from './doctor.ts';
 
@@ -10,6 +10,8 @@ export const DoctorJson = z.object({
       level: z.enum(['ok', 'warn', 'fail', 'unknown']),
       text: z.string(),
       remedy: z.string().optional(),
+      /** These are as in the assessment's findings. They are absent if the level is `ok`. */
+      ...HealthFinding.pick({ problem: true, code: true, nodes: true, cause: true }).partial().shape,
     }),
   ),
   /** Absent before a deployment. */
@@ -25,14 +27,14 @@ export const RELEASED_CHECK_IDS: Readonly<Record<string, string>> = {
   'schedule-fit': 'schedule',
 };
 
-export const toDoctorJson = ({ checks, assessment }: DoctorReport): Json<typeof DoctorJson> => ({
-  findings: checks.flatMap(({ check: { id }, findings }) =>
-    findings.map(({ level, text, remedy }) => ({
-      check: RELEASED_CHECK_IDS[id] ?? id,
-      level,
-      text,
-      ...(remedy !== undefined && { remedy }),
-    })),
-  ),
+export const toDoctorJson = ({ findings, assessment }: DoctorReport): Json<typeof DoctorJson> => ({
+  findings: findings.map(({ check: { id }, severity, message, remedy, problem, code, nodes, cause }) => ({
+    check: RELEASED_CHECK_IDS[id] ?? id,
+    level: severity,
+    text: message,
+    ...(remedy !== undefined && { remedy }),
+    ...(problem !== undefined && { problem, code, nodes }),
+    ...(cause !== undefined && { cause }),
+  })),
   ...(assessment && { assessment }),
 });

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { open, rm } from 'node:fs/promises';
 import { connect } from 'node:tls';
+import { isUnknownRequestRefusal } from '../../core/text/released.ts';
 import { OtherReplica, TargetAway } from './errors.ts';
 import { createSelfSignedTlsCredentials, getPeerPin } from './identity.ts';
 import type { AnyWrite, NewestState, NodeReport, ReplicaStatus, WriteTarget } from './ports.ts';
@@ -100,7 +101,7 @@ async function sendNodeReportIfSupported(channel: RequestChannel, report: NodeRe
     await channel.request(encodeFrame(KIND.report, Buffer.from(JSON.stringify(report))), KIND.done);
   } catch (error) {
     // An older replica does not know this request. The node must keep running until the replica is updated.
-    if (!(error instanceof TargetAway && error.message.includes('does not know requests of kind'))) throw error;
+    if (!(error instanceof TargetAway && isUnknownRequestRefusal(error.message))) throw error;
   }
 }
 

@@ -66,6 +66,7 @@ export async function suspendMember(ctx: Context, request: SuspendMemberRequest)
 
 /** Throws `UsageError` unless the reason is one short line, because it is stored forever and printed often. */
 function assertReasonIsOneShortLine(reason: string | undefined): void {
+  // oxlint-disable-next-line ledgerhold/no-message-search -- validates input
   if (reason === undefined || /^[^\p{Cc}]{1,300}$/u.test(reason)) return;
   throw new UsageError('--reason is empty, too long, or has several lines', 'Give up to 300 characters in one line.');
 }

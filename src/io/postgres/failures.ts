@@ -208,10 +208,12 @@ export function createClassifiedPostgresError(
   const failure = FAILURES.find(({ codes, pattern, requiresPattern }) =>
     code === '' ? pattern.test(message) : codes?.test(code) && (requiresPattern !== true || pattern.test(message)),
   );
-  const where = `${database} on ${host === '' ? maskCommand(via.join(' ')) : formatHosts(connection)}`;
+  const server = host === '' ? maskCommand(via.join(' ')) : formatHosts(connection);
+  const where = `${database} on ${server}`;
   const { error: Named, remedy } = failure ?? { error: PostgresToolFailed, remedy: 'Correct what the message says.' };
   const advice = typeof remedy === 'string' ? remedy : remedy(connection);
-  return new Named(`database ${where}: ${maskArguments(message, via)}`, advice, options);
+  const error = new Named(`database ${where}: ${maskArguments(message, via)}`, advice, options);
+  return Named === DatabaseUnavailable ? Object.assign(error, { source: server }) : error;
 }
 
 /** Creates the error for a PostgreSQL program that failed or was killed. */

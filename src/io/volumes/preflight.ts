@@ -94,7 +94,8 @@ export async function assertClaimCanBeSnapshotted(
     throw refuse(`its pod also mounts ${other}, and this login cannot see which one has \`pg_wal\``, CONFIRM_WAL);
 
   const risks: CheckFinding[] = [];
-  const warn = (text: string, remedy: string) => risks.push(toWarnFinding(`${namespace}/${claim}: ${text}`, remedy));
+  const warn = (text: string, remedy: string) =>
+    risks.push(toWarnFinding('VOLUME_SNAPSHOTS_AT_RISK', `${namespace}/${claim}: ${text}`, remedy));
   if (used?.deletionPolicy === 'Delete')
     warn(
       'deleting its namespace would delete its snapshots too',

@@ -18,6 +18,6 @@ export const usersCheck: NodeCheck<CantonUsersNode> = {
     if (hidden.length === 0) return [found];
     const text = `${node.name}: users of the identity providers ${hidden.join(', ')} are not backed up`;
     const remedy = 'The API shows them only to a login of the same provider. Keep a list of them yourself.';
-    return [found, toWarnFinding(text, remedy)];
+    return [found, toWarnFinding('USERS_NOT_BACKED_UP', text, remedy)];
   },
 };

@@ -137,6 +137,7 @@ export function requireFindingsMatchExpectedRange(
 
 /** Converts a problem back to its error, with the block's number. */
 export function toProblemError({ error, text, block }: ChainProblem): LedgerholdError {
+  // oxlint-disable-next-line ledgerhold/no-message-search -- only avoids printing it twice
   const what = block === undefined || text.includes(`block ${block}`) ? text : `block ${block}: ${text}`;
   if (error === 'ChainBroken') return new ChainBroken(what);
   if (error === 'HashRuleUnclear') return new HashRuleUnclear(what);

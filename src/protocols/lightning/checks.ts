@@ -25,7 +25,14 @@ export const secretCheck: NodeCheck<LightningNode> = {
     bytes.fill(0);
     if (form === undefined || (owner !== undefined && owner !== id)) {
       const text = `${name}: ${path} is not the secret of the running node ${id}`;
-      return [{ level: 'fail', text, remedy: 'Do not stop the node: find its own hsm_secret first.' }];
+      return [
+        {
+          problem: 'HSM_SECRET_DIFFERS',
+          level: 'fail',
+          text,
+          remedy: 'Do not stop the node: find its own hsm_secret first.',
+        },
+      ];
     }
     const verified = owner === undefined ? 'only its format could be checked' : `belongs to ${id}`;
     return [{ level: 'ok', text: `${name}: hsm_secret (${form}), ${verified}` }];
@@ -44,6 +51,7 @@ export const databaseCheck: NodeCheck<LightningNode> = {
       const toFinding = facts['settings.replica'] === undefined ? toWarnFinding : toFailFinding;
       return [
         toFinding(
+          'REPLICA_NOT_IN_BACKUP',
           `${name}: its newest backup does not lead to its replica`,
           `Run \`ledgerhold backup --node ${name}\`.`,
         ),
@@ -53,7 +61,14 @@ export const databaseCheck: NodeCheck<LightningNode> = {
     const names = options.filter(({ value = '' }) => PLUGIN_FILE.test(value)).map((option) => option.name);
     if (names.includes('important-plugin') || !names.includes('plugin')) return [];
     const text = `${name}: it would continue without its replica: the plugin is set with plugin=, not important-plugin=`;
-    return [{ level: 'warn', text, remedy: 'Run `ledgerhold lightning setup`, and restart the node.' }];
+    return [
+      {
+        problem: 'PLUGIN_OPTIONAL',
+        level: 'warn',
+        text,
+        remedy: 'Run `ledgerhold lightning setup`, and restart the node.',
+      },
+    ];
   },
 };
 
@@ -78,6 +93,7 @@ export const spoolCheck: NodeCheck<LightningNode> = {
     const text = `${name}: it is running without its replica, and ${formatBytes(size)} of changes are only in ${spool}`;
     return [
       {
+        problem: 'REPLICA_ABSENT',
         level: 'fail',
         alarm: 'REPLICA_FAILING',
         text,

@@ -24,10 +24,11 @@ export const lightning: Protocol = {
   losses: { 'emergency-recover.channels': (now, before) => now === 0 && before > 0 },
   outside: {
     channels: {
-      remedy: (text) =>
-        text.includes('PostgreSQL')
-          ? 'Run PostgreSQL with a synchronous standby on another machine, and give the wallet’s role synchronous_commit = on and pg_monitor.'
-          : 'Keep a replica running on another machine: `ledgerhold lightning setup` prints the steps.',
+      remedy: 'Keep a replica running on another machine: `ledgerhold lightning setup` prints the steps.',
+      remedyByCause: {
+        postgres:
+          'Run PostgreSQL with a synchronous standby on another machine, and give the wallet’s role synchronous_commit = on and pg_monitor.',
+      },
     },
   },
   restore: {

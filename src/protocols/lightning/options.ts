@@ -75,7 +75,11 @@ export async function readChannelsCopy(rpc: LightningRpc): Promise<LedgerCopy> {
   // Never print it: it can contain a password.
   const wallet = options.find(({ name }) => name === 'wallet')?.value ?? '';
   if (wallet.startsWith('postgres'))
-    return { ...toChannelsCopy('unconfirmed', 'its database is on PostgreSQL, which was not read'), isExternal: true };
+    return {
+      ...toChannelsCopy('unconfirmed', 'its database is on PostgreSQL, which was not read'),
+      cause: 'postgres',
+      isExternal: true,
+    };
   if (running.some((name) => PLUGIN_FILE.test(name))) return UNREAD_REPLICA;
   if (/^sqlite3:\/\/.+:/.test(wallet) || running.some((name) => /\/backup(\.py)?$/.test(name)))
     return {

@@ -34,7 +34,9 @@ export const walletCheck: NodeCheck<MultiChainNode> = {
     const newest = await ports.newestSet();
     return [
       { level: 'ok', text: `${node.name}: ${owned.length} private keys, ${scripts} multisig addresses` },
-      ...(info === undefined ? [{ level: 'fail', ...describeDamagedWalletRisk(node.name) } as const] : []),
+      ...(info === undefined
+        ? [{ problem: 'WALLET_DAMAGED', level: 'fail', ...describeDamagedWalletRisk(node.name) } as const]
+        : []),
       ...checkWalletLock(node, info, ports.now()),
       ...(watched === 0 ? [] : [reportWatchOnlyAddresses(node.name, watched)]),
       ...(newest === undefined ? [] : compareWalletCountsWithNewestSet(node.name, newest, owned.length, listed.size)),
@@ -55,7 +57,7 @@ function checkWalletLock(
   const when = until === 0 ? 'is locked' : `locks at ${new Date(until * 1000).toISOString()}`;
   const text = `the wallet of ${name} ${when}: a locked node does not mine, send, or connect to a peer`;
   const remedy = `Run \`multichain-cli ${blockchain} walletpassphrase PASSPHRASE ${LONG_UNLOCK_SECONDS}\`.`;
-  return [{ level: 'warn', text, remedy }];
+  return [{ problem: 'WALLET_LOCKS', level: 'warn', text, remedy }];
 }
 
 /**
@@ -71,7 +73,9 @@ export const walletFolderCheck: NodeCheck<MultiChainNode> = {
     await assertNodeCanWriteToFolder(node, folder, ports);
     const wallet = await readWalletInfoUnlessDamaged(await createWalletRpc(node, ports));
     if (isEncrypted(wallet) && !isOnMemoryFileSystem(folder))
-      return [{ level: 'warn', ...describeUnencryptedDumpOnDiskRisk(name, folder) }];
+      return [
+        { problem: 'WALLET_DUMP_UNENCRYPTED', level: 'warn', ...describeUnencryptedDumpOnDiskRisk(name, folder) },
+      ];
     return [{ level: 'ok', text: `${name} can write its wallet to ${folder}` }];
   },
 };
@@ -94,6 +98,7 @@ function compareWalletCountsWithNewestSet(
   );
   const had = all - unlisted;
   const buildWalletShrunkFinding = (currentCountText: string, countInSet: number): CheckFinding => ({
+    problem: 'WALLET_LOST_KEYS',
     level: 'fail',
     text: `${node}: the wallet has ${currentCountText}, and the newest backup, ${set}, has ${countInSet}`,
     remedy: 'Find out what happened to its wallet.dat; then restore the keys.',
@@ -105,5 +110,5 @@ function compareWalletCountsWithNewestSet(
   if (fresh === 0) return [];
   const remedy = `Run \`ledgerhold backup --node ${node}\`. To back up more often, lower \`every\` in the config.`;
   const text = `${node}: the newest backup, ${set}, lacks ${formatCount(fresh, 'new address', 'new addresses')}`;
-  return [{ level: 'warn', text, remedy }];
+  return [{ problem: 'KEYS_NOT_BACKED_UP', level: 'warn', text, remedy }];
 }

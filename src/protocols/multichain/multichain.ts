@@ -5,8 +5,6 @@ import { WALLET_FILE_READINGS } from './wallet-file-formats.ts';
 
 const hasCountDropped = (currentCount: number, previousCount: number): boolean => currentCount < previousCount;
 
-export const PEERS_NOT_ASKED = 'backups on AWS cannot ask its peers';
-
 const SUBSCRIBE_REMEDY =
   'Let a node on another machine `subscribe` to those streams, let it answer this machine with `rpcallowip`, name it under `peers`, and run `ledgerhold backup`.';
 const SELF_HOST_REMEDY =
@@ -18,7 +16,8 @@ export const OUTSIDE_PARTS = {
     mayLag: true,
   },
   'off-chain-items': {
-    remedy: (text: string): string => (text.includes(PEERS_NOT_ASKED) ? SELF_HOST_REMEDY : SUBSCRIBE_REMEDY),
+    remedy: SUBSCRIBE_REMEDY,
+    remedyByCause: { 'peers-not-asked': SELF_HOST_REMEDY },
   },
 } as const;
 

@@ -45,13 +45,17 @@ export const readinessCheck: NodeCheck<SpliceNode> = {
     if (problem === undefined) return [toOkFinding(`${name}: ready, Splice ${status.version ?? 'of unknown version'}`)];
     if (isAnswered(status))
       return [
-        toFailFinding(problem, 'Wait until the app has finished starting. If it keeps restarting, read its log.'),
+        toFailFinding(
+          'IDENTITIES_UNAVAILABLE',
+          problem,
+          'Wait until the app has finished starting. If it keeps restarting, read its log.',
+        ),
       ];
     const remedy =
       identities.url === undefined
         ? 'Add `url` to `identities`, beside `keptElsewhere`. It needs no login, and backups then record the Splice version.'
         : 'Check `identities.url`, that the app runs, and that this machine or the node’s probe can reach it.';
-    return [toSkippedFinding(problem, remedy)];
+    return [toSkippedFinding('IDENTITIES_UNCHECKED', problem, remedy)];
   },
 };
 
@@ -64,7 +68,7 @@ export const scanCheck: NodeCheck<SpliceNode> = {
     const facts = await fetchScanFacts(scan, http([scan]), signal);
     const { serial, logicalSynchronizer, migrationId } = facts;
     const findings = listUnavailableFacts(facts).map(
-      (text): CheckFinding => toWarnFinding(`${name}: ${text}`, SCAN_REMEDY),
+      (text): CheckFinding => toWarnFinding('SCAN_PROBLEM', `${name}: ${text}`, SCAN_REMEDY),
     );
     if (findings.length === 0)
       findings.push(toOkFinding(`${name}: ${logicalSynchronizer}, serial ${serial}, migration ${migrationId}`));
@@ -73,7 +77,15 @@ export const scanCheck: NodeCheck<SpliceNode> = {
     const upgraded = newest && describeSynchronizerChange(newest.facts, facts);
     if (newest === undefined || upgraded === undefined) return findings;
     const remedy = `Run \`ledgerhold backup --node ${name}\`.`;
-    return [...findings, { level: 'warn', text: `${formatSetId(name, newest.seq)}: ${upgraded}`, remedy }];
+    return [
+      ...findings,
+      {
+        problem: 'SYNCHRONIZER_UPGRADED',
+        level: 'warn',
+        text: `${formatSetId(name, newest.seq)}: ${upgraded}`,
+        remedy,
+      },
+    ];
   },
 };
 
@@ -91,7 +103,7 @@ function checkMissedUpgrade(backup: Manifest): CheckFinding[] {
   const text = `${node} had not followed a synchronizer upgrade at ${formatSetId(node, seq)}: it was on serial ${own}, and the network on ${active}`;
   const remedy =
     'Let it catch up while the old synchronizer runs, then back it up. See docs/protocols/splice-operations.md.';
-  return [{ level: 'warn', code: 'UPGRADE_MISSED', text, remedy }];
+  return [{ problem: 'UPGRADE_MISSED', level: 'warn', text, remedy }];
 }
 
 const SCAN_REMEDY = 'Check `scan`. Backups still work, and record that this was unavailable.';

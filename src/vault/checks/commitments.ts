@@ -43,15 +43,21 @@ function toFindings(id: string, { open, unread }: OpenMismatches, muted: readonl
     const remedy =
       'One of the two has forked. Compare the contracts with that participant’s operator. If the fault is theirs, add its id to the node’s `muteCounterparties`.';
     findings.push({
-      ...toWarnFinding(`${id}: its ACS commitments differ from those of ${named.join(', ')}${more}`, remedy),
+      ...toWarnFinding(
+        'COMMITMENTS_DIFFER',
+        `${id}: its ACS commitments differ from those of ${named.join(', ')}${more}`,
+        remedy,
+      ),
       alarm: 'COUNTERPARTY_DISAGREES',
       // A further counterparty is notified too.
-      code: `MISMATCH ${lasting.at(-1)?.since}`,
+      occurrence: `MISMATCH ${lasting.at(-1)?.since}`,
     });
   }
   if (unread !== undefined) {
     const remedy = 'Watch Canton’s log for ACS_COMMITMENT_MISMATCH instead.';
-    findings.push(toSkippedFinding(`${id}: its ACS commitments are not checked: ${unread}`, remedy));
+    findings.push(
+      toSkippedFinding('COMMITMENTS_UNREAD', `${id}: its ACS commitments are not checked: ${unread}`, remedy),
+    );
   }
   if (findings.length > 0) return findings;
   const text = open.length === 0 ? 'no counterparty reports other contracts' : 'only recent or muted mismatches';

@@ -1,7 +1,13 @@
 import type { Recovery } from '../../core/checks/findings.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
-import type { CheckFinding } from '../../core/checks/results.ts';
-import { toFailFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  getDamageCause,
+  toFailFinding,
+  toOkFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from '../../core/checks/results.ts';
 import { findLastGoodRestore } from '../../core/evidence/queries.ts';
 import {
   BACKUP_UNREADABLE,
@@ -68,11 +74,15 @@ function toDamageFinding(checked: CheckedNode, damage: Damage): CheckFinding {
   const remedy = isBlockDamage(file)
     ? 'Check that the genesis is the one that the nodes run with, and run `ledgerhold verify --all`. If that fails again, export the chain from another node under another name.'
     : `Put the file back from another copy of the ${isInRepository(file) ? 'repository' : 'vault'}, and run \`ledgerhold verify --all\`.${otherwise}`;
-  return { ...toFailFinding(`${what}: ${text}`, remedy), code: `${vault} ${file}` };
+  const finding = { ...toFailFinding('FILE_DAMAGED', `${what}: ${text}`, remedy), occurrence: `${vault} ${file}` };
+  return vault === 'first' && seq !== undefined
+    ? { ...finding, cause: getDamageCause(formatSetId(node, seq)) }
+    : finding;
 }
 
 const toUnreadableFinding = (key: string): CheckFinding => ({
   ...toUnknownFinding(
+    'EVIDENCE_UNREADABLE',
     `what was found in the backups is not known: ${describeUnreadable(key)}`,
     'Find out who can write to the vault. Then run `ledgerhold verify --all`, which writes a new record.',
   ),
@@ -90,9 +100,14 @@ export const keyCheck: VaultCheck = {
     if (keyConfirmed?.state !== 'bad') return [];
     const remedy = advise`Run \`ledgerhold doctor --node ${node.schedule?.chain ?? node.name} --identity FILE\` with the key that you keep. If it fails, put that key’s recipient into ${setting('encryption.recipients')}, and back up.${DEPLOY}`;
     // Only a warning, because `doctor --identity` is what ends it.
-    return [{ ...toWarnFinding(`${node.name}: ${keyConfirmed.text}`, remedy), alarm: 'KEY_UNCONFIRMED' }];
+    return [
+      { ...toWarnFinding('KEY_UNCONFIRMED', `${node.name}: ${keyConfirmed.text}`, remedy), alarm: 'KEY_UNCONFIRMED' },
+    ];
   },
 };
+
+/** The problem of a node that lacks no evidence other than a test of its decryption key. */
+export const KEY_UNTESTED = 'KEY_UNTESTED';
 
 /** Warns of what was never done, or long ago. */
 export const confirmationsCheck: VaultCheck = {
@@ -114,9 +129,10 @@ export const confirmationsCheck: VaultCheck = {
         ? `\`ledgerhold verify --deep --identity FILE\``
         : `\`ledgerhold verify ${node.kind === 'chain' ? '--all' : (recovery.backup ?? '--all')}\``;
     const offer = node.testsSetting ? advise` For tests by \`serve\`, set ${node.testsSetting}.${DEPLOY}` : '';
-    const finding = { ...toWarnFinding(describe(open), advise`Run ${command}.${offer}`), code: 'UNCONFIRMED' };
+
     const isKeyUntested = open.every((each) => each === keyConfirmed && each.state === 'never');
-    return [isKeyUntested ? { ...finding, isKeyUntested } : finding];
+    const problem = isKeyUntested ? KEY_UNTESTED : 'UNCONFIRMED';
+    return [{ ...toWarnFinding(problem, describe(open), advise`Run ${command}.${offer}`), occurrence: 'UNCONFIRMED' }];
   },
 };
 
@@ -136,23 +152,26 @@ async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise
   const command = formatTestCommand(node, await inspector.readRecovery(node));
   const remedy = `Fix the cause, then run ${command}.`;
   const toFinding = (set: string, why: string) =>
-    toWarnFinding(`the restore test of ${set} did not pass: ${why}`, remedy);
+    toWarnFinding('RESTORE_TEST_FAILED', `the restore test of ${set} did not pass: ${why}`, remedy);
   const { name = 'no step', text = '' } = findDecidingStep(drill?.steps ?? []) ?? {};
   if (drill?.outcome === 'failed')
-    return [{ ...toFinding(drill.set, `${getStepLabel(name)}: ${text}`), alarm: 'DRILL_FAILED', code: drill.endedAt }];
+    return [
+      { ...toFinding(drill.set, `${getStepLabel(name)}: ${text}`), alarm: 'DRILL_FAILED', occurrence: drill.endedAt },
+    ];
   // A later test that could not run does not end the alarm.
   if (failure !== undefined)
-    return [{ ...toFinding(formatSetId(node.name, seq), failure), alarm: 'DRILL_FAILED', code: at }];
+    return [{ ...toFinding(formatSetId(node.name, seq), failure), alarm: 'DRILL_FAILED', occurrence: at }];
   if (drill?.outcome === 'unknown')
     return [
       toWarnFinding(
+        'RESTORE_TEST_UNFINISHED',
         `${drill.set} was not tested, because its restore test could not finish: ${getStepLabel(name)}: ${text}`,
         remedy,
       ),
     ];
   if (key === undefined || drill !== undefined) return [];
   const unknown = `the result of the newest restore test is unknown: ${key} is unreadable, or not signed by a trusted key`;
-  return [toWarnFinding(unknown, `Run ${command}. \`ledgerhold verify\` shows the cause.`)];
+  return [toWarnFinding('RESTORE_TEST_UNKNOWN', unknown, `Run ${command}. \`ledgerhold verify\` shows the cause.`)];
 }
 
 /** Tests that were just turned on get the time for their first run. */
@@ -167,7 +186,7 @@ async function checkTestDue(node: CheckedNode, inspector: Inspector): Promise<Ch
   if (!starts.some((at) => at !== undefined && getAgeSeconds(at, inspector.now) > getTestGraceSeconds(node))) return [];
   const text = `${name}: a restore test is due every ${formatSeconds(testEverySeconds)}, but ${describeLastTest(evidence)}`;
   const remedy = 'Check that `ledgerhold serve` runs, and see its log for why the test does not.';
-  return [{ ...toWarnFinding(text, remedy), alarm: 'DRILL_OVERDUE' }];
+  return [{ ...toWarnFinding('RESTORE_TEST_OVERDUE', text, remedy), alarm: 'DRILL_OVERDUE' }];
 }
 
 function describeLastTest(evidence: Evidence): string {
@@ -196,13 +215,13 @@ export const tasksCheck: VaultCheck = {
       .map(({ task, name, message, remedy = 'See the log of `serve`.' }) =>
         name === SNAPSHOT_MISSING
           ? {
-              ...toFailFinding(message, node.isRetired === true ? FORGET_REMEDY : remedy),
-              code: name,
+              ...toFailFinding('SNAPSHOT_MISSING', message, node.isRetired === true ? FORGET_REMEDY : remedy),
+              occurrence: name,
               alarm: 'SET_DAMAGED',
             }
           : {
-              ...toWarnFinding(`${node.name}: ${TASK_TEXTS[task]}: ${name}: ${message}`, remedy),
-              code: name,
+              ...toWarnFinding('TASK_FAILED', `${node.name}: ${TASK_TEXTS[task]}: ${name}: ${message}`, remedy),
+              occurrence: name,
               ...(task === 'retention' && { alarm: 'RETENTION_FAILED' }),
             },
       ),

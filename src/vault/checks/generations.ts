@@ -13,6 +13,7 @@ import {
 import { listStillGenerations, selectRelatedCaptures } from '../../core/sets/ledger-time.ts';
 import { getReadingIfKnown, type KnownReading } from '../../core/sets/positions.ts';
 import { getObservedReading, type ObservedCapture } from '../../core/sets/probed.ts';
+import { omitSubject } from '../../core/text/subject.ts';
 import { waitAtMost } from '../../io/async/time-limit.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import type { SetStatus } from '../sets/status.ts';
@@ -60,11 +61,12 @@ export async function checkLiveGenerations(node: CheckedNode, inspector: Generat
     const backUp = `\`ledgerhold backup --node ${node.name}\``;
     const isConfigured =
       running.length === 0 ? awaitsSuccessor : !roles.some((role) => isRoleMissing(role, live, own, current));
-    if (isConfigured) return [{ ...toFailFinding(text, `Run ${backUp}.`), endsWithBackup: true }];
+    if (isConfigured)
+      return [{ ...toFailFinding('GENERATION_NOT_BACKED_UP', text, `Run ${backUp}.`), endsWithBackup: true }];
 
     const lines = formatComponents(roles, live, own);
     const remedy = advise`Add these lines to the \`components\` of ${node.name}, with the addresses of the new databases: ${lines}.${DEPLOY} Then run ${backUp}. See docs/protocols/synchronizer-upgrade.md.`;
-    return [{ ...toFailFinding(text, remedy), code: 'GENERATION_MISSING' }];
+    return [{ ...toFailFinding('GENERATION_MISSING', text, remedy), occurrence: 'GENERATION_MISSING' }];
   });
 }
 
@@ -73,7 +75,7 @@ export function addMissingGenerations(recovery: Recovery, missing: readonly Chec
   if (missing.length === 0) return recovery;
 
   const { backup: _, lossSeconds: __, ...rest } = recovery;
-  const reasons = missing.map(({ text }) => text.replace(`${recovery.node}: `, ''));
+  const reasons = missing.map(({ text }) => omitSubject(text, recovery.node));
   return { ...rest, restorable: 'no', reason: reasons.join('; ') };
 }
 

@@ -48,18 +48,28 @@ export const identitiesCheck: VaultCheck = {
       const { components, facts } = set.manifest;
       if (!components.some(({ component }) => getSetKeyFingerprints(facts, component))) {
         const unknown = `${lastIn} has the identities of ${node.name}, but no backup could read whether its keys have changed since`;
-        return [toWarnFinding(unknown, 'After each change of a key, allow the download once, and back up.')];
+        return [
+          toWarnFinding(
+            'IDENTITIES_UNKNOWN',
+            unknown,
+            'After each change of a key, allow the download once, and back up.',
+          ),
+        ];
       }
       const kept = `${lastIn} has the identities for the present keys of ${node.name}`;
       // The download of keys should be off. Any other error would show only after the next change of a key.
-      return [error === 'KeysNotGivenOut' ? toOkFinding(kept) : toWarnFinding(`${kept}, but ${text}`, remedy)];
+      return [
+        error === 'KeysNotGivenOut'
+          ? toOkFinding(kept)
+          : toWarnFinding('IDENTITIES_OUTDATED', `${kept}, but ${text}`, remedy),
+      ];
     }
     const lastGoodAt = earlier?.sealedAt ?? new Date(0);
     return [
       {
-        ...toWarnFinding(text, `${remedy} Then run \`ledgerhold backup --node ${node.name}\`.`),
+        ...toWarnFinding('IDENTITIES_MISSING', text, `${remedy} Then run \`ledgerhold backup --node ${node.name}\`.`),
         alarm: 'IDENTITIES_MISSING',
-        code: error,
+        occurrence: error,
         endsWithBackup: isUnanswered(error),
         lastGoodAt,
       },

@@ -30,7 +30,9 @@ export async function checkKmsKeys(
   const kept = await listRetainedSets().catch((error: unknown): RetainedSets => {
     if (!(error instanceof LedgerholdError)) throw error;
     // The deployment's own keys are still checked.
-    unread.push(toUnknownFinding(`the keys that backups need are not known: ${error.message}`, error.remedy));
+    unread.push(
+      toUnknownFinding('KMS_KEYS_UNKNOWN', `the keys that backups need are not known: ${error.message}`, error.remedy),
+    );
     return { all: [], byKey: new Map() };
   });
   const checkKey = async (key: string): Promise<CheckFinding[]> => {
@@ -38,7 +40,11 @@ export async function checkKmsKeys(
     if (unseen !== undefined)
       return [
         {
-          ...toWarnFinding(`the KMS key ${key} is not watched: ${unseen}`, 'Allow kms:DescribeKey on it.'),
+          ...toWarnFinding(
+            'KMS_KEY_UNWATCHED',
+            `the KMS key ${key} is not watched: ${unseen}`,
+            'Allow kms:DescribeKey on it.',
+          ),
           error: unseen,
         },
       ];
@@ -46,7 +52,10 @@ export async function checkKmsKeys(
     const sets = own.ofVault.includes(key) ? kept.all : (kept.byKey.get(key) ?? []);
     const loss = sets.length === 0 ? '' : `: ${formatSetRanges(sets)} cannot be restored without it`;
     const remedy = 'Cancel its deletion, and enable it.';
-    return [{ ...toFailFinding(`the KMS key ${key} is in danger (${fault})${loss}`, remedy), code: `${key} ${fault}` }];
+    const finding = toFailFinding('KMS_KEY_ENDANGERED', `the KMS key ${key} is in danger (${fault})${loss}`, remedy);
+    return [
+      { ...finding, occurrence: `${key} ${fault}`, nodes: [...new Set(sets.flatMap((set) => set.split('/', 1)))] },
+    ];
   };
   const found = await mapConcurrent(new Set([...own.all, ...kept.byKey.keys()]), checkKey, KEY_CONCURRENCY);
   return [...unread, ...found.flat()];

@@ -40,7 +40,7 @@ export async function judgeLedgerCopies(
     const copy = then && now ? weighOutage(then, now, isSilent, rule) : (now ?? (then && toEarlier(then)));
     return copy === undefined
       ? []
-      : { ...copy, isAccepted: accepted.includes(part), remedy: formatCopyRemedy(part, rule, copy.text) };
+      : { ...copy, isAccepted: accepted.includes(part), remedy: formatCopyRemedy(part, rule, copy.cause) };
   });
 }
 
@@ -97,8 +97,8 @@ export function toCopyFindings(node: string, copies: readonly JudgedCopy[], isCr
     const text = `${node}: ${describeCopy(copy)}`;
     if (state === 'failing') return [];
     if (state === 'elsewhere' || isAccepted) return toOkFinding(text);
-    if (isUnchecked) return toSkippedFinding(text, remedy);
+    if (isUnchecked) return toSkippedFinding('LEDGER_COPY_UNKNOWN', text, remedy);
     const toFinding = state === 'missing' && isCritical ? toFailFinding : toWarnFinding;
-    return { ...toFinding(text, remedy), code: part, ...(alarm && { alarm }) };
+    return { ...toFinding('LEDGER_COPY_MISSING', text, remedy), occurrence: part, ...(alarm && { alarm }) };
   });
 }

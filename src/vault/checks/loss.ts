@@ -109,9 +109,8 @@ export async function describeOpenLosses({ known, vaults, publicKey }: Losses): 
       each.role === 'first'
         ? `\`ledgerhold catch-up${from}\` brings them back${from === '' ? ' from a copy' : ''}.`
         : adviseRefill(each);
-    findings.push(
-      toFailFinding(text, `${ATTACK} ${verify === undefined ? '' : `${verify} reads them. `}${repair} ${ACCEPT}`),
-    );
+    const remedy = `${ATTACK} ${verify === undefined ? '' : `${verify} reads them. `}${repair} ${ACCEPT}`;
+    findings.push({ ...toFailFinding('BACKUPS_LOST', text, remedy), nodes: listNodesOfLosses(open) });
   }
   const audited = listOpenLosses(vaults[0]?.audit).map(getNodeName);
   const others = known.filter(({ name }) => !audited.includes(name));
@@ -121,7 +120,8 @@ export async function describeOpenLosses({ known, vaults, publicKey }: Losses): 
       ? 'which it once had'
       : 'which this machine stored there';
     const text = `${vaults[0]?.vault.url} was emptied, or has gone back to an older state: it has lost ${ids}, ${witness}`;
-    findings.push(toFailFinding(text, `${ATTACK} Fill it from a copy with \`ledgerhold catch-up\`. ${ACCEPT}`));
+    const remedy = `${ATTACK} Fill it from a copy with \`ledgerhold catch-up\`. ${ACCEPT}`;
+    findings.push({ ...toFailFinding('VAULT_WENT_BACK', text, remedy), nodes: others.map(({ name }) => name) });
   }
   return findings;
 }
@@ -133,15 +133,31 @@ function checkAuditRuns(found: VaultLosses, now: Date, isOnAws: boolean): CheckF
   const { vault, role, failure, error, completedAt } = found;
   if (failure !== undefined) {
     const text = `the audit of ${vault.url} has failed since ${failure.since}: ${failure.message}`;
-    if (now.getTime() - Date.parse(failure.since) < FAILURE_GRACE_MS) return [toSkippedFinding(text, failure.remedy)];
+    if (now.getTime() - Date.parse(failure.since) < FAILURE_GRACE_MS)
+      return [toSkippedFinding('AUDIT_FAILED', text, failure.remedy)];
     const remedy = `${failure.remedy} Then run \`ledgerhold verify --all\`, or wait an hour for the next attempt.`;
-    return [{ ...toUnknownFinding(text, remedy), alarm: role === 'first' ? 'CHECK_FAILED' : 'SECOND_VAULT_BEHIND' }];
+    return [
+      {
+        ...toUnknownFinding('AUDIT_FAILED', text, remedy),
+        alarm: role === 'first' ? 'CHECK_FAILED' : 'SECOND_VAULT_BEHIND',
+      },
+    ];
   }
   if (error !== undefined)
-    return [toSkippedFinding(`${vault.url} was not searched for losses: ${error.message}`, error.remedy)];
+    return [
+      toSkippedFinding(
+        'LOSS_SEARCH_FAILED',
+        `${vault.url} was not searched for losses: ${error.message}`,
+        error.remedy,
+      ),
+    ];
   if (completedAt === undefined || now.getTime() - Date.parse(completedAt) < 2 * DAY_MS) return [];
   const remedy = `Check ${isOnAws ? 'the log of the function `ReadBack`' : 'that `ledgerhold serve` runs'}, or run \`ledgerhold verify --all\`.`;
-  const overdue = toWarnFinding(`${vault.url} was last audited on ${completedAt.slice(0, 10)}`, remedy);
+  const overdue = toWarnFinding(
+    'AUDIT_OVERDUE',
+    `${vault.url} was last audited on ${completedAt.slice(0, 10)}`,
+    remedy,
+  );
   return [isOnAws ? { ...overdue, alarm: 'CHECK_FAILED' } : overdue];
 }
 
@@ -154,6 +170,10 @@ const getNodeName = ({ node, key }: Loss): string | undefined => {
   const { folder, owner } = parseKey(key);
   return node ?? (folder === 'sets' || folder === 'chain' ? owner : undefined);
 };
+
+const listNodesOfLosses = (losses: readonly Loss[]): string[] => [
+  ...new Set(losses.flatMap((loss) => getNodeName(loss) ?? [])),
+];
 
 function formatLoss({ code, key, node = '', seq }: Loss): string {
   if (code === 'VAULT_EMPTIED') return `everything of ${node}`;
@@ -177,7 +197,7 @@ export async function describeLosses(
     days === undefined
       ? ''
       : `; from ${formatIsoSeconds(since + days * DAY_MS)} on, a lifecycle rule deletes those that are not locked`;
-  const nodes = [...new Set(losses.flatMap((loss) => getNodeName(loss) ?? []))];
+  const nodes = listNodesOfLosses(losses);
   const what = nodes.length === 0 ? 'records' : `backups of ${formatNames(nodes)}`;
   const stored = Object.keys(audit?.nodes ?? {}).map((prefix) => parseNodeLog(prefix).name);
   const asOf = await findTimeBefore(vault, [...new Set([...nodes, ...stored])], since).catch(() => new Date(since));

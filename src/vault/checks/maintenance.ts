@@ -9,9 +9,11 @@ export function toMaintenanceFindings(underWay: readonly Maintenance[]): CheckFi
     const nodes = group.map(({ node }) => node);
     return group.slice(0, 1).map(({ node, by, until, reason }) => ({
       ...toWarnFinding(
+        'MAINTENANCE',
         `maintenance of ${nodes.join(', ')} until ${until.replace(/\.\d+/, '')}, announced by ${by}: ${reason}`,
         `No scheduled backup starts meanwhile. To end it early, run \`ledgerhold nodes end-maintenance ${nodes.join(' ')}\`.`,
       ),
+      nodes,
       ...(nodes.length === 1 && { subject: node }),
     }));
   });

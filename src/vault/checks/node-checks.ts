@@ -4,6 +4,7 @@ import { isPassingError } from '../../core/checks/grace.ts';
 import { advise, DEPLOY } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
+  getDamageCause,
   toFailFinding,
   toOkFinding,
   toUnknownFinding,
@@ -85,14 +86,14 @@ export const restorableCheck: VaultCheck = {
     const { overdueAt, isRescheduled } = await readLossClock(node, inspector);
     const isWithinLimit = now.getTime() <= overdueAt;
     const isExpected = isWithinLimit && (isRescheduled || isCatchingUp === true);
-    const toProblem = (text: string): CheckFinding => ({
-      ...(schedule?.enabled === false || isExpected ? toWarnFinding : toFailFinding)(text, remedy),
+    const toProblem = (problem: string, text: string): CheckFinding => ({
+      ...(schedule?.enabled === false || isExpected ? toWarnFinding : toFailFinding)(problem, text, remedy),
       endsWithBackup: rejections.every(({ cause }) => MENDED_BY_BACKUP.includes(cause)),
     });
     if (newest === undefined) {
       if (schedule?.enabled === false) return [];
       const advice = `${remedy} If it had backups, the vault was moved or deleted: put it back first.`;
-      const finding = toWarnFinding(`${name} has no backup yet`, advice);
+      const finding = toWarnFinding('NO_BACKUP', `${name} has no backup yet`, advice);
       return [isWithinLimit ? finding : { ...finding, alarm: 'RPO_EXCEEDED', endsWithBackup: true }];
     }
     if (usable === undefined) {
@@ -101,8 +102,8 @@ export const restorableCheck: VaultCheck = {
       if (rejection?.cause === 'other-source')
         return [{ ...toOtherSourceFinding(name, text), alarm: 'RPO_EXCEEDED', endsWithBackup: true }];
       if (isWithinLimit && rejections.every(({ cause }) => cause === 'unverified') && rejection !== undefined)
-        return [toWarnFinding(text, remedy)];
-      return [toProblem(text)];
+        return [toWarnFinding('NOT_RESTORABLE', text, remedy)];
+      return [toProblem('NOT_RESTORABLE', text)];
     }
     const loss = getLossSeconds(usable, now);
     const lost = loss === undefined ? 'an unknown time' : formatSeconds(loss);
@@ -114,24 +115,30 @@ export const restorableCheck: VaultCheck = {
     const ofLimit = Number.isFinite(limit) ? [`the limit is ${formatSeconds(limit)}`] : [];
     return [
       ...(await inspector.readMissingGenerations(node)),
-      isOverdue ? toProblem([text, ...ofLimit, ...standstills].join('; ')) : toOkFinding(text),
+      isOverdue ? toProblem('LOSS_OVER_LIMIT', [text, ...ofLimit, ...standstills].join('; ')) : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
-      ...(rejection?.cause === 'archived' ? [toWarnFinding(rejection.text, remedy)] : []),
-      ...(rejection?.cause === 'discarded' ? [toWarnFinding(rejection.text, remedy)] : []),
+      ...(rejection?.cause === 'archived' ? [toWarnFinding('BACKUP_ARCHIVED', rejection.text, remedy)] : []),
+      ...(rejection?.cause === 'discarded' ? [toWarnFinding('BACKUP_DISCARDED', rejection.text, remedy)] : []),
       ...(doubt === undefined
         ? []
         : [toDoubtFinding(`${usable.id}: ${doubt}`, schedule?.enabled === true && doubt !== NOT_SEEN_FROM_AWS)]),
       ...(isOverdue ? [] : await checkLossWithSources(node, inspector)),
       ...(unfit === undefined
         ? []
-        : [toWarnFinding(`no recent backup of ${name} fits if its source is lost too: ${unfit.text}`, FIT_REMEDY)]),
+        : [
+            toWarnFinding(
+              'BACKUP_AHEAD_OF_SOURCE',
+              `no recent backup of ${name} fits if its source is lost too: ${unfit.text}`,
+              FIT_REMEDY,
+            ),
+          ]),
     ];
   },
 };
 
 /** A scheduled node that may not be restorable needs a person, so somebody must be notified. */
 const toDoubtFinding = (text: string, isScheduled: boolean): CheckFinding => ({
-  ...toWarnFinding(text, 'Give this machine the access, or check it where that is possible.'),
+  ...toWarnFinding('BACKUP_IN_DOUBT', text, 'Give this machine the access, or check it where that is possible.'),
   ...(isScheduled && { alarm: 'CHECK_FAILED' }),
 });
 
@@ -145,15 +152,22 @@ async function checkLossWithSources(node: CheckedNode, inspector: Inspector): Pr
   const text = `${node.name}: ${fitting.id} is its newest backup that fits those of ${fitting.sourceNodes.join(', ')}, and would lose more than ${formatSeconds(maxLossSeconds)}`;
   const commands = fitting.sourceNodes.map((source) => `\`ledgerhold backup --node ${source}\``);
   const remedy = `Run ${commands.join(' and ')}: a source’s backup must be newer than its readers’.`;
-  return [{ ...toFailFinding(text, remedy), endsWithBackup: true, lastGoodAt: getOldestTime(fitting.capturedAt) }];
+  return [
+    {
+      ...toFailFinding('FITTING_BACKUP_TOO_OLD', text, remedy),
+      endsWithBackup: true,
+      lastGoodAt: getOldestTime(fitting.capturedAt),
+    },
+  ];
 }
 
 const toOtherSourceFinding = (node: string, text: string): CheckFinding => ({
   ...toWarnFinding(
+    'OTHER_SOURCE',
     text,
     advise`If the config is the outdated one, correct it.${DEPLOY} Then run \`ledgerhold backup --node ${node}\`.`,
   ),
-  code: 'OTHER_SOURCE',
+  occurrence: 'OTHER_SOURCE',
 });
 const FIT_REMEDY = 'Back up the source now: its backup must be newer than those of its readers.';
 const VERIFY_REMEDY = 'Run `ledgerhold verify --all`, and put back what it names from another copy of the vault.';
@@ -174,9 +188,22 @@ const newestBackupCheck: VaultCheck = {
     const toCheckFinding = ({ level, code, text }: Finding): CheckFinding => {
       const about = `${newest.id}: ${text}`;
       if (level === 'unknown')
-        return { ...toUnknownFinding(about, 'Run `ledgerhold verify`.'), code, alarm: 'SET_UNPROVEN' };
-      if (!ORDER_CODES.includes(code)) return { ...toFailFinding(about, VERIFY_REMEDY), code };
-      return { ...toFailFinding(about, 'Never restore this backup.'), code, alarm: 'ORDER_VIOLATED' };
+        return {
+          ...toUnknownFinding('BACKUP_UNPROVEN', about, 'Run `ledgerhold verify`.'),
+          occurrence: code,
+          alarm: 'SET_UNPROVEN',
+        };
+      if (!ORDER_CODES.includes(code))
+        return {
+          ...toFailFinding('BACKUP_DAMAGED', about, VERIFY_REMEDY),
+          occurrence: code,
+          cause: getDamageCause(newest.id),
+        };
+      return {
+        ...toFailFinding('BACKUP_OUT_OF_ORDER', about, 'Never restore this backup.'),
+        occurrence: code,
+        alarm: 'ORDER_VIOLATED',
+      };
     };
     return newest.findings
       .filter(({ level }) => level !== 'note')
@@ -195,7 +222,13 @@ const clockCheck: VaultCheck = {
     const { id, sealedAt } = (await inspector.readBackups(node)).newest ?? {};
     if (sealedAt === undefined || !isInFuture(sealedAt, now)) return [];
     const text = `${id} is dated ${sealedAt.toISOString()}, ${formatSeconds(-getAgeSeconds(sealedAt, now))} ahead of this clock`;
-    return [toFailFinding(text, `Set the clock that is wrong, then run \`ledgerhold backup --node ${node.name}\`.`)];
+    return [
+      toFailFinding(
+        'BACKUP_IN_FUTURE',
+        text,
+        `Set the clock that is wrong, then run \`ledgerhold backup --node ${node.name}\`.`,
+      ),
+    ];
   },
 };
 
@@ -229,13 +262,18 @@ const lastRunCheck: VaultCheck = {
       remedy = `Find the cause with \`ledgerhold doctor --node ${node.name}\` and follow its remedy, then run \`ledgerhold backup --node ${node.name}\`.`,
     } = lease.error;
     // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
-    const finding = toWarnFinding(`${node.name}: the backup for ${lease.slot} failed: ${name}: ${message}`, remedy);
+    const finding = toWarnFinding(
+      'BACKUP_FAILED',
+      `${node.name}: the backup for ${lease.slot} failed: ${name}: ${message}`,
+      remedy,
+    );
     if (name === 'Interrupted') return [finding];
     return [
       {
         ...finding,
         alarm: getAlarmForRunError(name),
-        code: formatAlarmReason(lease.slot, name),
+        occurrence: formatAlarmReason(lease.slot, name),
+        cause: { error: name },
         endsWithBackup: isPassingError(name),
         lastGoodAt: sealedAt ?? new Date(0),
       },
@@ -262,6 +300,7 @@ const secretsCheck: VaultCheck = {
       const why = isOutdated ? 'its current version is not the one that the newest backup stored' : fault;
       if (why === undefined) continue;
       const finding = toWarnFinding(
+        'SECRET_UNUSABLE',
         `${node.name}: the secret ${secret}: ${why}`,
         'Restore the secret, or deploy and back up.',
       );
@@ -290,9 +329,21 @@ const replacedBlocksCheck: VaultCheck = {
     const remedy = `Follow ${getRunbookPath('BLOCKS_REPLACED')}.`;
     // Only warnings, because they last a day, or until the next backup, whatever a person does.
     return [
-      ...(replaced ? [{ ...toWarnFinding(describeReplacedFinalBlocks(replaced), remedy), code: replaced.set }] : []),
+      ...(replaced
+        ? [
+            {
+              ...toWarnFinding('FINAL_BLOCKS_REPLACED', describeReplacedFinalBlocks(replaced), remedy),
+              occurrence: replaced.set,
+            },
+          ]
+        : []),
       ...(split
-        ? [{ ...toWarnFinding(`${name}: as of the last backup, ${describeSplit(split)}`, SPLIT_REMEDY), code: 'SPLIT' }]
+        ? [
+            {
+              ...toWarnFinding('SPLIT', `${name}: as of the last backup, ${describeSplit(split)}`, SPLIT_REMEDY),
+              occurrence: 'SPLIT',
+            },
+          ]
         : []),
     ].map((finding): CheckFinding => ({ ...finding, alarm: 'BLOCKS_REPLACED' }));
   },
@@ -310,11 +361,17 @@ const restoreLogCheck: VaultCheck = {
     const recovery = guard.unfinished && (await findLastRecovery(vault, name));
     if (recovery !== undefined && isOpen(recovery)) {
       const { text, remedy } = describeOpenRun(name, recovery.by, recovery.run);
-      return [{ ...toFailFinding(`RestoreUnfinished: ${text}`, remedy), code: 'RestoreUnfinished', kind: 'refused' }];
+      return [
+        {
+          ...toFailFinding('RestoreUnfinished', `RestoreUnfinished: ${text}`, remedy),
+          occurrence: 'RestoreUnfinished',
+          kind: 'refused',
+        },
+      ];
     }
     assertBackupAllowed(name, guard, (component) => addresses.get(component));
     return listPossiblyReplacedSources(name, guard, addresses).map(({ message, remedy }) =>
-      toWarnFinding(message, remedy),
+      toWarnFinding('SOURCE_MAY_BE_REPLACED', message, remedy),
     );
   },
 };
@@ -328,7 +385,7 @@ const rollbackCheck: VaultCheck = {
   run: async ({ name }, { vault }) =>
     (await readOpenRollbacks(vault, name)).map((rollback) => {
       const { message, remedy } = describeRollback(rollback);
-      return { ...toFailFinding(message, remedy), code: String(rollback.seq) };
+      return { ...toFailFinding('NODE_WENT_BACK', message, remedy), occurrence: String(rollback.seq) };
     }),
 };
 

@@ -68,7 +68,7 @@ export interface ConfiguredSchedule {
   /** The chain whose settings in the vault override `enabled` and `everySeconds`. */
   readonly chain?: string | undefined;
   /** The last sign of life of this machine's `serve`. `isService` is false for `serve --once`. */
-  readonly heartbeat?: { readonly at: Date; readonly isService: boolean };
+  readonly heartbeat?: { readonly at: Date; readonly isService: boolean; readonly previousAt?: string | undefined };
   /** When the config was last changed, or read by a running `serve`. */
   readonly since?: Date;
   /** When this machine's `serve` first saw the node enabled. */

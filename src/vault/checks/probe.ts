@@ -22,8 +22,8 @@ export const probeFailureCheck: VaultCheck = {
       (await hasFailedFor(getLossLimitSeconds(schedule.everySeconds, usable?.runSeconds), node.name, inspector));
     const remedy = `Correct that, then run \`ledgerhold backup --node ${node.name}\`. Until then, an emptied database or a stalled node is not detected.`;
     return failures.map(([component, why]) => ({
-      ...toWarnFinding(`${newest?.id}: the probe did not check ${component}: ${why}`, remedy),
-      code: 'PROBE_FAILED',
+      ...toWarnFinding('PROBE_FAILED', `${newest?.id}: the probe did not check ${component}: ${why}`, remedy),
+      occurrence: 'PROBE_FAILED',
       ...(isOverdue && { alarm: 'SET_UNPROVEN' as const }),
     }));
   },

@@ -29,7 +29,11 @@ export const overdueReadsCheck: VaultCheck = {
           ? `The read-back last reached this vault at ${visited?.listedAt}. `
           : '';
         const remedy = advise`${pause}${adviseCatchingUp(node, register, vaults)}`;
-        return { ...toWarnFinding(text, remedy), alarm: 'READ_BACK_OVERDUE', code: `unread ${reads.role}` };
+        return {
+          ...toWarnFinding('READ_BACK_OVERDUE', text, remedy),
+          alarm: 'READ_BACK_OVERDUE',
+          occurrence: `unread ${reads.role}`,
+        };
       });
   },
 };
@@ -42,7 +46,11 @@ function checkUnreadable({ failures }: Evidence, vaults: readonly VaultReads[]):
   if (failure === undefined || !hasUnread) return undefined;
 
   const remedy = `${failure.remedy ?? ''} \`ledgerhold doctor\` tests the store. When the cause is corrected, run \`ledgerhold verify --all\`.`;
-  return { ...toFailFinding(failure.message, remedy.trim()), alarm: 'READ_BACK_OVERDUE', code: BACKUP_UNREADABLE };
+  return {
+    ...toFailFinding('BACKUP_UNREADABLE', failure.message, remedy.trim()),
+    alarm: 'READ_BACK_OVERDUE',
+    occurrence: BACKUP_UNREADABLE,
+  };
 }
 
 function adviseCheckingReader({ schedule }: CheckedNode): string {

@@ -35,8 +35,10 @@ export const restartCheck: VaultCheck = {
     return listRestartProblems(set).map((problem): CheckFinding => {
       const text = `${id}: ${describeRestartProblem(problem)}`;
       const remedy = adviseNextBackup(problem, `\`ledgerhold backup --node ${node.name}\``);
-      if (problem.kind === 'unread') return toSkippedFinding(text, remedy);
-      return node.isRetired === true ? { level: 'warn', text } : toWarnFinding(text, remedy);
+      if (problem.kind === 'unread') return toSkippedFinding('RESTART_UNCHECKED', text, remedy);
+      return node.isRetired === true
+        ? { problem: 'RESTART_AT_RISK', level: 'warn', text }
+        : toWarnFinding('RESTART_AT_RISK', text, remedy);
     });
   },
 };

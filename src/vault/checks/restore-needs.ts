@@ -27,8 +27,8 @@ export const restoreNeedsCheck: VaultCheck = {
       await chooseGroups(snapshot, needs).catch((error: unknown) => {
         if (!(error instanceof GroupsGone)) throw error;
         findings.push({
-          ...toFailFinding(`${node.name}/${component}: ${error.message}`, error.remedy),
-          code: error.name,
+          ...toFailFinding('RESTORE_NEED_MISSING', `${node.name}/${component}: ${error.message}`, error.remedy),
+          occurrence: error.name,
         });
       });
     }

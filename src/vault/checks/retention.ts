@@ -43,7 +43,11 @@ async function checkPolicy(log: RetentionLog, node: string, role: VaultRole, now
     const text = isShortened
       ? `${node}: retention${PLACES[role]} was shortened from \`${formatRetention(rules)}\`. That policy applies until ${until}; ${count} that only it keeps will then expire`
       : `${node}: the settings of retention${PLACES[role]} have changed, or their record is unreadable. The earlier ones apply until ${until}; ${count} that only they keep will then expire. \`ledgerhold prune --dry-run\` names the change`;
-    return { ...toWarnFinding(text, remedy), alarm: 'POLICY_SHORTENED', code: `${role} ${at}` };
+    return {
+      ...toWarnFinding('RETENTION_CHANGE_PENDING', text, remedy),
+      alarm: 'POLICY_SHORTENED',
+      occurrence: `${role} ${at}`,
+    };
   });
 }
 
@@ -57,7 +61,7 @@ async function checkReadBack(log: RetentionLog, node: string, role: VaultRole): 
       .join(', ') || 'a newer one';
   const text = `${node}: since ${readBack.since}, old backups${PLACES[role]} cannot expire, because ${needed} must be read back first`;
   const remedy = advise`Raise ${setting('readBack.perDay')}, and resolve any failure of the read-back that \`ledgerhold status\` shows.${DEPLOY}`;
-  return [{ ...toWarnFinding(text, remedy), alarm: 'READ_BACK_OVERDUE', code: role }];
+  return [{ ...toWarnFinding('EXPIRY_AWAITS_READ_BACK', text, remedy), alarm: 'READ_BACK_OVERDUE', occurrence: role }];
 }
 
 /** Retention finds the gaps, so that this check does not read every kept backup. */
@@ -76,9 +80,9 @@ export const historyGapCheck: VaultCheck = {
     if (hasRange !== true) return [];
     const remedy = `Run \`ledgerhold history --node ${node.name}\`, and look for these transactions in another copy of the backups.`;
     return (await readNewGaps(inspector.vault, node.name, inspector.now)).map((text) => ({
-      ...toWarnFinding(`${node.name}: ${text}`, remedy),
+      ...toWarnFinding('HISTORY_GAP', `${node.name}: ${text}`, remedy),
       alarm: 'HISTORY_GAP',
-      code: text,
+      occurrence: text,
     }));
   },
 };

@@ -51,7 +51,11 @@ const forgetWaitCheck: VaultCheck = {
       .map(({ seqs, by, dueAt }) => {
         const text = `${name}: ${by} has asked to forget ${formatCount(seqs.length, 'backup')}, which will be deleted after ${formatIsoSeconds(dueAt.getTime())}`;
         const remedy = 'If this is a mistake, put the backups on hold with `ledgerhold hold` before then.';
-        return { ...toWarnFinding(text, remedy), alarm: 'POLICY_SHORTENED', code: dueAt.toISOString() };
+        return {
+          ...toWarnFinding('FORGET_PENDING', text, remedy),
+          alarm: 'POLICY_SHORTENED',
+          occurrence: dueAt.toISOString(),
+        };
       });
   },
 };

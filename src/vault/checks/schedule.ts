@@ -33,7 +33,7 @@ async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
   const at = isTimeOfDayKnown ? schedule.at : inferTimeOfDay(await inspector.readBackups(node));
   const times = createSchedule(everySeconds, timeZone, at);
   const due = isOnAws && chain === undefined ? findLastCronStart(everySeconds, timeZone, now, at) : times.last(now);
-  const { slot = '', lease } = (await inspector.readAttempt(node)) ?? {};
+  const { slot = '', lease, hasEarlierSlot = false } = (await inspector.readAttempt(node)) ?? {};
   // `serve` starts a node's next run only when the last one has ended.
   const isBusy = !isOnAws && lease?.state === 'held' && isLeaseValid(lease, now);
   const isNew = isOnAws && slot === '' && (await inspector.readBackups(node)).newest === undefined;
@@ -49,10 +49,23 @@ async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
     schedule,
     silenceSeconds: isDue ? getAgeSeconds(due, now) : 0,
     isDead,
+    isRecurring: hasEarlierSlot || isHeartbeatRecurring(heartbeat, everySeconds),
     seenAt: starts.sort((a, b) => b.getTime() - a.getTime())[0],
     due,
     next: times.next(now),
   };
+}
+
+/** Two runs of `serve --once` that are closer together are attempts by hand. */
+const MIN_TIMER_SECONDS = 30;
+
+/** Whether a service runs, or a timer has started `serve --once` twice within about one interval. */
+function isHeartbeatRecurring(heartbeat: NodeSchedule['heartbeat'], everySeconds: number): boolean {
+  if (heartbeat?.isService === true) return true;
+  if (heartbeat?.previousAt === undefined) return false;
+
+  const gapSeconds = getAgeSeconds(heartbeat.previousAt, heartbeat.at);
+  return gapSeconds >= MIN_TIMER_SECONDS && gapSeconds <= everySeconds + MAX_SILENCE_SECONDS;
 }
 
 /** The vault does not record `at`. A scheduled backup shows it, if it was not due by the count from midnight. */
@@ -77,9 +90,9 @@ export async function readNextRun(
 ): Promise<Pick<Recovery, 'nextRunAt' | 'schedulerSeenAt'>> {
   const found = await inspectScheduler(node, inspector);
   if (found === undefined) return {};
-  const { schedule, silenceSeconds, isDead, seenAt, due, next } = found;
+  const { schedule, silenceSeconds, isDead, isRecurring, seenAt, due, next } = found;
   const isSeen = seenAt !== undefined && getAgeSeconds(seenAt, due) <= MAX_SILENCE_SECONDS;
-  const isAtWork = (isSeen || schedule.isOnAws) && !isDead && silenceSeconds <= MAX_SILENCE_SECONDS;
+  const isAtWork = ((isSeen && isRecurring) || schedule.isOnAws) && !isDead && silenceSeconds <= MAX_SILENCE_SECONDS;
   return {
     ...(seenAt && { schedulerSeenAt: seenAt.toISOString() }),
     ...(isAtWork && { nextRunAt: next.toISOString() }),
@@ -99,7 +112,7 @@ export const scheduleCheck = {
     const { newest, usable } = await inspector.readBackups(node);
     const missed = `${name}: a run was due ${formatSeconds(silenceSeconds)} ago, and has not started`;
     const raise = (text: string, remedy: string) => [
-      { ...toWarnFinding(text, remedy), alarm: 'SCHEDULE_SILENT' } as const,
+      { ...toWarnFinding('SCHEDULER_SILENT', text, remedy), alarm: 'SCHEDULE_SILENT' } as const,
     ];
     if (isDead && schedule.heartbeat !== undefined) {
       const since = formatSeconds(getAgeSeconds(schedule.heartbeat.at, inspector.now));
@@ -109,7 +122,9 @@ export const scheduleCheck = {
     if (isLate && schedule.isOnAws) return raise(missed, 'Check that the stack is deployed, and its schedule enabled.');
     // No alarm, because a timer may start backups at other times. RPO_EXCEEDED follows if it does not.
     if (isLate && newest?.sealedAt !== undefined && newest.sealedAt < found.due)
-      return [toWarnFinding(missed, 'Start `ledgerhold serve`, or check the timer that runs it.')];
+      return [
+        toWarnFinding('BACKUP_NOT_STARTED', missed, 'Start `ledgerhold serve`, or check the timer that runs it.'),
+      ];
     // A chain's export is long only while it catches up.
     if (node.kind === 'chain') return [];
     return checkRunTime(name, schedule.everySeconds, usable?.runSeconds);
@@ -119,5 +134,11 @@ export const scheduleCheck = {
 function checkRunTime(node: string, everySeconds: number, runSeconds = 0): CheckFinding[] {
   if (doesRunFit({ everySeconds, runSeconds })) return [];
   const text = describeLongRun(node, { everySeconds, runSeconds });
-  return [toWarnFinding(text, advise`Raise ${setting('every')} or ${setting('rateLimit')}.${DEPLOY}`)];
+  return [
+    toWarnFinding(
+      'BACKUP_OUTLASTS_INTERVAL',
+      text,
+      advise`Raise ${setting('every')} or ${setting('rateLimit')}.${DEPLOY}`,
+    ),
+  ];
 }

@@ -37,7 +37,13 @@ function toFindings(id: string, { role, notes }: ComponentNotes): CheckFinding[]
   const unread = notes[SCHEMA_NOTE.unread];
   if (unread !== undefined) {
     const remedy = 'Give the probe the node’s own user, or one with `pg_read_all_data`.';
-    return [toSkippedFinding(`${id}: its keys, packages, pruning and schema are not checked: ${unread}`, remedy)];
+    return [
+      toSkippedFinding(
+        'SCHEMA_UNREAD',
+        `${id}: its keys, packages, pruning and schema are not checked: ${unread}`,
+        remedy,
+      ),
+    ];
   }
   const schema = parseSchemaNotes(notes);
   const { version } = schema;
@@ -54,6 +60,6 @@ function toFindings(id: string, { role, notes }: ComponentNotes): CheckFinding[]
       `${id}: its schema ${version} is newer than this release knows (${NEWEST_KNOWN.major}.x, of Canton ${NEWEST_KNOWN.canton}), so these checks may miss a problem: ${checks}`,
     );
   }
-  if (findings.length > 0) return findings.map((text) => toSkippedFinding(text, REMEDY));
+  if (findings.length > 0) return findings.map((text) => toSkippedFinding('SCHEMA_UNSUPPORTED', text, REMEDY));
   return version === undefined ? [] : [toOkFinding(`${id}: schema ${version}`)];
 }

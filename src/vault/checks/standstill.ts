@@ -27,9 +27,11 @@ export const standstillCheck: VaultCheck = {
   run: async (node, inspector) => {
     const { standstill } = await inspector.readBackups(node);
     if (standstill === undefined)
-      return (await listStandstills(node, inspector)).map((text) => toWarnFinding(text, STANDSTILL_REMEDY));
+      return (await listStandstills(node, inspector)).map((text) =>
+        toWarnFinding('LEDGER_STANDSTILL', text, STANDSTILL_REMEDY),
+      );
     const remedy = `Check the validators and their peers. Once blocks come again, run \`ledgerhold backup --node ${node.name}\`.`;
-    const finding = toWarnFinding(`${node.name}: ${standstill.text}`, remedy);
+    const finding = toWarnFinding('CHAIN_STANDSTILL', `${node.name}: ${standstill.text}`, remedy);
     const isWatched = standstill.isHalted && (await inspector.readSchedule(node))?.enabled !== false;
     return [isWatched ? { ...finding, alarm: 'CHAIN_HALTED' } : finding];
   },

@@ -52,7 +52,7 @@ export function addWaits(
   const { inspector } = ports;
   const readClock = memoize((node: CheckedNode) => readLossClock(node, inspector));
   const findDeadline = async (node: CheckedNode, check: CheckInfo, found: CheckFinding, alarm: AlarmName) => {
-    const { endsWithBackup = false, code = '' } = found;
+    const { endsWithBackup = false, occurrence: code = '' } = found;
     const isAbsence = endsWithBackup || ABSENCE_ALARMS.includes(alarm) || ABSENCE_CODES.includes(code);
     // Running nodes cannot fit their backups, or each other, while only some are restored.
     const isOfRecovery = isAbsence || (check.needs === 'node' && alarm === 'CHECK_FAILED');

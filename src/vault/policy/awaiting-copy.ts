@@ -12,6 +12,7 @@ export const getAwaitingCopyPrefix = (node: string): string => `evidence/${node}
 const toId = ({ node, slot, fence }: Attempt): string =>
   sha256(Buffer.from(getAttemptPrefix(node, slot, fence))).slice(0, 12);
 
+// oxlint-disable-next-line ledgerhold/no-message-search -- a marker holds data, not a sentence
 const listIds = (marker: Marker | undefined): string[] => marker?.text.match(/[0-9a-f]{12}/g) ?? [];
 
 export async function recordAwaitingCopy(vault: Vault, node: string, backups: readonly Attempt[]): Promise<void> {

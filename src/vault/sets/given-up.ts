@@ -8,6 +8,7 @@ import { readOrAddFinding } from '../logs/verify-log.ts';
 
 /** Whether `prune --damaged` gave the backup up. */
 export const isGivenUp = ({ reasons }: Tombstone): boolean =>
+  // oxlint-disable-next-line ledgerhold/no-message-search -- the prefix is part of the stored format
   reasons.some((reason) => reason.startsWith(GIVEN_UP_PREFIX));
 
 /** Undefined if it is missing or cannot be read. Verifies no signature. */

@@ -16,6 +16,8 @@ export interface NewestAttempt {
 
   /** The keys of the leases before the newest, oldest first. */
   readonly earlierKeys: readonly string[];
+  /** Whether an earlier slot has an attempt too. */
+  readonly hasEarlierSlot?: boolean;
 }
 
 /** Slots of schedules are named by time (`toSlot`), so they sort by time. Names from people do not. */
@@ -39,7 +41,7 @@ export async function findNewestAttemptSinceSlot(
   if (newest === undefined) return { slot: undefined, lease: undefined, earlierKeys };
   const { key, slot } = newest;
   const lease = await readOrAddFinding([], key, () => readLease(vault, key));
-  return { slot, lease: lease?.value, earlierKeys };
+  return { slot, lease: lease?.value, earlierKeys, hasEarlierSlot: versions.some((each) => each.slot < slot) };
 }
 
 interface FailureSearch {

@@ -125,6 +125,7 @@ export function openDecodedArtifactStream(
 
 export function reportIfDamaged(vault: Vault, file: string, error: unknown): void {
   if (!(error instanceof LedgerholdError) || !DAMAGE_ERRORS.includes(error.name)) return;
+  // oxlint-disable-next-line ledgerhold/no-message-search -- only avoids printing it twice
   const text = error.message.includes(file) ? error.message : `${file}: ${error.message}`;
   vault.onFileCheck?.({ file, outcome: 'damaged', text });
 }

@@ -1,25 +1,7 @@
-import type { ActionJson, ViewData } from '../../features/console/contract.ts';
+import type { Symptom } from '../../core/checks/problems.ts';
+import type { ActionJson } from '../../features/console/contract.ts';
 
-export type Finding = ViewData<'overview'>['assessment']['findings'][number];
-type Group = readonly [Finding, ...Finding[]];
-
-export const findCommand = ({ actions = [] }: Finding) => actions.find((each) => each.type === 'command');
-
-/**
- * Findings have one cause if they are of one kind and need the same, apart from their subjects and numbers. Their kind is
- * what they wait for, or their alarm. Many checks share `CHECK_FAILED`, so that says nothing.
- */
-function getCause(finding: Finding): string {
-  const { id, level, alarm, waits, subject, message, remedy = message } = finding;
-  const kind = waits?.for ?? (alarm === undefined || alarm === 'CHECK_FAILED' ? id : alarm);
-  return [level, kind, (findCommand(finding)?.text ?? remedy).replaceAll(subject, '').replace(/\d+/g, '')].join(' ');
-}
-
-export function groupByCause(findings: readonly Finding[]): Group[] {
-  return [...Map.groupBy(findings, getCause).values()].flatMap(([first, ...others]) =>
-    first === undefined ? [] : [[first, ...others] as const],
-  );
-}
+export const findCommand = ({ actions = [] }: Symptom) => actions.find((each) => each.type === 'command');
 
 /** The button that does what a command with these arguments does. Undefined if there is none. */
 export function toConsoleAction(args: readonly string[]): { action: ActionJson; label: string } | undefined {

@@ -1,34 +1,47 @@
 import { expect, test } from '@jest/globals';
 import { createAdviceRenderer } from '../../../src/cli/render/advice.ts';
 import { formatDoctorReport } from '../../../src/cli/render/doctor.ts';
-import { toUnreadDatabaseFinding } from '../../../src/core/checks/results.ts';
-import type { DoctorReport } from '../../../src/features/doctor/doctor.ts';
+import type { DoctorFinding } from '../../../src/features/doctor/doctor.ts';
 
-const CAUSE = 'database bank on db:5432: password authentication failed';
-const DATABASES = { level: 'fail', text: `WrongPassword: ${CAUSE}` };
-const OTHERS = {
-  replication: { level: 'unknown', text: `its replication cannot be read: ${CAUSE}` },
-  positions: { ...toUnreadDatabaseFinding('its offset could not be read'), remedy: 'Run `ledgerhold doctor`.' },
-  disk: { level: 'warn', text: 'nearly full' },
-};
-
-function format(findings: object, isVerbose: boolean): string[] {
-  const checks = Object.entries(findings).map(([id, finding]) => ({ check: { id, title: id }, findings: [finding] }));
-  return formatDoctorReport({ checks, restarted: [] } as unknown as DoctorReport, isVerbose, createAdviceRenderer());
-}
-
-const listShownChecks = (findings: object, isVerbose: boolean): string[] =>
-  format(findings, isVerbose).flatMap((line) => /^(?:fail|unknown|warn) +(\w+)/.exec(line)?.[1] ?? []);
-
-test('`doctor`’s summary does not count a warning that only results from a failed database login', () => {
-  expect(format({ databases: DATABASES, ...OTHERS }, false)[0]).toContain(': 1 problem, 1 warning (');
+const createFinding = (id: string, fields: Partial<DoctorFinding>): DoctorFinding => ({
+  check: { id, title: id, needs: 'node' },
+  subject: 'bank',
+  nodes: ['bank'],
+  severity: 'warn',
+  problem: id,
+  message: `${id} has a problem`,
+  remedy: `Correct ${id}.`,
+  ...fields,
 });
 
-test('doctor reports a wrong database password once, unless --verbose is given', () => {
-  expect(listShownChecks({ databases: DATABASES, ...OTHERS }, false)).toEqual(['databases', 'disk']);
-  expect(listShownChecks({ databases: DATABASES, ...OTHERS }, true)).toHaveLength(4);
+const cause = 'WrongPassword bank';
+const DATABASES = createFinding('databases', { severity: 'fail', cause });
+const OTHERS = [
+  createFinding('replication', { severity: 'unknown', cause, preventedCheck: 'replication' }),
+  createFinding('positions', { cause, preventedCheck: 'positions' }),
+  createFinding('disk', {}),
+];
+
+const format = (findings: DoctorFinding[], isVerbose = false): string =>
+  formatDoctorReport({ status: 'UNHEALTHY', problemKinds: [], findings }, isVerbose, createAdviceRenderer()).join('\n');
+
+test('doctor reports a wrong database password once, with the checks that it prevented and one remedy', () => {
+  expect(format([DATABASES, ...OTHERS]).split('\n')).toEqual([
+    'NEEDS ATTENTION: 1 problem, 1 warning (--verbose lists all).',
+    '',
+    'fail     databases        bank: databases has a problem',
+    '         Not checked: replication, positions.',
+    '         → Correct databases.',
+    '',
+    'warn     disk             bank: disk has a problem',
+    '         → Correct disk.',
+  ]);
 });
 
-test('`doctor` shows every warning if there is no database connection failure that could explain it', () => {
-  expect(listShownChecks(OTHERS, false)).toEqual(['replication', 'positions', 'disk']);
+test('with --verbose, doctor lists every finding of a cause', () => {
+  expect(format([DATABASES, ...OTHERS], true).match(/has a problem/g)).toHaveLength(4);
+});
+
+test('doctor shows a prevented check if no other finding explains it', () => {
+  expect(format(OTHERS)).toMatch(/^unknown +replication .*\n +Not checked: replication, positions\./m);
 });

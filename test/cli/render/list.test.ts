@@ -1,13 +1,14 @@
 import { expect, test } from '@jest/globals';
 import { formatBackupLines, layOutBackupTable } from '../../../src/cli/render/sets/backup-table.ts';
 import { buildSetTable, shortenKeepReasons } from '../../../src/cli/render/sets/sets.ts';
+import { type KeepReason } from '../../../src/core/decision/keep-reasons.ts';
 import { listVaultSets, type SetList } from '../../../src/features/status/sets/list.ts';
 import { printOnTerminal } from '../../support/cli/terminal.ts';
 import { BACKED_UP_AT, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
 const folder = useStatusFolder();
 
-async function listBackups(changes: { id?: string; keptFor?: string[] } = {}): Promise<SetList> {
+async function listBackups(changes: { id?: string; keptFor?: KeepReason[] } = {}): Promise<SetList> {
   await folder.sealSet('one');
   const list = await listVaultSets(await folder.load([SET_NODE], { more: 'retention: { keepLast: 6, daily: 7 }' }), {});
   return { ...list, vault: 'vault', sets: list.sets.map((set) => Object.assign(set, changes)) };
@@ -29,7 +30,13 @@ test.each([45, 80, 100, 250])(
   'a long name and a hold are whole on %i columns, of which 100 are used',
   async (columns) => {
     const id = 'a-validator-with-a-remarkably-long-name/1';
-    const list = await listBackups({ id, keptFor: ['one of the last 6', `on hold:${' audit'.repeat(30)}`] });
+    const list = await listBackups({
+      id,
+      keptFor: [
+        { code: 'last', count: 6 },
+        { code: 'on-hold', statement: `on hold:${' audit'.repeat(30)}` },
+      ],
+    });
     const text = print(shortenKeepReasons(list), columns);
 
     expect(text).toContain(id);

@@ -31,13 +31,24 @@ test('an error that several runs and checks have met is printed once, and other 
     { id: 'last-run', subject: 'a', alarm: 'ORDER_VIOLATED', message: 'a failed: 7 s ahead' },
     { id: 'clock', subject: 'a', alarm: 'CLOCK_WRONG', message: 'in the future' },
   ] as const;
-  const findings = found.map((each) => ({ ...each, severity: 'fail' as const, level: 'page' as const, checkedAt: '' }));
+  const findings = found.map((each) => ({
+    ...each,
+    problem: each.id,
+    code: each.id,
+    nodes: ['a'],
+    runbook: 'r.md',
+    severity: 'fail' as const,
+    level: 'page' as const,
+    checkedAt: '',
+  }));
   const slots = ['a', 'b'].map((node) => ({ node, slot: 'noon', end }));
   expect(formatServedSlots(slots, { ...toTestAssessment(), findings })).toEqual([
     'a: the backup for noon failed: 7 s ahead',
     'b: the backup for noon failed: the same error as above',
     'fail     a: see the error above [page]',
     '         → Restore it.',
-    'fail     in the future [page]',
+    '         → Runbook: `ledgerhold status --runbook ORDER_VIOLATED` (r.md)',
+    'fail     a: in the future [page]',
+    '         → Runbook: `ledgerhold status --runbook CLOCK_WRONG` (r.md)',
   ]);
 });

@@ -1,9 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import { getCheckExitCode } from '../../../src/cli/commands/status-codes.ts';
 import { formatOverview, type Overview } from '../../../src/cli/render/status/overview.ts';
+import { toAssessment } from '../../../src/core/checks/assessment.ts';
 import type { Assessment, Recovery } from '../../../src/core/checks/findings.ts';
-import { type CheckFinding, toAssessment } from '../../../src/core/checks/results.ts';
+import { type CheckFinding, type ProblemFinding, toUnreadDatabaseFinding } from '../../../src/core/checks/results.ts';
 import { createNetworkStatusReader } from '../../../src/features/status/network/status.ts';
+import { DatabaseUnavailable } from '../../../src/io/postgres/errors.ts';
 import { createHistoryRunner } from '../../support/chain/toy-history.ts';
 import { printOnTerminal, type TerminalOptions } from '../../support/cli/terminal.ts';
 import { BACKED_UP_AT, CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
@@ -36,9 +38,21 @@ const print = (assessment: Assessment, options: TerminalOptions & Partial<Overvi
 
 describe('ten nodes, of which one is in trouble', () => {
   const recovery = NAMES.map((name) => buildRecovery(name));
-  const failure: CheckFinding = { level: 'fail', subject: 'validator-7', text: 'it broke', remedy: 'Repair it.' };
+  const failure: CheckFinding = {
+    level: 'fail',
+    problem: 'FLAW',
+    subject: 'validator-7',
+    text: 'it broke',
+    remedy: 'Repair it.',
+  };
   const warnings = NAMES.map(
-    (subject, index): CheckFinding => ({ level: 'warn', subject, text: `flaw ${index}`, remedy: `Mend ${index}.` }),
+    (subject, index): CheckFinding => ({
+      level: 'warn',
+      problem: 'FLAW',
+      subject,
+      text: `flaw ${index}`,
+      remedy: `Mend ${index}.`,
+    }),
   );
   const assessment = assess(recovery, [...warnings, failure]);
 
@@ -52,7 +66,7 @@ describe('ten nodes, of which one is in trouble', () => {
       'NODE          STATE  RESTORABLE  DATA AT RISK  SECOND COPY  RESTORE TEST',
       'validator-7   FAIL   yes         1 h 5 min     not checked  2 days ago',
     ]);
-    expect(lines.join('\n')).toMatch(/FAIL {2}validator-7: it broke \[page\]\n +→ Repair it.*Mend 6.*9 more warnings/s);
+    expect(lines.join('\n')).toMatch(/fail +validator-7: it broke \[page\]\n +→ Repair it.*Mend 6.*9 more warnings/s);
   });
 
   test.each([{ rows: 60 }, { isVerbose: true }])('show every warning with %j', (options) => {
@@ -65,15 +79,21 @@ describe('ten nodes, of which one is in trouble', () => {
 
   test('share a warning, whose command can be pasted', () => {
     const shared = NAMES.slice(1).map(
-      (subject): CheckFinding => ({ level: 'warn', subject, text: `${subject}: old`, remedy: `Run \`x ${subject}\`.` }),
+      (subject): CheckFinding => ({
+        level: 'warn',
+        problem: 'FLAW',
+        subject,
+        text: `${subject}: old`,
+        remedy: `Run \`x ${subject}\`.`,
+      }),
     );
     expect(print(assess(recovery, shared))).toContain(
-      'warn  all nodes except validator-1: old\n      → Run `x validator-2`. Do the same for the others.\n\n',
+      'warn     all nodes except validator-1: old\n         → Run `x validator-2`. Do the same for the others.\n\n',
     );
   });
 });
 
-test.each<Omit<CheckFinding, 'text'>>([
+test.each<Pick<ProblemFinding, 'level' | 'alarm' | 'waits' | 'subject'>>([
   { level: 'fail' },
   { level: 'unknown' },
   { level: 'warn', alarm: 'RUN_FAILED' },
@@ -81,23 +101,34 @@ test.each<Omit<CheckFinding, 'text'>>([
   { level: 'fail', waits: { until: now.toISOString(), for: 'the next backup' } },
   { level: 'fail', subject: 'network' },
 ])('the row agrees with the exit code for %j', (finding) => {
-  const assessment = assess([buildRecovery('a')], [{ ...finding, text: 'a/1 is lost' }]);
+  const assessment = assess([buildRecovery('a')], [{ ...finding, problem: 'LOST', nodes: ['a'], text: 'a/1 is lost' }]);
 
   expect(print(assessment)).toContain(`\na     ${getCheckExitCode(assessment) === 1 ? 'FAIL' : 'UNKNOWN'}`);
   expect(print(assessment, { env: {} })).not.toContain(GREEN);
 });
 
-test('ten nodes whose database server is down fit one screen', () => {
-  const notChecked = NAMES.map((subject) => ({ id: 'x', title: 'x', subject, reason: `${subject}/app is down` }));
-  const assessment = { ...assess(NAMES.map((name) => buildRecovery(name))), notChecked };
+test('ten nodes whose database server is down have one problem, with one remedy', () => {
+  const error = Object.assign(new DatabaseUnavailable('db:5432 is down', 'Start it.'), { source: 'db:5432' });
+  const findings = NAMES.map((subject) => ({
+    ...toUnreadDatabaseFinding(`${subject}/app is not compared`, error),
+    subject,
+  }));
+  const assessment = assess(
+    NAMES.map((name) => buildRecovery(name)),
+    findings,
+    'fork check',
+  );
 
-  expect(print(assessment).split('\n').length).toBeLessThanOrEqual(24);
-  expect(print(assessment, { columns: 120 })).toMatch(/all 10 nodes: .* validator-1\/app is down \(and 9 more\)/);
+  expect(print(assessment)).toMatch(/^10 of 10 nodes can be restored, with 1 warning\./);
+  expect(print(assessment)).toMatch(/warn +all 10 nodes: .*\n +Not checked: fork check\.\n +→ Start it\.\n\n/);
   expect(print(assessment, { isVerbose: true })).toContain('validator-10/app');
 });
 
 test('the verdict names a member, which has no row', () => {
-  const assessment = assess([buildRecovery('a')], [{ level: 'fail', subject: 'bank', text: 'it lags' }]);
+  const assessment = assess(
+    [buildRecovery('a')],
+    [{ level: 'fail', problem: 'FLAW', subject: 'bank', text: 'it lags' }],
+  );
   expect(print(assessment)).toMatch(/^NEEDS ATTENTION: bank\./);
 });
 
@@ -121,7 +152,11 @@ test.each<[Partial<Recovery>, RegExp, boolean]>([
 
 test('a copy that was verified earlier does not hide a second vault that is unreachable now', () => {
   const recovery = buildRecovery('a', { copied: { state: 'good', text: '' } });
-  const assessment = assess([recovery], [{ level: 'fail', code: 'unreachable', text: 'down' }], 'second-vault');
+  const assessment = assess(
+    [recovery],
+    [{ level: 'fail', problem: 'FLAW', occurrence: 'unreachable', text: 'down' }],
+    'second-vault',
+  );
   expect(print(assessment)).toContain('UNREACHABLE');
 });
 

@@ -132,6 +132,7 @@ describe('the scheduler', () => {
     });
 
   test('the health check reports a scheduled backup that did not start on time', async () => {
+    await backUp(-4);
     await backUp(0);
     expect(await assess(1)).toMatchObject({ nextRunAt: atHour(4).toISOString(), findings: [] });
     const late = await assess(5);
@@ -140,9 +141,21 @@ describe('the scheduler', () => {
   });
 
   test('without a config, the scheduler of a node with `at` is seen until it misses a run', async () => {
+    await backUp(-1.5);
     await backUp(2.5);
     expect(await assess(5, { hasConfig: false })).toMatchObject({ nextRunAt: atHour(6.5).toISOString(), findings: [] });
     expect((await assess(7.5, { hasConfig: false })).nextRunAt).toBeUndefined();
+  });
+
+  test.each([
+    ['one run of `serve --once`', undefined, undefined],
+    ['a timer that repeats it', atHour(0.5).toISOString(), atHour(4).toISOString()],
+  ])('only a recurring scheduler promises the next backup: %s', async (_, previousAt, nextRunAt) => {
+    await backUp(0);
+    const heartbeat = { at: atHour(1).toISOString(), isService: false, previousAt, nodes: ['toy-1'] };
+    await openHeartbeat(await folder.load([SET_NODE])).write(heartbeat);
+
+    expect((await assess(1)).nextRunAt).toBe(nextRunAt);
   });
 
   test('a stopped scheduler heartbeat raises an alarm, which clears when the next backup runs', async () => {

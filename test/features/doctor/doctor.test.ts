@@ -13,18 +13,18 @@ const DISABLED_NODE = SET_NODE.replace('every: 4 hours', 'enabled: false');
 test('doctor reports healthy if there are only warnings', async () => {
   const report = await runDoctor(await folder.load([DISABLED_NODE]));
   expect(report).toMatchObject({ status: 'HEALTHY', problemKinds: [] });
-  expect(report.checks[0]?.findings.map(({ level }) => level)).toEqual(['ok', 'warn']);
+  expect(report.findings.slice(0, 2).map(({ severity }) => severity)).toEqual(['ok', 'warn']);
   assertMatchesSchema(DoctorJson, toDoctorJson(report));
 });
 
 test('a doctor check that throws is reported with its kind of error, and the later checks still run', async () => {
   const report = await runDoctor(await folder.load([DISABLED_NODE], { more: 'notify: { command: [./missing] }' }));
   expect(report).toMatchObject({ status: 'UNHEALTHY', problemKinds: ['violation'] });
-  expect(report.checks.find(({ check }) => check.id === 'notify')?.findings).toMatchObject([
-    { level: 'fail' },
-    { level: 'warn', remedy: expect.stringMatching(/deadMansSwitch/) },
+  expect(report.findings.filter(({ check }) => check.id === 'notify')).toMatchObject([
+    { severity: 'fail' },
+    { severity: 'warn', remedy: expect.stringMatching(/deadMansSwitch/) },
   ]);
-  expect(report.checks.map(({ check }) => check.id)).toContain('machine');
+  expect(report.findings.map(({ check }) => check.id)).toContain('machine');
 });
 
 test('doctor advises no backup while a restore has paused backups', async () => {

@@ -12,7 +12,7 @@ import { readAllSetsOrThrow } from '../../../src/vault/logs/manifests.ts';
 import { readManifestsNewestFirst } from '../../../src/vault/sets/newest.ts';
 import { FakeTime } from '../../fakes/fake-time.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
-import { toTestAssessment } from '../../support/alarms/assessment.ts';
+import { toTestAssessment, toTestNotChecked } from '../../support/alarms/assessment.ts';
 import { buildToyRun, createToySteps, generateKeys } from '../../support/sets/toy-sets.ts';
 
 const HOUR = 3600;
@@ -156,7 +156,7 @@ describe('the serve scheduler', () => {
   test('serve raises the replication alarm after two bad checks, and clears it only after a good one', async () => {
     const problem = toTestAssessment([{ id: 'replication', subject: 'a', alarm: 'REPLICATION_UNSAFE' }]);
     const fine = toTestAssessment([]);
-    const unchecked = { ...fine, notChecked: [{ id: 'replication', title: '', subject: 'a', reason: 'down' }] };
+    const unchecked = { ...fine, notChecked: [toTestNotChecked('replication', 'a')] };
     let answers = [fine, problem, fine];
     const assess = async () => (answers.length > 1 ? answers.shift() : answers[0]) ?? fine;
     const { time, ports, listNotices } = server('2026-11-21T06:30Z', {}, { assess });

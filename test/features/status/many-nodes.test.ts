@@ -25,7 +25,7 @@ const READERS: Record<string, (ctx: Context) => Promise<unknown>> = {
   list: async (ctx) => (await listVaultSets(ctx)).sets.map(({ id }) => id.split('/')[0]),
   'list --kept': async (ctx) => (await listVaultSets(ctx, { kept: true })).sets.map(({ id }) => id.split('/')[0]),
   doctor: async (ctx) =>
-    (await runDoctor(ctx)).checks.filter(({ check }) => check.id === 'restorable').map(({ subject }) => subject),
+    (await runDoctor(ctx)).findings.filter(({ check }) => check.id === 'restorable').map(({ subject }) => subject),
   console: async (ctx) => {
     const { data } = await (await openVaultConsole(ctx, { allowActions: false })).readView('overview', {});
     return (data as ViewData<'overview'>).assessment.recovery.map(({ node }) => node);

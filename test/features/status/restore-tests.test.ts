@@ -38,6 +38,7 @@ async function shown(...drills: readonly { outcome: Outcome; steps?: Steps; set?
     everySeconds: 3600,
     enabled: true,
     overdue: false,
+    state: 'warn' as const,
     recovery: undefined,
     rpoSeconds: {},
     inProgress: undefined,

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Assessment } from '../../../src/core/checks/findings.ts';
+import { formatCopyRemedy } from '../../../src/core/sets/ledger-copies.ts';
 import { readAllCopies, readCopies } from '../../../src/protocols/multichain/health/copies.ts';
 import { OUTSIDE_PARTS } from '../../../src/protocols/multichain/multichain.ts';
 import { createWalletRpc } from '../../../src/protocols/multichain/rpc.ts';
@@ -99,7 +100,9 @@ test('peers that a backup on AWS cannot ask are named, and count as no copy of a
   const [, items] = await readAllCopies(node, await createWalletRpc(node, ports), ports);
 
   expect(items).toMatchObject({ state: 'missing', text: expect.stringContaining('cannot ask its peers') });
-  expect(OUTSIDE_PARTS['off-chain-items'].remedy(items?.text ?? '')).toContain('from your own machine');
+  expect(formatCopyRemedy('off-chain-items', OUTSIDE_PARTS['off-chain-items'], items?.cause)).toContain(
+    'from your own machine',
+  );
 });
 
 test('a MultiChain node that restarts has not lost its chain, if the backups of another node have it', async () => {

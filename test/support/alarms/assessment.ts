@@ -1,5 +1,6 @@
 import { ALARMS, type AlarmName } from '../../../src/core/alarms/alarms.ts';
-import type { Assessment, HealthFinding } from '../../../src/core/checks/findings.ts';
+import { type Assessment, type HealthFinding, type NotChecked } from '../../../src/core/checks/findings.ts';
+import { judgeNetwork } from '../../../src/core/checks/verdict.ts';
 
 export function toTestAssessment(
   problems: readonly Pick<HealthFinding, 'id' | 'subject' | 'alarm'>[] = [],
@@ -11,8 +12,21 @@ export function toTestAssessment(
       level: each.alarm === undefined ? 'show' : ALARMS[each.alarm as AlarmName].level,
       severity: 'fail',
       message: 'wrong',
+      problem: 'WRONG',
+      code: 'WRONG',
+      nodes: [each.subject],
       checkedAt,
     }),
   );
-  return { checkedAt, needsAttention: findings.length > 0, recovery: [], findings, notChecked: [] };
+  const facts = { recovery: [], findings, notChecked: [] };
+  return { checkedAt, ...judgeNetwork(facts), ...facts };
 }
+
+export const toTestNotChecked = (id: string, subject?: string): NotChecked => ({
+  id,
+  title: id,
+  ...(subject !== undefined && { subject }),
+  reason: 'no answer',
+  problem: 'CheckTimedOut',
+  nodes: subject === undefined ? [] : [subject],
+});

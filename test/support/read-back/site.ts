@@ -1,5 +1,5 @@
 import { run as runReadBack } from '../../../lambdas/read-back/run.ts';
-import { toAssessment } from '../../../src/core/checks/results.ts';
+import { toAssessment } from '../../../src/core/checks/assessment.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { HELD_FOREVER } from '../../../src/core/sets/hold.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';

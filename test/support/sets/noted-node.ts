@@ -1,4 +1,4 @@
-import { toAssessment } from '../../../src/core/checks/results.ts';
+import { toAssessment } from '../../../src/core/checks/assessment.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { CaptureOrder } from '../../../src/core/ports.ts';
 import type { Reason } from '../../../src/core/sets/manifest.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { toAssessment } from '../../../src/core/checks/results.ts';
+import { toAssessment } from '../../../src/core/checks/assessment.ts';
 import type { Result } from '../../../src/core/evidence/record.ts';
 import { toInstant } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';

@@ -1,3 +1,4 @@
+import { describeKeepReason, type KeepReason } from '../../../core/decision/keep-reasons.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
@@ -38,16 +39,17 @@ export function buildSetTable(list: SetList, node: string | undefined, render: R
 }
 
 /** Reasons of the policy, and those that nearly every newest backup has. */
-const ROUTINE_REASON = /^(?:one of the last|the last of|the newest) /;
+const isRoutine = ({ code }: KeepReason): boolean =>
+  ['last', 'period', 'earlier-recipients'].includes(code) || code.startsWith('newest-');
 
 /** Keeps each unusual reason why a backup is kept, such as a hold, or else the first one. `…` stands for the others. */
 export function shortenKeepReasons(list: SetList): SetList {
   const sets = list.sets.map((set): ListedSet => {
     if ('fault' in set || set.keptFor === undefined) return set;
 
-    const unusual = set.keptFor.filter((reason) => !ROUTINE_REASON.test(reason));
+    const unusual = set.keptFor.filter((reason) => !isRoutine(reason));
     const shown = unusual.length > 0 ? unusual : set.keptFor.slice(0, 1);
-    return shown.length === set.keptFor.length ? set : { ...set, keptFor: [...shown, ELLIPSIS] };
+    return shown.length === set.keptFor.length ? set : { ...set, keptFor: shown, hasMoreReasons: true };
   });
   return { ...list, sets };
 }
@@ -63,7 +65,7 @@ function formatNotes(list: SetList, node: string | undefined, render: RenderAdvi
     ...sets.flatMap((set) =>
       'fault' in set && !isColdSet(set) ? [`${set.id}: ${set.fault.message}. ${render(set.fault.remedy)}`] : [],
     ),
-    ...(sets.some((set) => formatKeptFor(set).endsWith(ELLIPSIS)) ? [SHORTENED_NOTE] : []),
+    ...(sets.some((set) => 'hasMoreReasons' in set) ? [SHORTENED_NOTE] : []),
     ...(sets.some(isColdSet) ? [render(COLD_NOTE)] : []),
     ...formatPhysicalBackupProblems(sets.filter((set): set is ReadableSet => !('fault' in set))),
     ...list.chains.map((name) =>
@@ -93,7 +95,10 @@ function getStateStyle(set: ReadableSet): Pick<Span, 'style'> {
 
 function formatKeptFor(set: ListedSet): string {
   if ('fault' in set || set.keptFor === undefined) return '';
-  return set.keptFor.length === 0 ? 'until the next retention' : set.keptFor.join('; ');
+  if (set.keptFor.length === 0) return 'until the next retention';
+
+  const reasons = set.keptFor.map(describeKeepReason);
+  return (set.hasMoreReasons === true ? [...reasons, ELLIPSIS] : reasons).join('; ');
 }
 
 function formatState(set: ReadableSet): string {

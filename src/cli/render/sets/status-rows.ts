@@ -5,7 +5,14 @@ import type { Lease } from '../../../core/sets/manifest.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { RenderAdvice } from '../../command.ts';
-import { formatConfirmations, formatNextRun, formatReadBack, formatRecovery, formatTimeUntil } from '../assessment.ts';
+import {
+  formatConfirmations,
+  formatNextRun,
+  formatReadBack,
+  formatRecovery,
+  formatState,
+  formatTimeUntil,
+} from '../assessment.ts';
 
 /** A label and its text. A row without text is left out. */
 export type StatusRow = readonly (string | undefined)[];
@@ -68,7 +75,7 @@ const PAUSED = 'backups are paused';
 
 /** A node's one line: `validator-1  restorable: yes, from validator-1/7; 3 h would be lost; restore tested 2 days ago`. */
 export function formatSummary(
-  status: Pick<NodeStatus, 'node' | 'recovery' | 'enabled' | 'overdue' | 'lastFailure' | 'catchUpUntil'>,
+  status: Pick<NodeStatus, 'node' | 'state' | 'recovery' | 'enabled' | 'overdue' | 'lastFailure' | 'catchUpUntil'>,
   now: Date,
   isPaused = false,
 ): string {
@@ -84,6 +91,7 @@ export function formatSummary(
     ...(catchUpUntil === undefined || recovery?.restorable === 'no'
       ? []
       : [`newest backup can catch up until ${catchUpUntil}`]),
+    `state: ${formatState(status.state)}`,
   ];
   return `${node}  ${parts.join('; ')}`;
 }
@@ -95,10 +103,11 @@ export function buildReadBackRow({ recovery }: Pick<NodeStatus, 'recovery'>, isV
 }
 
 export const buildRecoveryRows = (
-  { recovery }: Pick<NodeStatus, 'recovery'>,
+  { state, recovery }: Pick<NodeStatus, 'state' | 'recovery'>,
   now: Date,
   isPaused = false,
 ): StatusRow[] => [
+  ['state', formatState(state)],
   ['restorable', recovery && formatRecovery(recovery)],
   ['last tested', recovery && formatConfirmations(recovery)],
   ['its files', recovery?.lock && formatLock(recovery.lock)],

@@ -1,3 +1,4 @@
+import { listPausedNodes } from '../../../core/checks/verdict.ts';
 import { describeRestoreEntry } from '../../../core/restore/restore-log.ts';
 import { getAgeWarning } from '../../../core/restore/set-age.ts';
 import { describeTakeover } from '../../../core/restore/takeover.ts';
@@ -8,7 +9,7 @@ import type { NodeStatus } from '../../../features/status/network/node-status.ts
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { Holder } from '../../../protocols/contracts/fence.ts';
 import type { RenderAdvice } from '../../command.ts';
-import { formatFindings, formatNotChecked, formatVerdict } from '../assessment.ts';
+import { formatAssessmentProblems, formatNotTried, formatVerdict } from '../assessment.ts';
 import { formatChainStatus } from '../chain/status.ts';
 import { formatMemberDeliverySummary, formatUnreadableMember, isUpToDate } from '../members/members.ts';
 import { renderLeftoverRows } from '../restore/leftover-databases.ts';
@@ -29,15 +30,15 @@ import {
 /** For a pipe: the verdict, the findings, and a line for each node, with whatever is wrong or under way. */
 export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean, render: RenderAdvice): string[] {
   const { assessment } = result;
-  const findings = formatFindings(assessment.findings, render);
+  const findings = formatAssessmentProblems(assessment, isVerbose, render);
   const sections = [
     ...formatNodeSections(result, isVerbose, render),
     ...formatNetworkSections(result, isVerbose, render),
-    formatNotChecked(assessment, isVerbose, render),
+    formatNotTried(assessment, isVerbose, render),
   ];
   const body = isVerbose
     ? [[`Network ${result.network}, vault ${result.vault}`], findings, ...sections]
-    : [[...findings, ...sections.flat(), ...formatIdleSchedules(assessment), render(MORE)]];
+    : [[...findings, ...sections.flat(), render(MORE)]];
   const paragraphs = body.filter((lines) => lines.length > 0);
   const verdict = `${formatVerdict(assessment)}${formatGenesisNeeds(result)}`;
   return [verdict, ...paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]))];
@@ -45,11 +46,10 @@ export function formatNetworkStatus(result: NetworkStatus, isVerbose: boolean, r
 
 export function formatNodeSections(result: NetworkStatus, isVerbose: boolean, render: RenderAdvice): string[][] {
   const { now, assessment } = result;
-  const isPaused = ({ node }: NodeStatus) =>
-    assessment.findings.some(({ subject, code }) => subject === node && code === 'RestoreUnfinished');
+  const paused = listPausedNodes(assessment);
 
   return [
-    ...result.nodes.map((node) => formatNodeStatus(node, now, isVerbose, render, isPaused(node))),
+    ...result.nodes.map((node) => formatNodeStatus(node, now, isVerbose, render, paused.includes(node.node))),
     ...result.chains.map((chain) => formatChainStatus(chain, now, isVerbose, render)),
   ];
 }
@@ -82,14 +82,6 @@ function formatAudits({ audits = [] }: NetworkStatus['assessment'], now: Date, i
   const describe = ({ vault, completedAt }: (typeof audits)[number]) =>
     `the ${vault === 'first' ? 'vault' : 'second vault'} ${formatTimeAgo(completedAt, now)}`;
   return [`Last audit: ${audits.map(describe).join(', ')}.`];
-}
-
-function formatIdleSchedules({ recovery }: NetworkStatus['assessment']): string[] {
-  const idle = recovery.filter(
-    ({ nextRunAt, maxLossSeconds }) => nextRunAt === undefined && maxLossSeconds !== undefined,
-  );
-  const names = idle.map(({ node }) => node).join(', ');
-  return idle.length === 0 ? [] : [`No scheduler (\`ledgerhold serve\`, or AWS) seems to be running for ${names}.`];
 }
 
 const MORE = 'Add --verbose for details. `ledgerhold doctor` also tests logins and keys.';

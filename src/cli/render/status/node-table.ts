@@ -1,9 +1,10 @@
-import { NOT_COPIED } from '../../../core/checks/confirmations.ts';
+import { isOverLossLimit } from '../../../core/checks/verdict.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import { formatSeconds } from '../../../features/shared/format.ts';
 import type { Span } from '../../command.ts';
+import { formatState } from '../assessment.ts';
 import type { Table } from '../table.ts';
-import { isGreen, isOverLimit, type ShownNode } from './nodes.ts';
+import { isScheduleOff, type ShownNode } from './nodes.ts';
 
 const HEADER = ['NODE', 'STATE', 'RESTORABLE', 'DATA AT RISK', 'SECOND COPY', 'RESTORE TEST'];
 
@@ -15,7 +16,7 @@ const NO_VALUE: Span = { text: '-' };
 export const buildNodeTable = (nodes: readonly ShownNode[], hasSecondVault: boolean | undefined, now: Date): Table => ({
   header: HEADER,
   rows: nodes.map((node) => [
-    { text: node.name },
+    { text: node.node },
     describeState(node),
     describeRestorable(node),
     describeDataAtRisk(node),
@@ -24,10 +25,11 @@ export const buildNodeTable = (nodes: readonly ShownNode[], hasSecondVault: bool
   ]),
 });
 
-function describeState(node: ShownNode): Span {
-  if (node.state === 'FAIL') return toRed(node.state);
-  if (node.state !== 'ok') return toYellow(node.state);
-  return isGreen(node) ? { text: node.state, style: 'green' } : { text: node.state };
+function describeState({ state, isConfirmed }: ShownNode): Span {
+  const text = formatState(state);
+  if (state === 'fail') return toRed(text);
+  if (state !== 'ok') return toYellow(text);
+  return isConfirmed ? { text, style: 'green' } : { text };
 }
 
 function describeRestorable({ recovery: { restorable } }: ShownNode): Span {
@@ -42,7 +44,7 @@ function describeDataAtRisk({ recovery }: ShownNode): Span {
   if (isReplicated) return { text: 'none (replica)' };
 
   const text = lossSeconds < 3600 ? formatLargestUnit(lossSeconds) : formatSeconds(lossSeconds);
-  return isOverLimit(recovery) ? toRed(text) : { text };
+  return isOverLossLimit(recovery) ? toRed(text) : { text };
 }
 
 /** By the code of a finding about the second vault. `behind` says that the first vault is. */
@@ -61,11 +63,11 @@ function describeSecondCopy(node: ShownNode, hasSecondVault: boolean | undefined
 
   // A finding is about the present, whereas the copy may have been verified days ago.
   const fault = node.findings.find(({ id, alarm }) => id === 'second-vault' || alarm === 'SECOND_VAULT_BEHIND');
-  if (fault?.alarm !== undefined) return toRed(COPY_FAULTS[fault.code ?? ''] ?? 'BEHIND');
+  if (fault?.alarm !== undefined) return toRed(COPY_FAULTS[fault.code] ?? 'BEHIND');
   if (fault !== undefined) return toYellow('behind');
-  if (copied?.text.includes(NOT_COPIED) === true) return toYellow('lacks data');
+  if (copied?.lacksData === true) return toYellow('lacks data');
 
-  const wasSkipped = node.isOff || node.notChecked.some(({ id }) => id === 'second-vault');
+  const wasSkipped = isScheduleOff(node) || node.notChecked.some(({ id }) => id === 'second-vault');
   if (hasSecondVault === undefined || wasSkipped || copied?.isImpossible) return { text: 'not checked' };
   if (copied === undefined) return NO_VALUE;
   return copied.state === 'good' ? { text: 'verified' } : { text: 'unverified' };

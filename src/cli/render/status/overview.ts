@@ -1,16 +1,23 @@
 import type { Assessment } from '../../../core/checks/findings.ts';
-import { FILL_UNFINISHED } from '../../../core/checks/results.ts';
+import { listProblems, type Problem } from '../../../core/checks/problems.ts';
+import { isUrgent, listPausedNodes } from '../../../core/checks/verdict.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { NetworkStatus } from '../../../features/status/network/status.ts';
 import type { RenderAdvice, Span, TerminalLine, TerminalSize } from '../../command.ts';
-import { formatNotChecked, formatRecoveryTable, formatRestorable, formatTimeUntil } from '../assessment.ts';
+import {
+  formatAssessmentProblems,
+  formatNotTried,
+  formatRecoveryTable,
+  formatTimeUntil,
+  formatVerdict,
+} from '../assessment.ts';
+import { formatProblems } from '../problems.ts';
 import { formatGenesisNeeds, formatNetworkSections, formatNodeSections } from '../sets/status.ts';
 import { layOutTable } from '../table.ts';
 import { wrapLines } from '../wrap.ts';
 import { buildNodeTable } from './node-table.ts';
-import { isGreen, isUrgent, listShownNodes, type ShownNode } from './nodes.ts';
+import { listShownNodes, type ShownNode } from './nodes.ts';
 import { formatNotes } from './notes.ts';
-import { formatProblems, listProblems, type Problem } from './problems.ts';
 
 export interface Overview {
   readonly assessment: Assessment;
@@ -20,50 +27,53 @@ export interface Overview {
   readonly render: RenderAdvice;
 }
 
-/** The verdict names at most this many nodes. The table starts with all of them. */
-const MAX_NAMED = 5;
-
 /** `status` on a terminal: the verdict, a row for each node, and the problems with their remedies. */
 export function formatOverview(overview: Overview, { columns, rows }: TerminalSize): TerminalLine[] {
   const { assessment, network, isVerbose } = overview;
   const now = new Date(assessment.checkedAt);
   const nodes = listShownNodes(assessment, network);
-  const problems = listProblems(assessment, nodes);
 
-  const { text, style } = describeVerdict(overview, nodes, problems);
+  const { text, style } = describeVerdict(overview);
   const verdict = wrapLines([text], columns).map((line) => [{ text: line, style }]);
   const table = nodes.length === 0 ? [] : layOutTable(buildNodeTable(nodes, network?.hasSecondVault, now), columns);
 
   // The shell's prompt takes one row.
   const fits = (lines: readonly TerminalLine[]): boolean => countRows(lines, columns) < rows;
 
-  let lines = joinParagraphs([verdict, table, ...formatFullBody(overview, nodes, problems)]);
+  let lines = joinParagraphs([verdict, table, ...formatFullBody(overview, nodes)]);
   if (!fits(lines) && assessment.needsAttention && !isVerbose)
-    lines = joinParagraphs([verdict, table, formatUrgentBody(overview, nodes, problems)]);
+    lines = joinParagraphs([verdict, table, formatUrgentBody(overview, nodes)]);
 
   // A verdict that has scrolled away is repeated.
   return fits(lines) ? lines : [...lines, ...verdict];
 }
 
-function formatFullBody(overview: Overview, nodes: readonly ShownNode[], problems: readonly Problem[]): string[][] {
+function formatFullBody(overview: Overview, nodes: readonly ShownNode[]): string[][] {
   const { assessment, isVerbose, render } = overview;
-  const lines = formatProblems(problems, render);
+  const lines = formatAssessmentProblems(assessment, isVerbose, render);
   if (isVerbose) return [lines, ...formatDetails(overview)];
 
   return [[...lines, ...formatNotes(nodes, nodes, new Date(assessment.checkedAt), render)], formatFooter(overview)];
 }
 
+const UNTESTED: readonly string[] = ['UNCONFIRMED', 'KEY_UNTESTED'];
+
 /** The alarms, and what may explain them. Other warnings are only counted, or they would push those off the screen. */
-function formatUrgentBody(overview: Overview, nodes: readonly ShownNode[], problems: readonly Problem[]): string[] {
+function formatUrgentBody(overview: Overview, nodes: readonly ShownNode[]): string[] {
   const { assessment, render } = overview;
+  const problems = listProblems(assessment);
   const urgent = nodes.filter(({ state }) => isUrgent(state));
-  const mayExplain = ({ explains }: Problem): boolean => urgent.some(({ name }) => explains.includes(name));
-  const shown = problems.filter((problem) => isUrgent(problem.state) || mayExplain(problem));
+
+  const mayExplain = ({ main, names }: Problem): boolean => {
+    const isOnlyUntested = main.preventedCheck !== undefined || UNTESTED.includes(main.problem);
+    return !isOnlyUntested && urgent.some(({ node }) => names.includes(node));
+  };
+  const shown = problems.filter((problem) => isUrgent(problem.main.state) || mayExplain(problem));
 
   const omitted = problems.length - shown.length;
   const more = omitted === 0 ? '' : `, and for ${formatCount(omitted, 'more warning')}`;
   return [
-    ...formatProblems(shown, render),
+    ...formatProblems(shown, { render, nodes: nodes.map(({ node }) => node) }),
     ...formatNotes(urgent, nodes, new Date(assessment.checkedAt), render),
     `Add --verbose for details${more}.`,
   ];
@@ -78,58 +88,30 @@ const countRows = (lines: readonly TerminalLine[], columns: number): number =>
     .flatMap((line) => (typeof line === 'string' ? wrapLines([line], columns) : line.map(({ text }) => text).join('')))
     .reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0);
 
-function describeVerdict(
-  overview: Overview,
-  nodes: readonly ShownNode[],
-  problems: readonly Problem[],
-): Required<Span> {
-  const { assessment, network } = overview;
-  const restorable = formatRestorable(assessment.recovery);
-  const needs = network === undefined ? '' : formatGenesisNeeds(network);
+function describeVerdict({ assessment, network }: Overview): Required<Span> {
+  const text = formatVerdict(assessment) + (network === undefined ? '' : formatGenesisNeeds(network));
+  if (assessment.needsAttention) return { text, style: 'red' };
 
-  if (assessment.needsAttention || nodes.some(({ state }) => isUrgent(state)))
-    return { text: `NEEDS ATTENTION${formatUrgentSubjects(assessment, nodes)}. ${restorable}.`, style: 'red' };
-
-  const warnings = problems.length === 0 ? '' : `, with ${formatCount(problems.length, 'warning')}`;
-  const text = `${restorable}${warnings}.${needs}`;
-  if (nodes.some(({ recovery }) => recovery.restorable === 'no')) return { text, style: 'red' };
-
-  const isAllWell = problems.length === 0 && nodes.length > 0 && nodes.every(isGreen);
+  const isAllWell = assessment.state === 'ok' && assessment.nodes.every(({ isConfirmed }) => isConfirmed);
   return { text, style: isAllWell ? 'green' : 'yellow' };
-}
-
-/** `: a, b`. Members and the network have no row, but are named too. Empty for the only node. */
-function formatUrgentSubjects({ findings }: Assessment, nodes: readonly ShownNode[]): string {
-  const inRows = new Set(nodes.flatMap((node) => node.findings));
-  const others = findings.filter((each) => each.alarm !== undefined && !inRows.has(each)).map(({ subject }) => subject);
-  const urgent = nodes.length === 1 && others.length === 0 ? [] : nodes.filter(({ state }) => isUrgent(state));
-
-  const names = [...urgent.map(({ name }) => name), ...new Set(others)];
-  if (names.length === 0) return '';
-
-  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
-  return `: ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
 }
 
 function formatFooter({ assessment, network, render }: Overview): string[] {
   const now = new Date(assessment.checkedAt);
-  const unpaused = assessment.recovery.filter(({ node }) => !isPaused(assessment, node));
+  const paused = listPausedNodes(assessment);
+  const unpaused = assessment.recovery.filter(({ node }) => !paused.includes(node));
   const [nextRunAt] = unpaused.flatMap((each) => each.nextRunAt ?? []).sort();
   const next = nextRunAt === undefined ? '' : `Next backup ${formatTimeUntil(nextRunAt, now)}. `;
 
-  const notChecked = assessment.notChecked.filter(({ subject }) => subject === undefined);
   return [
     ...(network === undefined ? [] : formatNetworkSections(network, false, render).flat()),
-    ...formatNotChecked({ ...assessment, notChecked }, false, render),
+    ...formatNotTried(assessment, false, render),
     `${next}Add --verbose for details.`,
   ];
 }
 
-const isPaused = ({ findings }: Assessment, node: string): boolean =>
-  findings.some(({ subject, code }) => subject === node && (code === 'RestoreUnfinished' || code === FILL_UNFINISHED));
-
 function formatDetails({ assessment, network, render }: Overview): string[][] {
-  const notChecked = formatNotChecked(assessment, true, render);
+  const notChecked = formatNotTried(assessment, true, render);
   if (network === undefined) return [formatRecoveryTable(assessment), notChecked];
 
   return [

@@ -20,6 +20,7 @@ export const awsConfigCheck = {
       .filter(({ subject }) => names === undefined || [config.network, ...names].includes(subject))
       .map(({ subject, severity, message, remedy }) => ({
         level: severity,
+        problem: 'AWS_CONFIG_UNSUITABLE',
         text: message,
         remedy,
         subject,

@@ -52,7 +52,7 @@ export const createBucketCheck = (
       checkVersioning(s3.bucket, found.versions, config.aws !== undefined),
       ...(isDenied ? [toUnlistedVersionsFinding(s3.bucket)] : []),
       ...(grows ? [toEndlessVersionsFinding(s3.bucket)] : []),
-      ...(lifecycle?.harms ?? []).map(({ text, remedy }) => toFinding(text, remedy)),
+      ...(lifecycle?.harms ?? []).map(({ text, remedy }) => toFinding('LIFECYCLE_RULE_HARMFUL', text, remedy)),
       ...checkObjectLock(s3.bucket, found.locks, config.aws !== undefined),
     ];
   },
@@ -66,24 +66,28 @@ export const bucketCheck = createBucketCheck(
 
 export const toEndlessVersionsFinding = (bucket: string): CheckFinding =>
   toWarnFinding(
+    'OLD_VERSIONS_KEPT',
     `old versions in ${bucket} never expire, so retention frees no space`,
     'Add a lifecycle rule that deletes noncurrent versions, such as after 30 days. If backups were deleted or overwritten, recover them first, because the rule deletes their earlier versions too.',
   );
 
 const toUnreadSettingsFinding = (bucket: string): CheckFinding =>
   toSkippedFinding(
+    'BUCKET_SETTINGS_UNREAD',
     `the versioning and Object Lock of ${bucket} are not checked, because this login may not read them`,
     'Allow s3:GetBucketVersioning and s3:GetBucketObjectLockConfiguration.',
   );
 
 const toUnlistedVersionsFinding = (bucket: string): CheckFinding =>
   toWarnFinding(
+    'VERSIONS_UNLISTED',
     `the versions in ${bucket} cannot be listed, so the daily audit compares only existence and size`,
     'Allow s3:ListBucketVersions and s3:GetObjectVersion.',
   );
 
 const toWrongOwnerFinding = (bucket: string, account: string): CheckFinding =>
   toFailFinding(
+    'BUCKET_FOREIGN',
     `${bucket} exists, but does not belong to account ${account}`,
     'Do not write to it. Correct the name of the bucket (the stack’s output `Vault`), or `account`. If both are right, somebody else has taken the name.',
   );
@@ -93,7 +97,9 @@ function checkVersioning(bucket: string, isVersioned: boolean, isDeployedOnAws: 
   if (isVersioned) return toOkFinding(`${bucket} keeps versions of removed objects`);
   const text = `${bucket} keeps no versions: removed objects are lost`;
   const remedy = `Run \`aws s3api put-bucket-versioning --bucket ${bucket} --versioning-configuration Status=Enabled\`.`;
-  return isDeployedOnAws ? toFailFinding(text, remedy) : toWarnFinding(text, remedy);
+  return isDeployedOnAws
+    ? toFailFinding('VERSIONING_OFF', text, remedy)
+    : toWarnFinding('VERSIONING_OFF', text, remedy);
 }
 
 function checkObjectLock(bucket: string, hasObjectLock: boolean, isDeployedOnAws: boolean): CheckFinding[] {
@@ -101,6 +107,7 @@ function checkObjectLock(bucket: string, hasObjectLock: boolean, isDeployedOnAws
   if (!isDeployedOnAws) return [];
   return [
     toFailFinding(
+      'OBJECT_LOCK_MISSING',
       `${bucket} has no Object Lock, but \`aws\` in the config needs it: no deployed step can write`,
       'Check that this is the bucket in the stack’s output `Vault`. If so, turn on versioning, then Object Lock (`aws s3api put-object-lock-configuration`).',
     ),

@@ -16,12 +16,14 @@ export const drillsCheck: AccountCheck = {
     const notDrilled = names.filter((name) => !drilled.some(({ node }) => node === name));
     return [
       ...(drilled.length === 0 ? [] : [toOkFinding(drilled.map(({ node }) => node).join(', '))]),
-      ...notDrilled.map((name) =>
-        toWarnFinding(
+      ...notDrilled.map((name) => ({
+        ...toWarnFinding(
+          'RESTORE_TEST_UNSUPPORTED',
           `AWS does not test restores of ${name}, which has no database in RDS`,
           advise`Run \`ledgerhold restore test --node ${name}\` on a machine of yours. If AWS backs it up, test it in Fargate, with ${setting('aws.drills.fargate')}: docs/drills.md.`,
         ),
-      ),
+        nodes: [name],
+      })),
     ];
   },
 };

@@ -37,6 +37,7 @@ function judgeConcurrency({ quota, unreserved }: LambdaConcurrency, needed: numb
 
   const requested = Math.max(MIN_REQUESTED_QUOTA, quota - unreserved + 2 * needed);
   return toWarnFinding(
+    'LAMBDA_QUOTA_LOW',
     `${facts}, so backups may be late or fail`,
     `Request a higher quota: \`aws service-quotas request-service-quota-increase --service-code lambda --quota-code ${QUOTA_CODE} --desired-value ${requested} --region ${region}\`.`,
   );
@@ -56,6 +57,8 @@ export const lambdaConcurrencyCheck: AccountCheck = {
     if (typeof found !== 'string') return [judgeConcurrency(found, needed, region)];
 
     const remedy = `The check needs lambda:GetAccountSettings. Or confirm in the Lambda console that the unreserved concurrency is at least ${needed}.`;
-    return [toSkippedFinding(`not checked: the account’s Lambda concurrency (${found})`, remedy)];
+    return [
+      toSkippedFinding('LAMBDA_QUOTA_UNREAD', `not checked: the account’s Lambda concurrency (${found})`, remedy),
+    ];
   },
 };

@@ -10,6 +10,6 @@ export const missingProbeCheck: Check = {
     const names = setNodes.filter(lacksProbe).map(({ name }) => name);
     if (config.aws === undefined || names.length === 0) return [];
     const { message, remedy } = describeMissingProbe(names.join(', '));
-    return [toSkippedFinding(message, remedy)];
+    return [{ ...toSkippedFinding('PROBE_MISSING', message, remedy), nodes: names }];
   },
 };

@@ -68,13 +68,21 @@ function toSourceFindings({ component, kind, id }: SnapshotSource, found: RdsSou
   const findings: CheckFinding[] = [toOkFinding(about)];
   if (!found.encrypted) {
     findings.push(
-      toWarnFinding(`${component}: ${id} is not encrypted, and neither are its snapshots`, UNENCRYPTED_REMEDY),
+      toWarnFinding(
+        'RDS_UNENCRYPTED',
+        `${component}: ${id} is not encrypted, and neither are its snapshots`,
+        UNENCRYPTED_REMEDY,
+      ),
     );
   }
   if (found.logDays === 0) {
     const text = `${component}: ${id} has no transaction log, so a recovery would lose everything since the last snapshot`;
     findings.push(
-      toWarnFinding(text, 'Give it a backup retention period of at least one day. RDS restarts it for that.'),
+      toWarnFinding(
+        'RDS_LOG_OFF',
+        text,
+        'Give it a backup retention period of at least one day. RDS restarts it for that.',
+      ),
     );
   }
   // A Multi-AZ instance takes its snapshots from the standby, and Aurora from its storage.

@@ -1,5 +1,6 @@
 import { moveToSecondAccount, usesFormerSecondVault } from '../../../config/aws/second-account.ts';
 import {
+  assignNodes,
   type CheckFinding,
   catchErrorAsFinding,
   toFailFinding,
@@ -19,7 +20,11 @@ import type { CheckContext } from '../check.ts';
 
 /** What a recovery in the second vault's account would lack. Only a config for that account can ask RDS there. */
 export async function checkSecondAccount(ctx: CheckContext): Promise<CheckFinding[]> {
-  return (await mapNodes([...ctx.setNodes, ...ctx.chains], ({ name }) => checkNode(ctx, name))).flat();
+  return (
+    await mapNodes([...ctx.setNodes, ...ctx.chains], async ({ name }) =>
+      assignNodes([name], await checkNode(ctx, name)),
+    )
+  ).flat();
 }
 
 async function checkNode(ctx: CheckContext, name: string): Promise<CheckFinding[]> {
@@ -33,7 +38,7 @@ async function checkNode(ctx: CheckContext, name: string): Promise<CheckFinding[
   const { listRecoveryGaps } = await import('../../restore/drill/recovery-gaps.ts');
   // Other checks report a vault that cannot be read.
   const { answer: gaps } = await queryWithFallback(() => listRecoveryGaps(config, vault, name), []);
-  findings.push(...gaps.map(({ text, remedy }) => toWarnFinding(text, remedy)));
+  findings.push(...gaps.map(({ text, remedy }) => toWarnFinding('SECOND_ACCOUNT_INCOMPLETE', text, remedy)));
   return findings;
 }
 
@@ -58,5 +63,7 @@ async function checkCopies({ config, vault }: CheckContext, node: string, place:
     );
   }
   const text = `no backup of ${node} has copies of all its snapshots in ${place.account}, ${place.region}`;
-  return lacking.length === 0 ? [] : [toFailFinding(text, 'Run `ledgerhold status` in the first account to see why.')];
+  return lacking.length === 0
+    ? []
+    : [toFailFinding('SNAPSHOT_COPIES_MISSING', text, 'Run `ledgerhold status` in the first account to see why.')];
 }

@@ -21,7 +21,7 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
     const used = getHighestQuotaPercent({ instance, cluster });
     const text = `${Math.round(used)} % of the account’s quota of manual snapshots is used`;
     const crowded = {
-      ...toWarnFinding(text, 'Keep fewer backups, or ask for a higher quota.'),
+      ...toWarnFinding('SNAPSHOT_QUOTA_USED', text, 'Keep fewer backups, or ask for a higher quota.'),
       alarm: 'SNAPSHOT_QUOTA' as const,
     };
     const overstated = describeOverstatedQuotas(
@@ -31,7 +31,10 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
     );
     const findings = [
       ...budgets.map(toBudgetFinding),
-      ...overstated.map((each) => ({ ...toWarnFinding(each.text, each.remedy), alarm: crowded.alarm })),
+      ...overstated.map((each) => ({
+        ...toWarnFinding('SNAPSHOT_QUOTA_CROWDED', each.text, each.remedy),
+        alarm: crowded.alarm,
+      })),
     ];
     return used > ALARMS.SNAPSHOT_QUOTA.aws.threshold ? [...findings, crowded] : findings;
   },
@@ -39,11 +42,15 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
 
 function toBudgetFinding({ overrun, request, ...budget }: CheckedBudget): CheckFinding {
   if (overrun !== undefined)
-    return (budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(overrun.text, overrun.remedy);
+    return (budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(
+      'SNAPSHOT_QUOTA_OVERRUN',
+      overrun.text,
+      overrun.remedy,
+    );
 
   const text = describeSnapshotBudget(budget);
   const mayOverrun = request !== undefined && (budget.most ?? 0) > budget.limit;
-  return mayOverrun ? toWarnFinding(text, describeQuotaRequest(request)) : toOkFinding(text);
+  return mayOverrun ? toWarnFinding('SNAPSHOT_QUOTA_LOW', text, describeQuotaRequest(request)) : toOkFinding(text);
 }
 
 /** The check of the RDS snapshot quota. It imports the AWS SDK only if the config has a database in RDS. */

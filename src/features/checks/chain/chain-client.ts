@@ -39,7 +39,12 @@ export async function checkChainClient(
   const problem = describeIncompatibility(client, genesis, { binary, version });
   if (problem === undefined) return findings;
 
-  const warning = toWarnFinding(`${name}: ${problem}`, 'Keep that version, and name its program as `restore.binary`.');
+  const text = `${name}: ${problem}`;
+  const remedy = 'Keep that version, and name its program as `restore.binary`.';
+
   // Without a client here, restores run on another machine, which may have the right one.
-  return [...findings, version === undefined ? { ...warning, level: 'ok' } : warning];
+  return [
+    ...findings,
+    version === undefined ? { ...toOkFinding(text), remedy } : toWarnFinding('CLIENT_UNSUITABLE', text, remedy),
+  ];
 }

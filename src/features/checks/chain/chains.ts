@@ -9,6 +9,7 @@ import {
 } from '../../../core/checks/results.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
+import { addSubject } from '../../../core/text/subject.ts';
 import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '../../../protocols/ethereum/nodes/errors.ts';
 import { type FoundEnd, findCanonicalEnd, RECONNECT_REMEDY } from '../../../vault/chain/find-end.ts';
@@ -38,8 +39,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   const addFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
     for (const finding of await catchErrorAsFinding(find)) {
       // An error's message does not name the chain.
-      const text = finding.text.startsWith(`${name}: `) ? finding.text : `${name}: ${finding.text}`;
-      findings.push({ ...finding, text });
+      findings.push({ ...finding, text: addSubject(finding.text, name) });
     }
   };
   let head: number | undefined;
@@ -76,15 +76,27 @@ async function checkValidator(
   const { genesis, height = head } = monitor;
   if (genesis !== undefined && validatorGenesis !== genesis) {
     const text = `${name}: ${validator.name} is on another chain: its genesis is ${validatorGenesis ?? 'missing'}, not ${genesis}`;
-    return [toFailFinding(text, 'Correct its address: a validator of another chain never agrees.')];
+    return [
+      toFailFinding(
+        'VALIDATOR_ON_OTHER_CHAIN',
+        text,
+        'Correct its address: a validator of another chain never agrees.',
+      ),
+    ];
   }
   const at = `${name}: ${validator.name} is at block ${head}`;
   if (height - head > MAX_LAG_BLOCKS) {
     const remedy = 'Check that it catches up: it cannot agree to blocks that it does not have.';
-    return [toWarnFinding(`${at}, ${height - head} behind the monitor`, remedy)];
+    return [toWarnFinding('VALIDATOR_BEHIND', `${at}, ${height - head} behind the monitor`, remedy)];
   }
   if (head - height <= MAX_LAG_BLOCKS) return [toOkFinding(at)];
-  return [toWarnFinding(`${at}, and the monitor is ${head - height} behind it`, 'Check that the monitor catches up.')];
+  return [
+    toWarnFinding(
+      'MONITOR_BEHIND',
+      `${at}, and the monitor is ${head - height} behind it`,
+      'Check that the monitor catches up.',
+    ),
+  ];
 }
 
 /** Turns the agreed end block into findings: the same warnings that the next run would give. */
@@ -99,17 +111,23 @@ function evaluateValidatorAgreement(
   const findings = [
     isHeldBack
       ? toWarnFinding(
+          'AGREEMENT_BEHIND',
           `${text}, but the ${backlog.newest === monitorHead ? 'monitor' : 'network'} is at ${backlog.newest}: ${backlog.causes.join('; ')}`,
           RECONNECT_REMEDY,
         )
       : toOkFinding(text),
-    ...describeDissentingValidators(evidence).map((each) => toWarnFinding(`${name}: ${each}`, RECONNECT_REMEDY)),
+    ...describeDissentingValidators(evidence).map((each) =>
+      toWarnFinding('VALIDATOR_DISSENTS', `${name}: ${each}`, RECONNECT_REMEDY),
+    ),
   ];
   if (replaced === undefined) return findings;
   const what = describeReplacedFinalBlocks({ ...replaced, set: formatSetId(name, after) });
   return [
     ...findings,
-    { ...toFailFinding(`${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.'), alarm: 'BLOCKS_REPLACED' },
+    {
+      ...toFailFinding('FINAL_BLOCKS_REPLACED', `${name}: ${what}`, 'Follow docs/runbooks/blocks-replaced.md.'),
+      alarm: 'BLOCKS_REPLACED',
+    },
   ];
 }
 
@@ -137,6 +155,7 @@ async function checkMonitorHasNeededBlocks(
     available > head ? `${name}: ${monitor.name} has no complete block` : `${prefix} from block ${available} on`;
   if (available <= nextBlock) return toOkFinding(`${reach}; the history has the older ones`);
   return toFailFinding(
+    'MONITOR_LACKS_BLOCKS',
     `${reach}, but the next run begins with block ${nextBlock}`,
     'Use a monitor that has every block since then: a node with a full sync and without pruning.',
   );

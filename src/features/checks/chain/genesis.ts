@@ -48,13 +48,14 @@ export async function checkGenesis(
   if (file === undefined)
     return [
       toWarnFinding(
+        'GENESIS_MISSING',
         `${name}: a restore needs the genesis file, and neither the config nor the vault has one`,
         KEEP_GENESIS_REMEDY,
       ),
       ...(await checkClient(undefined)),
     ];
   const toGenesisFileFailure = (problemText: string): CheckFinding => ({
-    ...toFailFinding(`${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
+    ...toFailFinding('GENESIS_INVALID', `${name}: the genesis ${file} ${problemText}`, KEEP_GENESIS_REMEDY),
     kind: 'usage',
   });
   let genesis: unknown;
@@ -62,7 +63,9 @@ export async function checkGenesis(
     genesis = stored === undefined ? await readGenesisJson(ctx.path(file), file) : parseGenesisJson(stored, file);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    return [{ ...toFailFinding(`${name}: ${error.message}`, KEEP_GENESIS_REMEDY), kind: 'usage' }];
+    return [
+      { ...toFailFinding('GENESIS_UNREADABLE', `${name}: ${error.message}`, KEEP_GENESIS_REMEDY), kind: 'usage' },
+    ];
   }
   const formError = describeGenesisFormError(genesis);
   if (formError !== undefined) return [toGenesisFileFailure(`is not a genesis: ${formError}`)];
@@ -85,7 +88,13 @@ export async function checkGenesis(
         `${name}: the genesis ${file} gives the chain’s block 0${describeRuleComparisonSuffix(client, comparedNodeCount)}`,
       ),
       ...(stored !== undefined && named !== undefined
-        ? [toWarnFinding(`${name}: the genesis ${named} is missing, so no change to it is backed up`, PUT_BACK_REMEDY)]
+        ? [
+            toWarnFinding(
+              'GENESIS_FILE_MISSING',
+              `${name}: the genesis ${named} is missing, so no change to it is backed up`,
+              PUT_BACK_REMEDY,
+            ),
+          ]
         : []),
       ...(await checkClient(genesis)),
     ];

@@ -1,6 +1,7 @@
 import type { Config } from '../../../config/schema.ts';
 import type { AlarmName } from '../../../core/alarms/alarms.ts';
 import {
+  assignNodes,
   type CheckFinding,
   type CheckInfo,
   toFailFinding,
@@ -18,12 +19,13 @@ export const MEMBERS_CHECK: CheckInfo = { id: 'members', title: 'members', needs
 
 const toInvitationFinding = ({ member: id, at }: Member): CheckFinding => ({
   ...toWarnFinding(
+    'INVITATION_OPEN',
     `${id} has no copy: its invitation has been open since ${at.slice(0, 10)}`,
     `Ask it to deploy the file that \`ledgerhold members invite ${id}\` prints. If it will not join, run \`ledgerhold members remove ${id}\`.`,
   ),
   subject: id,
   alarm: 'BACKFILL_STALLED',
-  code: 'INVITATION_OPEN',
+  occurrence: 'INVITATION_OPEN',
 });
 
 /** A member's fault is the member's to mend, so it raises an alarm, but is only a warning. */
@@ -35,10 +37,10 @@ export async function checkMembers(
   const { statuses, unreadable, warnings } = overview;
   const damaged = unreadable.map(
     ({ id, fault }): CheckFinding => ({
-      ...toFailFinding(`${id}: ${fault.message}`, fault.remedy),
+      ...toFailFinding('MEMBER_UNREADABLE', `${id}: ${fault.message}`, fault.remedy),
       subject: id,
       alarm: 'MEMBER_SUSPENDED',
-      code: fault.name,
+      occurrence: fault.name,
     }),
   );
   const behind = statuses.flatMap(({ member, chains, lastReceiptAt }) => {
@@ -48,23 +50,33 @@ export async function checkMembers(
     // Somebody chose that, so it raises no alarm. But it must not be forgotten.
     if (fault?.name === MANUAL_SUSPENSION_FAULT)
       return [
-        { ...toWarnFinding(`${id} is suspended, and gets nothing: ${fault.message}`, `Run ${resume}`), subject: id },
+        {
+          ...toWarnFinding(
+            'MEMBER_SUSPENDED',
+            `${id} is suspended, and gets nothing: ${fault.message}`,
+            `Run ${resume}`,
+          ),
+          subject: id,
+        },
       ];
     if (isInvitationOverdue(member, now)) return [toInvitationFinding(member)];
     const behindSince = chains.map((chain) => chain.behindSince);
     const cure = fault?.remedy ?? `Run \`ledgerhold deliver --member ${id}\`.`;
     const remedy = member.state === 'suspended' ? `${cure} Then run ${resume}` : cure;
     const alarms = evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now);
-    const about = { subject: id, code: fault?.name ?? '' };
+    const about = { subject: id, occurrence: fault?.name ?? '' };
     return Object.entries(alarms).flatMap(([alarm, text]): CheckFinding[] =>
-      text === undefined ? [] : [{ ...toWarnFinding(`${id}: ${text}`, remedy), ...about, alarm: alarm as AlarmName }],
+      text === undefined
+        ? []
+        : [{ ...toWarnFinding('DELIVERY_BEHIND', `${id}: ${text}`, remedy), ...about, alarm: alarm as AlarmName }],
     );
   });
-  const unknown = warnings.map((text) => toUnknownFinding(text, 'Run `ledgerhold verify --all`.'));
+  const unknown = warnings.map((text) => toUnknownFinding('DELIVERY_UNKNOWN', text, 'Run `ledgerhold verify --all`.'));
   const unregistered = listUnregisteredMembers(config, overview)
     .filter(({ enabled }) => enabled)
     .map((listed) => ({
       ...toWarnFinding(
+        'MEMBER_UNREGISTERED',
         `${listed.id} gets nothing: it is in the config, but not registered`,
         'account' in listed && listed.bucket === undefined && listed.endpoint === undefined
           ? `Send it the file that \`ledgerhold members invite ${listed.id}\` prints.`
@@ -72,5 +84,6 @@ export async function checkMembers(
       ),
       subject: listed.id,
     }));
-  return [...damaged, ...behind, ...unregistered, ...unknown];
+  // A member may have the name of a node.
+  return assignNodes([], [...damaged, ...behind, ...unregistered, ...unknown]);
 }

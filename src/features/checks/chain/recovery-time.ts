@@ -15,7 +15,11 @@ export const recoveryTimeCheck: Check = {
       const time = await readCurrentRecoveryTime(ctx, node, ctx.reads.readChainState(node.name));
       if (time !== undefined && isRecoverySlow(time))
         findings.push(
-          toWarnFinding(`${node.name}: the recovery time is ${describeRecoveryTime(time)}`, chooseRemedy(node)),
+          toWarnFinding(
+            'RECOVERY_TIME_LONG',
+            `${node.name}: the recovery time is ${describeRecoveryTime(time)}`,
+            chooseRemedy(node),
+          ),
         );
     }
     return findings;

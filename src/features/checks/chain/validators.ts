@@ -38,7 +38,7 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
     return [...(await checkNodeId(ctx, chain, own, heads)), ...(await checkStoredFiles(ctx, chain, own, heads))];
   });
   const ofNetwork: CheckFinding[] = split
-    ? [{ ...toFailFinding(describeSplit(split), SPLIT_REMEDY), alarm: 'BLOCKS_REPLACED', code: 'SPLIT' }]
+    ? [{ ...toFailFinding('SPLIT', describeSplit(split), SPLIT_REMEDY), alarm: 'BLOCKS_REPLACED', occurrence: 'SPLIT' }]
     : [];
   return [...ofNetwork, ...ofOwnNode].map((finding) => ({ ...finding, text: `${chain.name}: ${finding.text}` }));
 }
@@ -60,10 +60,12 @@ async function checkNodeId(
   if ((restore?.nodeId ?? chooseNodeId(id, seen, isValidator)) === seen) return [toOkFinding(text)];
   const problem = `${text} instead of ${formatNodeId(id)}`;
   if (isValidator(id) === true && isValidator(seen) === false)
-    return [toFailFinding(`${problem}, so it is no validator any more`, formatOtherKeyRemedy(seen))];
+    return [
+      toFailFinding('VALIDATOR_KEY_CHANGED', `${problem}, so it is no validator any more`, formatOtherKeyRemedy(seen)),
+    ];
   // A monitor that the config does not claim may be a provider's, with many nodes behind one address.
   const isClaimed = (restore?.validator ?? restore?.datadir ?? restore?.keyFile ?? restore?.nodeId) !== undefined;
-  return [isClaimed ? toWarnFinding(problem, formatOtherKeyRemedy(seen)) : toOkFinding(text)];
+  return [isClaimed ? toWarnFinding('NODE_KEY_CHANGED', problem, formatOtherKeyRemedy(seen)) : toOkFinding(text)];
 }
 
 async function checkStoredFiles(
@@ -78,7 +80,9 @@ async function checkStoredFiles(
   if (missing.length > 0) {
     const remedy = `Run \`ledgerhold backup --node ${chain.name}\` on the machine of ${name}, and read its warnings.`;
     const hasBackup = (await reads.readChainState(chain.name)).head !== undefined;
-    return [(hasBackup ? toFailFinding : toWarnFinding)(`no backup has ${missing.join(', ')}`, remedy)];
+    return [
+      (hasBackup ? toFailFinding : toWarnFinding)('NODE_FILES_MISSING', `no backup has ${missing.join(', ')}`, remedy),
+    ];
   }
   if (decrypt !== undefined) for (const record of stored.values()) await decryptNodeFile(record, decrypt);
   const { keyFile, keyKeptElsewhere = false } = chain.restore ?? {};
@@ -88,7 +92,13 @@ async function checkStoredFiles(
     return [toOkFinding(`the key of ${name} is kept by you; \`restore.keyFile\` would back it up`)];
   const remedy =
     'Name its file as `restore.keyFile`, which needs `encryption`. If you keep it safe yourself, set `restore.keyKeptElsewhere: true`.';
-  return [toWarnFinding(`no backup has the key of ${name}, without which a restored validator signs nothing`, remedy)];
+  return [
+    toWarnFinding(
+      'VALIDATOR_KEY_MISSING',
+      `no backup has the key of ${name}, without which a restored validator signs nothing`,
+      remedy,
+    ),
+  ];
 }
 
 /** Whether nodes sign blocks with their node key, and the own node is among them by the headers, or else by the config. */

@@ -1,5 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import {
+  assignNodes,
   type CheckFinding,
   catchErrorAsFinding,
   toFailFinding,
@@ -47,9 +48,9 @@ export const archivesCheck: Check = {
         seen.add(getServerKey(server));
         const id = `${node.name}/${component}`;
         const own = getDatabaseRepositories(node).get(component);
-        findings.push(...(await catchErrorAsFinding(() => checkArchive(ctx, id, server, source, own))));
+        const ofLog = await catchErrorAsFinding(() => checkArchive(ctx, id, server, source, own));
         const checkData = () => (own ? checkRepository(ctx, id, own) : checkWasRead(ctx, node, id, server));
-        findings.push(...(await catchErrorAsFinding(checkData)));
+        findings.push(...assignNodes([node.name], [...ofLog, ...(await catchErrorAsFinding(checkData))]));
       }
     }
     return findings;
@@ -75,6 +76,7 @@ async function checkArchive(
   if (versionProblem !== undefined)
     return [
       toFailFinding(
+        'PGBACKREST_TOO_OLD',
         `${id}: ${versionProblem}`,
         'Install a newer one on the server and here, such as from apt.postgresql.org.',
       ),
@@ -84,10 +86,15 @@ async function checkArchive(
       const archive = await readSoundArchive(ctx, id.split('/')[0] ?? '', server);
       return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
     } catch (error) {
-      if (error instanceof ArchiveLost) return [toFailFinding(`${id}: ${error.message}`, error.remedy)];
+      if (error instanceof ArchiveLost)
+        return [toFailFinding('ARCHIVE_UNREADABLE', `${id}: ${error.message}`, error.remedy)];
       if (ownRepository && (await listBackups(ownRepository, { environment })).length === 0)
         return [
-          toWarnFinding(`${id}: pgBackRest has no backup yet`, `Run \`ledgerhold backup --node ${id.split('/')[0]}\`.`),
+          toWarnFinding(
+            'BASE_BACKUP_MISSING',
+            `${id}: pgBackRest has no backup yet`,
+            `Run \`ledgerhold backup --node ${id.split('/')[0]}\`.`,
+          ),
         ];
       throw error;
     }
@@ -105,10 +112,16 @@ async function checkWasRead(ctx: CheckContext, node: SetNode, id: string, { stan
   const damaged = repositoryDamage?.findLast((each) => getLocation(each) === last?.repository);
   const verify = 'Run `ledgerhold verify --all`';
   if (damaged !== undefined)
-    return [toWarnFinding(`${id}: ${damaged} is damaged`, `${verify} once you have put it back, or expired it.`)];
+    return [
+      toWarnFinding(
+        'ARCHIVE_DAMAGED',
+        `${id}: ${damaged} is damaged`,
+        `${verify} once you have put it back, or expired it.`,
+      ),
+    ];
   if (last?.unread === 0 && getAgeSeconds(last.at, ctx.clock.now()) <= STALE_SECONDS.read) return [];
   const text = `${id}: the base backups and the log in stanza ${stanza} were not read in the last week`;
-  return [toWarnFinding(text, archive ? `${verify}.` : 'Give each server its own stanza name.')];
+  return [toWarnFinding('ARCHIVE_UNREAD', text, archive ? `${verify}.` : 'Give each server its own stanza name.')];
 }
 
 async function checkRepository(
@@ -124,11 +137,23 @@ async function checkRepository(
   const findings: CheckFinding[] = [];
   if (sharedPath !== undefined) {
     const text = `${id}: pgBackRest’s repository ${sharedPath} is on the same disk as the database, and would be lost with it`;
-    findings.push(toWarnFinding(text, `No vault has this data. Move ${repo} to another machine or to a bucket.`));
+    findings.push(
+      toWarnFinding(
+        'ARCHIVE_ON_DATABASE_DISK',
+        text,
+        `No vault has this data. Move ${repo} to another machine or to a bucket.`,
+      ),
+    );
   }
   if (retention !== undefined) {
     const text = `${id}: with ${repo}-retention-full=${retention}, pgBackRest’s own expiry deletes backups that are kept or pinned here`;
-    findings.push(toWarnFinding(text, `Set it to ${MAX_RETENTION}, and limit the log with ${repo}-retention-archive.`));
+    findings.push(
+      toWarnFinding(
+        'ARCHIVE_EXPIRES_BACKUPS',
+        text,
+        `Set it to ${MAX_RETENTION}, and limit the log with ${repo}-retention-archive.`,
+      ),
+    );
   }
   return findings;
 }
@@ -137,6 +162,7 @@ function checkLeftoverRecoveryTarget(id: string, { recoveryTarget }: WalArchiver
   if (recoveryTarget === undefined) return [];
   return [
     toWarnFinding(
+      'RECOVERY_TARGET_LEFT',
       `${id}: a restore has left ${recoveryTarget} in PostgreSQL’s settings: a standby that is made from it promotes itself`,
       `On the server, as PostgreSQL’s user, run \`psql ${formatRecoverySettingResetArgs([recoveryTarget])}\`, and restart PostgreSQL.`,
     ),
@@ -165,13 +191,17 @@ export function findArchiverStall(
   const remedy = `Run \`pgbackrest --stanza=${stanza} check\` on the server.`;
   const secondsLeft = waitSeconds === undefined ? 0 : MAX_LAG_SECONDS - waitSeconds;
   if (isFailing) {
-    const finding = toFailFinding(`${id}: PostgreSQL cannot archive its log: archive_command fails`, remedy);
+    const finding = toFailFinding(
+      'ARCHIVE_COMMAND_FAILS',
+      `${id}: PostgreSQL cannot archive its log: archive_command fails`,
+      remedy,
+    );
     const until = new Date(now.getTime() + secondsLeft * 1000).toISOString();
     return secondsLeft > 0 ? { ...finding, waits: { until, for: 'PostgreSQL’s next attempts' } } : finding;
   }
   if (waitSeconds === undefined || secondsLeft > 0) return undefined;
   const text = `${id}: archive_command hangs or does not keep up: a log file has waited for ${formatSeconds(waitSeconds)}`;
-  return { ...toWarnFinding(text, remedy), alarm: 'ARCHIVE_STALLED' };
+  return { ...toWarnFinding('ARCHIVE_COMMAND_STALLED', text, remedy), alarm: 'ARCHIVE_STALLED' };
 }
 
 /** The oldest pgBackRest that supports each major version of PostgreSQL. Source: pgBackRest's release notes. */
@@ -202,13 +232,20 @@ export function evaluateArchive(id: string, stanza: string, { archive, archiver,
   if (!archiver.isOn)
     return [
       toFailFinding(
+        'ARCHIVING_OFF',
         `${id}: PostgreSQL archives no log: archive_mode is off`,
         'Set archive_mode = on, and restart PostgreSQL.',
       ),
     ];
   if (archive.major !== archiver.major) {
     const text = `${id}: the archive is of PostgreSQL ${archive.major}, but the server is ${archiver.major}`;
-    return [toFailFinding(text, `Run \`pgbackrest --stanza=${stanza} stanza-upgrade\`, then a full backup.`)];
+    return [
+      toFailFinding(
+        'ARCHIVE_OF_OTHER_VERSION',
+        text,
+        `Run \`pgbackrest --stanza=${stanza} stanza-upgrade\`, then a full backup.`,
+      ),
+    ];
   }
   const backup = `\`pgbackrest --stanza=${stanza} --type=full backup\``;
   const broken = findArchiveContinuityProblem(archive, archiver);
@@ -216,19 +253,21 @@ export function evaluateArchive(id: string, stanza: string, { archive, archiver,
     broken === undefined
       ? checkArchiveLag(id, Math.max(0, Math.round((now - archive.to) / 1000)), archiver)
       : toFailFinding(
+          'ARCHIVE_BROKEN',
           `${id}: ${broken}, so nothing after ${formatIsoSeconds(archive.to)} can be restored from it`,
           `Make a base backup now: ${backup}. Then find the cause, such as archive-push-queue-max or a second server.`,
         ),
   ];
   for (const repo of archive.unusable) {
     const remedy = `Make it reachable, or create it again: \`pgbackrest --stanza=${stanza} stanza-create\`, then a backup with its --repo.`;
-    findings.push(toFailFinding(`${id}: pgBackRest cannot restore from ${repo}`, remedy));
+    findings.push(toFailFinding('REPOSITORY_UNUSABLE', `${id}: pgBackRest cannot restore from ${repo}`, remedy));
   }
   for (const { to, missing } of archive.spans) {
     const next = Math.min(...archive.spans.filter((span) => span.to > to).map(({ from }) => from));
     if (missing === undefined || next <= to || !Number.isFinite(next)) continue;
     findings.push(
       toWarnFinding(
+        'ARCHIVE_GAP',
         `${id}: its archived log has a gap at ${missing}: no time between ${formatIsoSeconds(to)} and ${formatIsoSeconds(next)} can be restored`,
         'Later times have a newer base backup. Unless retention has removed these files, find the cause.',
       ),
@@ -258,12 +297,14 @@ function checkArchiveLag(id: string, lagSeconds: number, { timeoutSeconds }: Wal
   if (timeoutSeconds === 0 || timeoutSeconds > MAX_LAG_SECONDS) {
     const wait = timeoutSeconds === 0 ? 'until a log file is full' : `for up to ${formatSeconds(timeoutSeconds)}`;
     return toWarnFinding(
+      'ARCHIVE_TIMEOUT_LONG',
       `${text}, and with archive_timeout = ${timeoutSeconds} commits stay only on the server ${wait}`,
       'Set archive_timeout = 60 in PostgreSQL’s settings, and reload them.',
     );
   }
   if (lagSeconds <= MAX_LAG_SECONDS) return toOkFinding(text);
   return toWarnFinding(
+    'ARCHIVE_BEHIND',
     `${text}, and a restore loses that much`,
     `Unless the node is idle, find out why archive_command does not keep up with archive_timeout = ${timeoutSeconds}.`,
   );

@@ -64,7 +64,7 @@ export const databasesCheck: Check = {
       }
       // The vault's own checks report a vault that cannot be read.
       const slow = await findSlowDumps(ctx.vault, prepared).catch(ignoreError(LedgerholdError));
-      if (slow !== undefined) findings.push(toWarnFinding(slow.text, slow.remedy));
+      if (slow !== undefined) findings.push(toWarnFinding('DUMP_SLOW', slow.text, slow.remedy));
       // A server that cannot be reached has its finding already.
       const others = await catchErrorAsFinding(() => checkOtherDatabases(ctx, prepared));
       findings.push(...others.filter(({ level }) => level === 'warn'));
@@ -99,7 +99,7 @@ async function checkDatabase(
     const unchecked = `${part.component}: this login cannot see whether \`pg_wal\` is on the volume`;
     return [
       toOkFinding(`${about}, backed up by snapshots of its volume ${formatVolumeLocation(volume)}`),
-      ...(isWalUnchecked ? [toWarnFinding(unchecked, CONFIRM_WAL)] : []),
+      ...(isWalUnchecked ? [toWarnFinding('WAL_LOCATION_UNKNOWN', unchecked, CONFIRM_WAL)] : []),
       ...risks,
       ...common,
     ];
@@ -131,7 +131,13 @@ async function checkRdsDatabase(
   if (node.components[part.component]?.positions === undefined) return [];
   const warnings: CheckFinding[] = [];
   const onProbeFailure = ({ message, remedy }: LedgerholdError) =>
-    warnings.push(toWarnFinding(`${part.id} was read from this machine, because its probe failed: ${message}`, remedy));
+    warnings.push(
+      toWarnFinding(
+        'PROBE_FAILED',
+        `${part.id} was read from this machine, because its probe failed: ${message}`,
+        remedy,
+      ),
+    );
   let facts: Facts;
   try {
     facts = await openRdsDatabase({ ...ctx, onProbeFailure }, part).readPositions();
@@ -140,7 +146,13 @@ async function checkRdsDatabase(
     if (!(error instanceof LedgerholdError) || hasProbeAnswered) throw error;
     const remedy =
       node.probe === undefined ? 'Give the node a `probe`, or run this in the VPC of its databases.' : error.remedy;
-    return [toSkippedFinding(`a recovery from here could not check ${part.id}: ${error.message}`, remedy)];
+    return [
+      toSkippedFinding(
+        'DATABASE_OUT_OF_REACH',
+        `a recovery from here could not check ${part.id}: ${error.message}`,
+        remedy,
+      ),
+    ];
   }
   return [toPositionFinding(component, await readCurrentPosition(part, prepared, async () => facts)), ...warnings];
 }
@@ -149,6 +161,7 @@ function toPositionFinding(component: string, reading: Reading): CheckFinding {
   if (reading.status === 'unknown') {
     const text = `${component}: its position cannot be read: ${reading.reason}`;
     return toUnknownFinding(
+      'POSITION_UNKNOWN',
       text,
       'Use a version of ledgerhold that knows this schema. Until then the order of new backups is unknown.',
     );
@@ -191,9 +204,19 @@ async function checkPermissions(
       })),
       ...(refusal === undefined
         ? []
-        : [toWarnFinding(`${component} could not be restored: ${refusal.message}`, refusal.remedy)]),
+        : [
+            toWarnFinding(
+              'DATABASE_NOT_OWNED',
+              `${component} could not be restored: ${refusal.message}`,
+              refusal.remedy,
+            ),
+          ]),
       ...denied.map(({ why, make }) =>
-        toWarnFinding(`a restore of ${component} would lock the node out: ${why}`, `Have an administrator run ${make}`),
+        toWarnFinding(
+          'ROLE_MEMBERSHIP_MISSING',
+          `a restore of ${component} would lock the node out: ${why}`,
+          `Have an administrator run ${make}`,
+        ),
       ),
     ];
   });
@@ -201,6 +224,7 @@ async function checkPermissions(
 
 const toUnreadableTablesFinding = (component: string, tables: readonly string[]): CheckFinding =>
   toFailFinding(
+    'TABLES_UNREADABLE',
     `${component}: its user cannot read all of ${tables.join(', ')}`,
     'Use the node’s own user, or grant this one pg_read_all_data, and BYPASSRLS if tables have row-level security. Large objects of other users need a superuser.',
   );
@@ -211,5 +235,7 @@ function checkRemoteTlsVerification(component: string, source: PostgresSource): 
   const local = via.length > 0 || host.startsWith('/') || /^(localhost|127\..*|::1)$/.test(host);
   if (local || sslMode.startsWith('verify')) return [];
   const text = `${component}: the server at ${host} is not verified (sslmode ${sslMode})`;
-  return [toWarnFinding(text, 'Give sslRootCert. Without it somebody in between could read the dump.')];
+  return [
+    toWarnFinding('SERVER_UNVERIFIED', text, 'Give sslRootCert. Without it somebody in between could read the dump.'),
+  ];
 }

@@ -37,7 +37,7 @@ export async function checkOtherDatabases(ctx: CheckContext, prepared: PreparedN
     const ofOtherNodes = await listDatabasesOfOtherNodes(ctx, prepared, source, names);
     const warn = (some: readonly string[], what: string, remedy: string) => {
       const text = `the server of ${prepared.node.name}/${first?.component} has ${what} that are not in the config: ${some.toSorted().join(', ')}`;
-      if (some.length > 0) findings.push({ ...toWarnFinding(text, remedy), code: 'OTHER_DATABASES' });
+      if (some.length > 0) findings.push(toWarnFinding('OTHER_DATABASES', text, remedy));
     };
     warn(
       names.filter((name) => !ofOtherNodes.includes(name)),

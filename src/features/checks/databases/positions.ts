@@ -1,13 +1,16 @@
 import {
   type CheckFinding,
+  getCause,
   toFailFinding,
   toOkFinding,
   toUnreadDatabaseFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
+import { type LedgerholdError } from '../../../core/errors.ts';
 import { buildReaderSourceLinks, type Part } from '../../../core/restore/fit.ts';
 import type { ComponentReading } from '../../../core/sets/positions.ts';
 import { describeReadersBehindPruning, evaluateInvariants, getReadingIfKnown } from '../../../core/sets/positions.ts';
+import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
 import type { Protocol } from '../../../protocols/protocol.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
 import { describeConflictWithAllSources } from '../../../vault/checks/fit.ts';
@@ -29,7 +32,7 @@ export const positionsCheck: Check = {
   otherAlarm: 'ORDER_VIOLATED',
   run: async (ctx) => {
     const live = await ctx.readLivePositions();
-    const missing = await ctx.listMissingDatabases();
+    const errors = await ctx.readPositionErrors();
     const configured = listConfiguredDatabasesWithInvariants(ctx);
     const withinNodes = ctx.nodes.flatMap(({ node, protocol, components, databases }) => {
       const readings = components.flatMap(({ component, role }) => {
@@ -42,9 +45,7 @@ export const positionsCheck: Check = {
           : [...openLiveDatabases(ctx, { node, databases }).keys()].filter((name) => !live.has(`${node.name}/${name}`));
       return [
         ...checkPositionInvariants({ name: node.name, protocol }, readings),
-        ...unread
-          .map((name) => `${node.name}/${name}`)
-          .map((id) => (missing.has(id) ? toMissingFinding(id, node.name) : toUnreadFinding(id))),
+        ...unread.map((name) => `${node.name}/${name}`).map((id) => toUnreadFinding(id, node.name, errors.get(id))),
       ].map((finding) => ({ ...finding, subject: node.name }));
     });
     return [...withinNodes, ...checkAcrossNodes(configured, live, ctx.setNodes)];
@@ -52,17 +53,19 @@ export const positionsCheck: Check = {
 };
 
 /** `doctor` has the cause from its check of the databases, so this adds no exit code. */
-const toUnreadFinding = (id: string): CheckFinding =>
-  toUnreadDatabaseFinding(`${id} is not compared with its backup: its ledger offset could not be read`);
+function toUnreadFinding(id: string, node: string, error: LedgerholdError | undefined): CheckFinding {
+  if (!(error instanceof NoSuchDatabase)) {
+    const why = error?.message ?? 'its ledger offset could not be read';
+    return toUnreadDatabaseFinding(`${id} is not compared with its backup: ${why}`, error);
+  }
 
-/** No alarm, because a restore renames databases. The next backup fails, and raises one. */
-const toMissingFinding = (id: string, node: string): CheckFinding => ({
-  ...toWarnFinding(
-    `the database of ${id} does not exist`,
-    `If it is lost, run \`ledgerhold restore run --node ${node}\`. Otherwise correct its address in the config.`,
-  ),
-  followsDatabaseError: true,
-});
+  // No alarm, because a restore renames databases. The next backup fails, and raises one.
+  const remedy = `If it is lost, run \`ledgerhold restore run --node ${node}\`. Otherwise correct its address in the config.`;
+  return {
+    ...toWarnFinding('DATABASE_MISSING', `the database of ${id} does not exist`, remedy),
+    cause: getCause(error),
+  };
+}
 
 const FORK_REMEDY =
   'Check that the config has the databases that the node opens. If so, the node has forked, as after a restore in the ' +
@@ -83,14 +86,16 @@ export function checkPositionInvariants(
   // The next run fails for the same reason, so both raise one alarm.
   if (verdict.status === 'violated')
     return verdict.violations.map((text) => ({
-      ...toFailFinding(`${name}: ${text}`, FORK_REMEDY),
+      ...toFailFinding('NODE_FORKED', `${name}: ${text}`, FORK_REMEDY),
       alarm: 'ORDER_VIOLATED',
     }));
   // Unreadable positions have findings of their own.
   const pruned = describeReadersBehindPruning(verdict.comparisons, readings);
   if (pruned.length === 0) return verdict.comparisons.map((each) => toOkFinding(`${name}: ${formatComparison(each)}`));
   const hasMigrated = readings.some(({ reading }) => (getReadingIfKnown(reading)?.migration ?? 0) > 0);
-  return pruned.map((text) => toFailFinding(`${name}: ${text}`, hasMigrated ? MIGRATED_REMEDY : PRUNED_REMEDY));
+  return pruned.map((text) =>
+    toFailFinding('READER_BEHIND_PRUNING', `${name}: ${text}`, hasMigrated ? MIGRATED_REMEDY : PRUNED_REMEDY),
+  );
 }
 
 function checkAcrossNodes(
@@ -110,6 +115,6 @@ function checkAcrossNodes(
     const conflict = describeConflictWithAllSources(parts, own, 0, () => true);
     if (conflict === undefined) return [toOkFinding(`${name} fits the nodes that it reads from`)];
     const remedy = `Stop ${name}. \`ledgerhold restore plan --lost ${name}\` finds a backup of it that fits.`;
-    return [{ ...toFailFinding(conflict, remedy), subject: name }];
+    return [{ ...toFailFinding('READER_AHEAD_OF_SOURCE', conflict, remedy), subject: name }];
   });
 }

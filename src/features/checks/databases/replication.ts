@@ -1,5 +1,11 @@
 import type { ComponentConfig } from '../../../config/nodes.ts';
-import { type CheckFinding, toOkFinding, toUnknownFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  getCause,
+  toOkFinding,
+  toUnknownFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import {
   type DetectedReplication,
@@ -74,7 +80,7 @@ async function queryPostgresReplication(
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       const text = `${prepared.node.name}/${component}: its replication cannot be read: ${error.message}`;
-      findings.push(toUnknownFinding(text, error.remedy));
+      findings.push({ ...toUnknownFinding('REPLICATION_UNREAD', text, error.remedy), cause: getCause(error) });
     }
   }
   return { parts, findings };
@@ -137,6 +143,7 @@ const toCommitLatencyFinding = (componentId: string, { local, synchronous }: Com
 
 const toReplicationNotCheckedFinding = (componentId: string, { engine }: RdsReplicationInfo): CheckFinding =>
   toWarnFinding(
+    'REPLICATION_UNSUPPORTED',
     `${componentId}: the replication of ${engine} is not checked`,
     'Check yourself that a sequencer’s standby has every commit before it is acknowledged.',
   );

@@ -58,10 +58,14 @@ function toFindings(
 ): CheckFinding[] {
   if (unknown !== undefined)
     return [
-      toSkippedFinding(`a recovery of ${node} could not check ${server} for other databases: ${unknown}`, ifUnknown),
+      toSkippedFinding(
+        'SERVER_SHARING_UNKNOWN',
+        `a recovery of ${node} could not check ${server} for other databases: ${unknown}`,
+        ifUnknown,
+      ),
     ];
   if (names.length === 0) return [];
 
   const text = `the server ${describeNeighbors(server, names)}, so a recovery of ${node} ${effect}`;
-  return [{ ...toWarnFinding(text, remedy), code: 'SERVER_SHARED' }];
+  return [toWarnFinding('SERVER_SHARED', text, remedy)];
 }

@@ -35,7 +35,8 @@ export const signingCheck: Check = {
     if (ctx.config.rehearsal === true) return [toOkFinding('a rehearsal signs nothing')];
     const fingerprint = await (await openSigner(ctx)).fingerprint();
     const problem = await findSigningKeyMismatch(ctx, ctx.vault);
-    if (problem !== undefined) return [(problem.blocks ? toFailFinding : toWarnFinding)(problem.text, problem.remedy)];
+    if (problem !== undefined)
+      return [(problem.blocks ? toFailFinding : toWarnFinding)('SIGNING_KEY_UNSAFE', problem.text, problem.remedy)];
     return [toOkFinding(`fingerprint ${fingerprint}`)];
   },
 };
@@ -64,7 +65,9 @@ async function checkKeyFileIsGitIgnored(file: string): Promise<readonly CheckFin
     ({ code }: { readonly code?: unknown }) => code,
   );
   if (status !== 1) return [];
-  return [toWarnFinding(`${file} is in a git repository that does not ignore it`, 'Add it to `.gitignore`.')];
+  return [
+    toWarnFinding('KEY_IN_GIT', `${file} is in a git repository that does not ignore it`, 'Add it to `.gitignore`.'),
+  ];
 }
 
 /** Checks the user's copy of the public key. If this machine is lost, no set can be verified without such a copy. */
@@ -76,6 +79,7 @@ function checkPublicKeyCopy(signingKeyFingerprint: string, publicKeyPems: readon
     return toOkFinding('the public key that you keep belongs to the signing key');
   }
   return toFailFinding(
+    'PUBLIC_KEY_WRONG',
     'the public key that you keep is the wrong one',
     `Keep the one with the fingerprint ${signingKeyFingerprint}.`,
   );
@@ -97,7 +101,11 @@ export const encryptionCheck: Check = {
     const { encoding } = await openEncryption(ctx);
     if (encoding === undefined) {
       return [
-        toWarnFinding('encryption: none: the vault has private keys in plain text', 'Give encryption.recipients.'),
+        toWarnFinding(
+          'ENCRYPTION_OFF',
+          'encryption: none: the vault has private keys in plain text',
+          'Give encryption.recipients.',
+        ),
       ];
     }
     return [
@@ -160,7 +168,11 @@ async function findBackupsOfOtherKeys(ctx: CheckContext, newest: StoredManifest)
           ? `the identity does not open ${which}: the old key is still needed`
           : `it is not checked that the identity opens ${which}: ${error.message}`;
       findings.push(
-        toWarnFinding(text, `Keep the key of ${recipients ?? 'that time'} until those backups have expired.`),
+        toWarnFinding(
+          'OLD_KEY_NEEDED',
+          text,
+          `Keep the key of ${recipients ?? 'that time'} until those backups have expired.`,
+        ),
       );
     }
   }
@@ -168,7 +180,11 @@ async function findBackupsOfOtherKeys(ctx: CheckContext, newest: StoredManifest)
 }
 
 const toDecryptionNotTestedWarning = (why: string): CheckFinding =>
-  toWarnFinding(`it is not checked that the identity opens the backup: ${why}`, 'Run a backup, then doctor again.');
+  toWarnFinding(
+    'IDENTITY_UNTESTED',
+    `it is not checked that the identity opens the backup: ${why}`,
+    'Run a backup, then doctor again.',
+  );
 
 async function findSmallestEncryptedArtifact({ vault }: CheckContext, { value }: StoredManifest) {
   const artifacts = [];

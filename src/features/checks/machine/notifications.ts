@@ -32,7 +32,7 @@ export const notificationsCheck: Check = {
     const [program] = notify.command ?? [];
     if (program !== undefined && !(await isExecutable(program, ctx, ctx.childEnv['PATH']))) {
       const remedy = 'Name a program that this user may run, by its path if it is not on PATH.';
-      findings.push(toFailFinding(`notify.command: there is no program ${program}`, remedy));
+      findings.push(toFailFinding('NOTIFY_COMMAND_MISSING', `notify.command: there is no program ${program}`, remedy));
     }
     findings.push(...checkReceivers(ctx.config));
     const configured = listReceivers(notify).join(', ');
@@ -52,6 +52,7 @@ function recommendDeadMansSwitch(config: Config): CheckFinding[] {
   if (!isServedHere(config) || config.notify?.deadMansSwitch !== undefined) return [];
   return [
     toWarnFinding(
+      'DEAD_MANS_SWITCH_MISSING',
       'no dead man’s switch is configured, so no alarm is sent if `serve` or this machine stops',
       'Set `notify.deadMansSwitch.url` to a service that alerts you when its pings stop, unless Prometheus watches `serve`.',
     ),
@@ -64,16 +65,25 @@ export function checkReceivers(config: Config): CheckFinding<string>[] {
   const { emails, smtp, pager } = notify;
   const findings = warnOfLoneSwitch(notify);
   if (emails === undefined && smtp !== undefined)
-    findings.push(toWarnFinding('notify.smtp has nobody to send to', 'List the addresses in `notify.emails`.'));
+    findings.push(
+      toWarnFinding(
+        'EMAIL_RECIPIENTS_MISSING',
+        'notify.smtp has nobody to send to',
+        'List the addresses in `notify.emails`.',
+      ),
+    );
   if (emails !== undefined && smtp === undefined && isServedHere(config))
     findings.push(
       toWarnFinding(
+        'MAIL_SERVER_MISSING',
         '`serve` sends nothing to notify.emails without a mail server',
         'Add `notify.smtp: { host, from }`.',
       ),
     );
   if (pager !== undefined && config.aws === undefined)
-    findings.push(toWarnFinding('only a stack on AWS sends to notify.pager', 'Use `notify.pagerDuty` instead.'));
+    findings.push(
+      toWarnFinding('PAGER_UNUSED', 'only a stack on AWS sends to notify.pager', 'Use `notify.pagerDuty` instead.'),
+    );
   return findings;
 }
 
@@ -84,6 +94,7 @@ function warnOfLoneSwitch(notify: object): CheckFinding<string>[] {
     'only a dead man’s switch is configured, so every alarm withholds its ping, and no message says what is wrong';
   return [
     toWarnFinding(
+      'RECEIVER_MISSING',
       text,
       'Add slack, teams, pagerDuty, webhook or command under `notify`, unless Prometheus alerts you.',
     ),

@@ -25,5 +25,11 @@ export async function checkPasswordCommandsUnderUnit(ctx: CheckContext): Promise
     ];
   return used
     .filter(({ folder }) => !writable.includes(folder))
-    .map(({ program, folder }) => toWarnFinding(`${text}, so ${program} fails in the service`, toRemedy(folder)));
+    .map(({ program, folder }) =>
+      toWarnFinding(
+        'PASSWORD_COMMAND_FAILS_IN_SERVICE',
+        `${text}, so ${program} fails in the service`,
+        toRemedy(folder),
+      ),
+    );
 }

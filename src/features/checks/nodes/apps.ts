@@ -54,10 +54,9 @@ async function readFinishedNotes({ vault }: CheckContext, node: string): Promise
   return record?.state === 'finished' ? openNotes(record) : undefined;
 }
 
-const toNotReadingFinding = (id: string, offset: bigint, ledgerEnd: bigint): CheckFinding => ({
-  ...toWarnFinding(
+const toNotReadingFinding = (id: string, offset: bigint, ledgerEnd: bigint): CheckFinding =>
+  toWarnFinding(
+    'APP_NOT_READING',
     `${id} has not read the ledger since the recovery: it is at offset ${offset}, and its participant at ${ledgerEnd}`,
     'Check that the app runs, and read its log. Until it reads, what it shows is outdated.',
-  ),
-  code: 'APP_NOT_READING',
-});
+  );

@@ -39,7 +39,7 @@ async function checkSynchronizers(ctx: CheckContext, prepared: PreparedNode): Pr
     const upgraded = describeSynchronizerUpgradeSinceSet(before, answer);
     const remedy = `Run \`ledgerhold backup --node ${node.name}\`.`;
     if (upgraded !== undefined)
-      return [toWarnFinding(`${formatSetId(node.name, last.value.seq)}: ${upgraded}`, remedy)];
+      return [toWarnFinding('SYNCHRONIZER_UPGRADED', `${formatSetId(node.name, last.value.seq)}: ${upgraded}`, remedy)];
   }
   return [];
 }
@@ -52,19 +52,21 @@ async function checkNode(ctx: CheckContext, prepared: PreparedNode): Promise<Che
   const { inventories, unread, strangers } = await queryLiveInventories(ctx, last.value, prepared);
   return [...inventories].flatMap(([component, live]): CheckFinding[] => {
     const id = `${node.name}/${component}`;
-    const why = unread.get(component);
-    if (why !== undefined) return [toUnreadDatabaseFinding(`${id} is not compared: ${why}`)];
+    const error = unread.get(component);
+    if (error !== undefined) return [toUnreadDatabaseFinding(`${id} is not compared: ${error.message}`, error)];
     const stranger = strangers.get(component);
     if (stranger !== undefined)
       return [
         {
+          problem: 'OTHER_NODE_IN_DATABASE',
           level: 'fail',
           text: `${id} is ${stranger} now, and not the node of ${backup}`,
           remedy: `If it has lost its data, run \`ledgerhold restore run --node ${node.name}\`. Only if it was onboarded again on purpose, back it up with \`--reason config-change\`.`,
         },
       ];
     const forgotten = describeForgottenKeyChanges(id, live);
-    const warnings = forgotten === undefined ? [] : [toWarnFinding(forgotten.what, forgotten.remedy)];
+    const warnings =
+      forgotten === undefined ? [] : [toWarnFinding('KEY_CHANGES_FORGOTTEN', forgotten.what, forgotten.remedy)];
     const changes = describeChanges(findChanges(getBackupInventory(last.value.facts, component), live));
     if (changes.length === 0)
       return [toOkFinding(`${backup} has the current keys and packages of ${component}`), ...warnings];
@@ -73,6 +75,15 @@ async function checkNode(ctx: CheckContext, prepared: PreparedNode): Promise<Che
       running.length > 0
         ? 'Wait for the backup that is running. Announce no new key before it has finished.'
         : `Run \`ledgerhold backup --node ${node.name}\` now. Announce no new key before it has finished.`;
-    return [{ level: running.length > 0 ? 'warn' : 'fail', text, remedy, endsWithBackup: true }, ...warnings];
+    return [
+      {
+        problem: 'CHANGES_NOT_BACKED_UP',
+        level: running.length > 0 ? 'warn' : 'fail',
+        text,
+        remedy,
+        endsWithBackup: true,
+      },
+      ...warnings,
+    ];
   });
 }

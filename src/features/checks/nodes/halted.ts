@@ -11,11 +11,15 @@ export const haltedCheck: Check = {
     const unreadable = describeUnreadableServiceState(ctx);
     const halts = await Promise.all(ctx.setNodes.map(({ name }) => findErrorIfNodeHalted(ctx, name)));
     return [
-      ...(unreadable === undefined ? [] : [toUnknownFinding(unreadable, 'Run this command as the service’s user.')]),
+      ...(unreadable === undefined
+        ? []
+        : [toUnknownFinding('HALT_UNREADABLE', unreadable, 'Run this command as the service’s user.')]),
       ...halts.flatMap((halt) => {
         if (halt === undefined) return [];
         // A backup that is under way starts the node again by itself.
-        return [(halt instanceof HaltedElsewhere ? toWarnFinding : toFailFinding)(halt.message, halt.remedy)];
+        return [
+          (halt instanceof HaltedElsewhere ? toWarnFinding : toFailFinding)('NODE_HALTED', halt.message, halt.remedy),
+        ];
       }),
     ];
   },

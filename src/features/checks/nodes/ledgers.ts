@@ -23,7 +23,7 @@ function createLedgerCheck(ledger: string, { id, title, isProbe, run }: NodeChec
       if (node === undefined) return [];
       // In the words of `haltedCheck`, so that `doctor` shows it once.
       const halt = await findErrorIfNodeHalted(ctx, node.name);
-      if (halt !== undefined) return [toSkippedFinding(halt.message, halt.remedy)];
+      if (halt !== undefined) return [toSkippedFinding('NODE_HALTED', halt.message, halt.remedy)];
       const ports = createNodePorts(ctx, () => clock.now(), signal);
       return run(node, {
         ...ports,

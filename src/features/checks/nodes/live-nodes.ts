@@ -6,7 +6,6 @@ import { createCache } from '../../../io/async/cache.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
-import { NoSuchDatabase } from '../../../io/postgres/errors.ts';
 import { SCHEMA_ROLES } from '../../../protocols/canton/schema-reads.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
@@ -34,8 +33,8 @@ export interface LiveNodes {
   readonly prepare: (node: SetNode) => Promise<PreparedNode>;
   /** The positions of the databases that answer, by `<node>/<component>`. */
   readonly readPositions: () => Promise<ReadonlyMap<string, LivePosition>>;
-  /** The ids of the databases whose server answers that they do not exist. */
-  readonly listMissingDatabases: () => Promise<ReadonlySet<string>>;
+  /** Why the positions of the other databases could not be read. A database that did not answer has no entry. */
+  readonly readPositionErrors: () => Promise<ReadonlyMap<string, LedgerholdError>>;
   /** The ACS commitments of the participants that answer, by component. */
   readonly readCommitments: (node: SetNode) => Promise<ReadonlyMap<string, Commitments>>;
   /** What a backup would note now about the Canton databases that answer, by component. */
@@ -59,7 +58,7 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
   return {
     prepare,
     readPositions: async () => (await cache.read('positions', briefly, read)).positions,
-    listMissingDatabases: async () => (await cache.read('positions', briefly, read)).missing,
+    readPositionErrors: async () => (await cache.read('positions', briefly, read)).errors,
     readCommitments: (node) =>
       cache.read(`commitments ${node.name}`, REUSE_LONG, () => readLiveCommitments(ctx, node, prepare, timeoutSeconds)),
     readNotes: (node) =>
@@ -129,7 +128,7 @@ async function readLivePositions(
   databases.sort((a, b) => (askedAt.get(a.part.id) ?? 0) - (askedAt.get(b.part.id) ?? 0));
 
   const positions = new Map<string, LivePosition>();
-  const missing = new Set<string>();
+  const errors = new Map<string, LedgerholdError>();
   const readServer = (ofServer: typeof databases, signal: AbortSignal) =>
     mapConcurrent(
       ofServer,
@@ -138,7 +137,7 @@ async function readLivePositions(
         const at = ctx.clock.now();
         askedAt.set(part.id, at.getTime());
         const reading = await readCurrentPosition(part, prepared, database.readPositions).catch((error: unknown) => {
-          if (error instanceof NoSuchDatabase) missing.add(part.id);
+          if (error instanceof LedgerholdError) errors.set(part.id, error);
           return undefined;
         });
         // A late answer may be newer than that of its source.
@@ -155,7 +154,7 @@ async function readLivePositions(
     );
   }
   ctx.signal.throwIfAborted();
-  return { positions, missing };
+  return { positions, errors };
 }
 
 /** A running network advances between the reads, so a reader that is read last would seem to be ahead. */

@@ -2,11 +2,12 @@ import { type CheckFinding, FILL_UNFINISHED, toFailFinding, toWarnFinding } from
 import { RestoreUnfinished } from '../../../core/restore/backup-guard.ts';
 import { describeOpenRun } from '../../../core/restore/open-step.ts';
 import { findOutcome, RESUME_STEP } from '../../../core/restore/run-record.ts';
-import { FillUnfinished, readOpenFill } from '../../../vault/catch-up/fill-log.ts';
+import { FillUnfinished } from '../../../vault/catch-up/fill-log.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findReplacedNodeAddressWarning } from '../../backup/old-node.ts';
 import { readSecondVaultRecords } from '../../backup/second-vault.ts';
 import { isOpenRun, readLastRun } from '../../restore/records/journal.ts';
+import { type Context } from '../../shared/context.ts';
 import type { Check, CheckContext } from '../check.ts';
 
 /** Reports an open recovery, and warns if the config still names a node whose keys a restore has given to another one. */
@@ -20,26 +21,38 @@ export const oldNodesCheck: Check = {
     return [
       ...open.flat(),
       ...(await checkOpenFill(ctx)),
-      ...warnings.flatMap((warning) => (warning === undefined ? [] : [toWarnFinding(warning.text, warning.remedy)])),
+      ...warnings.flatMap((warning) =>
+        warning === undefined ? [] : [toWarnFinding('REPLACED_NODE_IN_CONFIG', warning.text, warning.remedy)],
+      ),
     ];
   },
 };
 
 /** The service continues a fill itself, or fails its backups, so its frequent checks save this request. */
-async function checkOpenFill({ config, vault, isWatching = false }: CheckContext): Promise<CheckFinding[]> {
-  const fill = config.aws === undefined && !isWatching ? await readOpenFill(vault) : undefined;
+export async function checkOpenFill({
+  config,
+  vault,
+  reads,
+  isWatching = false,
+}: Pick<CheckContext, 'config' | 'vault' | 'reads' | 'isWatching'>): Promise<CheckFinding[]> {
+  const fill = config.aws === undefined && !isWatching ? await reads.readOpenFill() : undefined;
   if (fill === undefined) return [];
 
   const { message, remedy } = new FillUnfinished(vault.url, fill.value);
-  return [{ ...toFailFinding(message, remedy), code: FILL_UNFINISHED }];
+  return [{ ...toFailFinding(FILL_UNFINISHED, message, remedy), occurrence: FILL_UNFINISHED }];
 }
 
 /** While backups are paused, the check of the restore log fails, on AWS too. */
-async function checkOpenRecovery(ctx: CheckContext, node: string): Promise<CheckFinding[]> {
+export async function checkOpenRecovery(
+  ctx: Context & Pick<CheckContext, 'vault'>,
+  node: string,
+): Promise<CheckFinding[]> {
   const { entries = [], pause } = (await readSecondVaultRecords(ctx, ctx.vault, node, ctx.signal)) ?? {};
   if (pause !== undefined) {
     const { message, remedy } = new RestoreUnfinished(node, pause);
-    return [{ ...toFailFinding(`in the second vault, ${message}`, remedy), code: 'RECOVERY_OPEN' }];
+    return [
+      { ...toFailFinding('RECOVERY_OPEN', `in the second vault, ${message}`, remedy), occurrence: 'RECOVERY_OPEN' },
+    ];
   }
   const own = await readLastRun(ctx, node);
   const other = entries.findLast(({ run, at }) => run !== undefined && at >= (own?.at ?? ''));
@@ -49,5 +62,7 @@ async function checkOpenRecovery(ctx: CheckContext, node: string): Promise<Check
   const { run, by } = last;
   const mayBeDown = run.steps.some(({ id }) => id.startsWith('stop-')) && findOutcome(run, RESUME_STEP) === undefined;
   const { text, remedy } = describeOpenRun(node, by, run);
-  return [{ ...(mayBeDown ? toFailFinding : toWarnFinding)(text, remedy), code: 'RECOVERY_OPEN' }];
+  return [
+    { ...(mayBeDown ? toFailFinding : toWarnFinding)('RECOVERY_OPEN', text, remedy), occurrence: 'RECOVERY_OPEN' },
+  ];
 }

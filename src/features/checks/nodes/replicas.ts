@@ -17,12 +17,21 @@ export const replicasCheck: Check = {
       const folder = getSetLedger(node.protocol).getReplicationFolder?.(node);
       if (folder === undefined) continue;
       if (await isClosedToUser(join(folder, SETTINGS_FILE))) {
-        findings.push(toSkippedFinding(`this user may not read the settings of ${node.name}`, 'Run this as its user.'));
+        findings.push(
+          toSkippedFinding(
+            'REPLICA_SETTINGS_UNREAD',
+            `this user may not read the settings of ${node.name}`,
+            'Run this as its user.',
+          ),
+        );
         continue;
       }
       const fault = await findSpoolOrReplicaFault(folder);
       if (fault !== undefined)
-        findings.push({ ...toFailFinding(`${node.name}: ${fault.what}`, fault.remedy), code: fault.code });
+        findings.push({
+          ...toFailFinding('REPLICA_FAULT', `${node.name}: ${fault.what}`, fault.remedy),
+          occurrence: fault.code,
+        });
     }
     return findings;
   },

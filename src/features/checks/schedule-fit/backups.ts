@@ -63,7 +63,7 @@ function judgeRunTime(backup: MeasuredBackup): CheckFinding {
   const interval = suggestInterval((seconds) => doesRunFit({ everySeconds: seconds, runSeconds }));
   const remedy = advise`Raise ${getNodeSetting(node, 'every')} to ${interval}.${adviseFasterBackup(backup)}${DEPLOY}`;
   // The check `schedule` has the same text, so `doctor` shows only this finding.
-  return toWarnFinding(describeLongRun(node.name, backup), remedy);
+  return toWarnFinding('BACKUP_OUTLASTS_INTERVAL', describeLongRun(node.name, backup), remedy);
 }
 
 function adviseFasterBackup({ node, everySeconds, plainBytes, notes }: MeasuredBackup): Remedy {
@@ -85,10 +85,10 @@ function judgeSpread({ node, spreadSeconds }: MeasuredBackup): CheckFinding[] {
 
   const text = `${node.name}: the last capture of a backup starts ${formatSeconds(spreadSeconds)} after the first, and backups fail above ${formatSeconds(node.maxSpread)}`;
   if (mayExceed(spreadSeconds, SPREAD_SECONDS.most))
-    return [toWarnFinding(text, 'Choose a faster kind of backup: docs/kinds.md.')];
+    return [toWarnFinding('SPREAD_TOO_LONG', text, 'Choose a faster kind of backup: docs/kinds.md.')];
 
   const spread = suggestInterval((seconds) => !mayExceed(spreadSeconds, seconds));
-  return [toWarnFinding(text, advise`Raise ${setting('maxSpread')} to ${spread}.${DEPLOY}`)];
+  return [toWarnFinding('SPREAD_OVER_LIMIT', text, advise`Raise ${setting('maxSpread')} to ${spread}.${DEPLOY}`)];
 }
 
 /** Takes the backups that one `serve` runs. Each may fit its interval, although all together do not. */
@@ -100,6 +100,7 @@ export function judgeBackupQueue(runs: readonly TimedRun[]): CheckFinding[] {
   const interval = suggestInterval((seconds) => getQueueLoad(stretch(seconds)) <= 1);
   return [
     toWarnFinding(
+      'BACKUPS_QUEUE_UP',
       `\`serve\` starts ${RUN_CONCURRENCY} backups at a time, and cannot start those of ${runs.length} nodes as often as they are due`,
       advise`Raise ${setting('every')} to at least ${interval} for each node, or divide the nodes among several machines.${DEPLOY}`,
     ),

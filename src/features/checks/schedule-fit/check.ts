@@ -2,7 +2,7 @@ import { runsOnAws } from '../../../config/from-aws.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isSetNode } from '../../../config/order.ts';
 import { findArchive } from '../../../config/sets/archives.ts';
-import { type CheckFinding, toOkFinding } from '../../../core/checks/results.ts';
+import { assignNodes, type CheckFinding, toOkFinding } from '../../../core/checks/results.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { isSameVault, type Vault } from '../../../core/vault.ts';
 import { memoizeFirstCall } from '../../../io/async/memoize.ts';
@@ -63,7 +63,7 @@ async function checkNode(
   if (test !== undefined) findings.push(...judgeTest(test));
   findings.push(...(await checkTestDisks(ctx, node)));
 
-  return { backup, test, findings };
+  return { backup, test, findings: assignNodes([node.name], findings) };
 }
 
 /** Other checks report a vault or a key that cannot be read, with the remedy and the exit code. */

@@ -50,7 +50,11 @@ export async function checkCopyTime(
         : '';
     const remedy = advise`Move ${setting('secondVault')} to a faster or nearer place, or make the backups smaller.${stagger}${DEPLOY}`;
     findings.push(
-      toWarnFinding(`${text}, and SECOND_VAULT_BEHIND is raised after ${formatSeconds(alarmSeconds)}`, remedy),
+      toWarnFinding(
+        'COPY_OUTLASTS_LIMIT',
+        `${text}, and SECOND_VAULT_BEHIND is raised after ${formatSeconds(alarmSeconds)}`,
+        remedy,
+      ),
     );
   }
 
@@ -60,7 +64,13 @@ export async function checkCopyTime(
   if (!isChainNode(node) && workSeconds > everySeconds) {
     const interval = suggestInterval((each) => !mayExceed(workSeconds, each));
     const remedy = advise`Raise ${getNodeSetting(node, 'every')} to ${interval}.${DEPLOY}`;
-    findings.push(toWarnFinding(`${text}, but a backup is due every ${formatSeconds(everySeconds)}`, remedy));
+    findings.push(
+      toWarnFinding(
+        'COPY_OUTLASTS_INTERVAL',
+        `${text}, but a backup is due every ${formatSeconds(everySeconds)}`,
+        remedy,
+      ),
+    );
   }
 
   return findings.length > 0 ? findings : [toOkFinding(`${text}, which fits the schedule`)];

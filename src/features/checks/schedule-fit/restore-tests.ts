@@ -74,18 +74,21 @@ export function judgeTest({ node, runner, record }: MeasuredTest): CheckFinding[
   const unread = listUnopenedComponents({ steps: longSteps });
   if (runner === 'lambda' && unread.length > 0) {
     const text = `${node.name}: a restore test on AWS cannot read the files of ${unread.join(', ')} in its ${MAX_OPEN_MINUTES} minutes`;
-    return [toWarnFinding(text, `Run \`ledgerhold verify --deep\` regularly on a machine of yours.`)];
+    return [
+      toWarnFinding('RESTORE_TEST_PARTIAL', text, `Run \`ledgerhold verify --deep\` regularly on a machine of yours.`),
+    ];
   }
 
   const limitHours = runner === 'fargate' ? MAX_TASK_HOURS : MAX_DRILL_HOURS;
   const text = `${node.name}: a restore test takes ${formatSeconds(getSeconds(record))}, and is stopped after ${limitHours} h`;
   if (!mayExceed(getSeconds(record), limitHours * 3600)) return [toOkFinding(text)];
 
-  if (runner === 'lambda') return [toWarnFinding(text, 'Find the slow step in the execution of its workflow.')];
+  if (runner === 'lambda')
+    return [toWarnFinding('RESTORE_TEST_SLOW', text, 'Find the slow step in the execution of its workflow.')];
   const remedy = isChainNode(node)
     ? advise`Set ${setting('restore.storeState', 'true')}, so that each test continues the previous one.`
     : advise`Raise \`cpu\` and \`memory\` in ${setting('aws.drills.fargate')}.`;
-  return [toWarnFinding(text, advise`${remedy}${DEPLOY}`)];
+  return [toWarnFinding('RESTORE_TEST_OUTLASTS_LIMIT', text, advise`${remedy}${DEPLOY}`)];
 }
 
 /** `serve` tests one node at a time, so the sum must fit. */
@@ -98,7 +101,13 @@ export function judgeTestQueue({ restoreTests }: Config, tests: readonly Measure
   if (!mayExceed(seconds, restoreTests.every)) return [toOkFinding(text)];
 
   const interval = suggestInterval((each) => !mayExceed(seconds, each));
-  return [toWarnFinding(text, advise`Raise ${setting('restoreTests.every')} to ${interval}.${DEPLOY}`)];
+  return [
+    toWarnFinding(
+      'RESTORE_TESTS_OUTLAST_INTERVAL',
+      text,
+      advise`Raise ${setting('restoreTests.every')} to ${interval}.${DEPLOY}`,
+    ),
+  ];
 }
 
 /** Compares the space that a test of the newest backup will ask for with each disk on which one is scheduled. */
@@ -133,8 +142,20 @@ export function judgeTaskDisk(
 
   const text = `${node.name}: a restore test needs about ${neededGib} GiB of disk, and the tasks of \`${key}\` have ${plan.size.disk} GiB`;
   if (neededGib > MAX_TASK_DISK_GIB)
-    return [toWarnFinding(text, `Fargate allows at most ${MAX_TASK_DISK_GIB} GiB. ${adviseOwnMachine(node)}`)];
-  return [toWarnFinding(text, advise`Raise \`disk\` in ${setting(key)} to at least ${String(neededGib)}.${DEPLOY}`)];
+    return [
+      toWarnFinding(
+        'RESTORE_TEST_TOO_LARGE',
+        text,
+        `Fargate allows at most ${MAX_TASK_DISK_GIB} GiB. ${adviseOwnMachine(node)}`,
+      ),
+    ];
+  return [
+    toWarnFinding(
+      'RESTORE_TEST_DISK_SMALL',
+      text,
+      advise`Raise \`disk\` in ${setting(key)} to at least ${String(neededGib)}.${DEPLOY}`,
+    ),
+  ];
 }
 
 async function checkOwnDisk(ctx: CheckContext, node: AnyNode, bytes: number): Promise<CheckFinding[]> {
@@ -144,5 +165,11 @@ async function checkOwnDisk(ctx: CheckContext, node: AnyNode, bytes: number): Pr
   if (bytes <= free || (await isOtherProcessTesting(folder, ctx.vault.url))) return [];
 
   const text = `${node.name}: a restore test needs about ${formatBytes(bytes)}, and ${folder} has ${formatBytes(free)} free`;
-  return [toWarnFinding(text, advise`Set ${setting('restoreTests.dir')} to a folder on a larger disk.${DEPLOY}`)];
+  return [
+    toWarnFinding(
+      'RESTORE_TEST_DISK_SMALL',
+      text,
+      advise`Set ${setting('restoreTests.dir')} to a folder on a larger disk.${DEPLOY}`,
+    ),
+  ];
 }

@@ -5,6 +5,7 @@ import { describeData } from '../../../core/checks/confirmations.ts';
 import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
 import {
   type CheckFinding,
+  getCause,
   toFailFinding,
   toOkFinding,
   toSkippedFinding,
@@ -45,6 +46,7 @@ export const secondVaultCheck: Check = {
     if (isSameVault(second, ctx.vault))
       return [
         toWarnFinding(
+          'SECOND_VAULT_IS_FIRST',
           `${second.url} is the vault itself, not a copy`,
           advise`Name another place as ${setting('secondVault')}.${DEPLOY}`,
         ),
@@ -63,9 +65,12 @@ export const secondVaultCheck: Check = {
       });
 
       const finding = describeSecondVault(ctx, name, second.url, found);
-      if (found.state === 'ok') return (await findSingleCopies(ctx, name, second)) ?? finding;
+      const detailed = await (found.state === 'ok'
+        ? findSingleCopies(ctx, name, second)
+        : addAwaitingCopy(ctx, name, finding));
 
-      return addAwaitingCopy(ctx, name, finding);
+      // The check of a chain also covers the nodes of its private payloads.
+      return { ...(detailed ?? finding), nodes: [name] };
     });
   },
 };
@@ -77,6 +82,7 @@ async function findSingleCopies(ctx: CheckContext, node: string, second: Vault):
   if (copied === undefined || oldest === undefined) return undefined;
 
   return toWarnFinding(
+    'OLDER_COPIES_MISSING',
     `${node}: only the first vault has ${formatCount(copied.lackingCount, 'backup')}, beginning with ${formatSetId(node, oldest)}`,
     'The next copy to the second vault tries again. If this remains, see docs/runbooks/second-vault-behind.md.',
   );
@@ -109,7 +115,7 @@ function describeNewestCopy(
   const text = `${node}: ${url} has only a reference to ${describeData(left)}, not the data`;
   const remedy = 'Copy the repository or the snapshots to a second place with their own tools.';
   // This follows from the config, so only `doctor` warns.
-  return isProbing ? toWarnFinding(text, remedy) : toOkFinding(text);
+  return isProbing ? toWarnFinding('DATA_NOT_COPIED', text, remedy) : toOkFinding(text);
 }
 
 function describeSecondVault(ctx: CheckContext, node: string, url: string, found: SecondVaultState): CheckFinding {
@@ -120,10 +126,16 @@ function describeSecondVault(ctx: CheckContext, node: string, url: string, found
     // The vault of another account is closed to this one on purpose.
     if (state === 'unreachable' && isSecondVaultCopiedOnAws(config))
       return toSkippedFinding(
+        'SECOND_VAULT_OUT_OF_REACH',
         `${url} is not checked: ${error.message}`,
         'Run `ledgerhold status --vault URL` in its account.',
       );
-    const finding = { ...toFailFinding(error.message, error.remedy), code: state, kind: error.kind };
+    const finding = {
+      ...toFailFinding('SECOND_VAULT_FAULT', error.message, error.remedy),
+      occurrence: state,
+      cause: getCause(error),
+      kind: error.kind,
+    };
     return state === 'behind' || state === 'forked' ? { ...finding, alarm: 'VAULT_BEHIND' } : finding;
   }
   const now = clock.now().getTime();
@@ -133,9 +145,10 @@ function describeSecondVault(ctx: CheckContext, node: string, url: string, found
     ? 'The workflow `SecondVault` copies them every hour. If it does not catch up, its last executions say why.'
     : '`ledgerhold serve` copies them, and so does `ledgerhold serve --once`.';
   // A backup from the future must not postpone the alarm.
-  if (now <= found.overdueAt && lagSeconds >= -FILE_COPY_LAG_SECONDS) return toWarnFinding(text, remedy);
+  if (now <= found.overdueAt && lagSeconds >= -FILE_COPY_LAG_SECONDS)
+    return toWarnFinding('COPY_PENDING', text, remedy);
   return {
-    ...toWarnFinding(lagSeconds > 0 ? `${text}, since ${formatSeconds(lagSeconds)}` : text, remedy),
+    ...toWarnFinding('COPY_OVERDUE', lagSeconds > 0 ? `${text}, since ${formatSeconds(lagSeconds)}` : text, remedy),
     alarm: 'SECOND_VAULT_BEHIND',
   };
 }
@@ -157,7 +170,13 @@ export const memberCopiesCheck: Check = {
     const skipped =
       isProbing || members.length === readable.length
         ? []
-        : [toSkippedFinding('deliveries compare the copies in buckets', 'Run `ledgerhold deliver`.')];
+        : [
+            toSkippedFinding(
+              'MEMBER_COPIES_UNCOMPARED',
+              'deliveries compare the copies in buckets',
+              'Run `ledgerhold deliver`.',
+            ),
+          ];
     if (members.length === 0) return skipped;
     const openDestination = await createDestinationOpener(ctx, clock);
     const found = await mapConcurrent(members, (member) =>
@@ -165,7 +184,9 @@ export const memberCopiesCheck: Check = {
       findRunsOnlyAtMember(vault, member, openDestination(member), signal).catch(ignoreError(LedgerholdError)),
     );
     return [
-      ...found.flatMap((error) => (error === undefined ? [] : toFailFinding(error.message, error.remedy))),
+      ...found.flatMap((error) =>
+        error === undefined ? [] : toFailFinding('MEMBER_AHEAD_OF_VAULT', error.message, error.remedy),
+      ),
       ...skipped,
     ];
   },

@@ -1,6 +1,7 @@
 import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
 import { getRestoreAgeLimit } from '../../../config/restore/restore-policy.ts';
 import {
+  assignNodes,
   type CheckFinding,
   catchErrorAsFinding,
   getProblemKind,
@@ -29,7 +30,7 @@ export const documentsCheck: Check = {
       findings.push(...(await checkDamagedDocuments(ctx, node.name)));
     }
     for (const { name } of listChainCompanionNodes({ nodes: ctx.chains }))
-      findings.push(...(await checkDamagedDocuments(ctx, name)));
+      findings.push(...assignNodes([name], await checkDamagedDocuments(ctx, name)));
     for (const { name } of ctx.chains)
       findings.push(...(await ctx.reads.readChainStatus(name)).damaged.map(toDamageFinding));
     return findings.map((each) => (getProblemKind(each) === 'violation' ? { ...each, alarm: 'SET_DAMAGED' } : each));
@@ -47,7 +48,7 @@ async function checkNewestSet({ vault, clock, reads }: CheckContext, node: SetNo
     toOkFinding(`${set} is the newest backup, and nothing blocks the next one`),
     ...(ageWarning === undefined
       ? []
-      : [toWarnFinding(`${set}: ${ageWarning}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
+      : [toWarnFinding('BACKUP_AGING', `${set}: ${ageWarning}`, `Run \`ledgerhold backup --node ${name}\`.`)]),
   ];
 }
 
@@ -62,4 +63,4 @@ const DAMAGE_REMEDY =
   'Run `ledgerhold verify --all`, and compare the files that it names with another copy of the vault.';
 
 const toDamageFinding = ({ level, text }: Finding): CheckFinding =>
-  (level === 'violation' ? toFailFinding : toUnknownFinding)(text, DAMAGE_REMEDY);
+  (level === 'violation' ? toFailFinding : toUnknownFinding)('RECORD_DAMAGED', text, DAMAGE_REMEDY);

@@ -2,7 +2,7 @@ import { isSetNode } from '../../../config/order.ts';
 import { findHistoryAlternative } from '../../../config/retention/history.ts';
 import type { Config } from '../../../config/schema.ts';
 import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { assignNodes, type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { formatSpan } from '../../../core/history/describe.ts';
 import { assessHistory, type HistoryGap, listHistoryGaps } from '../../../core/history/gaps.ts';
 import { formatLinkId } from '../../../core/history/links.ts';
@@ -22,7 +22,8 @@ import type { Check, CheckContext } from '../check.ts';
 export const historyCheck: Check = {
   id: 'history',
   title: 'ledger history',
-  run: async (ctx) => (await mapNodes(ctx.setNodes, (node) => checkHistory(ctx, node))).flat(),
+  run: async (ctx) =>
+    (await mapNodes(ctx.setNodes, async (node) => assignNodes([node.name], await checkHistory(ctx, node)))).flat(),
 };
 
 async function checkHistory(ctx: CheckContext, node: SetNode): Promise<CheckFinding[]> {
@@ -45,6 +46,7 @@ const hasArchiveWithHistory = ({ nodes }: Config, { name }: SetNode): boolean =>
 
 const describeNoReadBack = ({ name }: SetNode): CheckFinding =>
   toWarnFinding(
+    'HISTORY_NEEDS_READ_BACK',
     `with \`retention.history\`, backups of ${name} expire only after others were read back, and the read-back is off`,
     'Raise `readBack.perDay`, or schedule `ledgerhold verify --all`.',
   );
@@ -62,12 +64,18 @@ function checkGaps({ name }: SetNode, history: History): CheckFinding[] {
   if (newest !== undefined) {
     const count = gaps.length > 1 ? `${gaps.length} gaps, and in the newest` : 'a gap:';
     const text = `the history of ${name} has ${count} ${newest.text}`;
-    return [toWarnFinding(text, `${explainInternalPruning(history, gaps)}${see}`)];
+    return [toWarnFinding('HISTORY_INCOMPLETE', text, `${explainInternalPruning(history, gaps)}${see}`)];
   }
   if (history.period === undefined) return [];
   const { status, notChecked } = assessHistory(history);
   if (status === 'connected') return [toOkFinding(`${name}: the history has no gap`)];
-  return [toWarnFinding(`the history of ${name} is not known: ${notChecked[0] ?? 'no good backup has a range'}`, see)];
+  return [
+    toWarnFinding(
+      'HISTORY_UNKNOWN',
+      `the history of ${name} is not known: ${notChecked[0] ?? 'no good backup has a range'}`,
+      see,
+    ),
+  ];
 }
 
 /** Empty unless a participant has pruned only its internal stores where a gap is. */
@@ -96,6 +104,7 @@ function describeExpiringHistory(node: SetNode, history: History | undefined): C
   const text = `${node.name} prunes its history, so old transactions will be in no backup of this vault once their backups expire${gap === undefined ? '' : `, as ${gap} are already`}`;
   const alternative = findHistoryAlternative(node);
   return toWarnFinding(
+    'PRUNED_HISTORY_EXPIRES',
     text,
     alternative === undefined
       ? advise`If you must keep them, set ${setting('retention.history', '7 years')}: docs/retention.md.${DEPLOY}`

@@ -32,17 +32,19 @@ export const lockPeriodCheck: ListedCheck = {
   title: 'period of locks',
   needs: 'probe',
   appliesTo: (config) => findShortLocks(config).length > 0,
-  run: async ({ config }) => findShortLocks(config).map(({ message, remedy }) => toWarnFinding(message, remedy)),
+  run: async ({ config }) =>
+    findShortLocks(config).map(({ message, remedy }) => toWarnFinding('LOCK_PERIOD_UNSUITABLE', message, remedy)),
 };
 
 const RUN_SERVE = 'Run `ledgerhold serve`, or `ledgerhold serve --once` from cron: no other command renews locks.';
 
 function judgeRenewal({ policy }: RenewedVault, state: RenewalState | undefined, now: Date): CheckFinding | undefined {
   const toAlarm = (text: string, remedy: string): CheckFinding => ({
-    ...toWarnFinding(text, remedy),
+    ...toWarnFinding('LOCKS_NOT_RENEWED', text, remedy),
     alarm: 'LOCKS_NOT_RENEWED',
   });
-  if (state === undefined) return toSkippedFinding('`serve` has not renewed locks on this machine yet', RUN_SERVE);
+  if (state === undefined)
+    return toSkippedFinding('LOCKS_NEVER_RENEWED', '`serve` has not renewed locks on this machine yet', RUN_SERVE);
   const { failure, triedAt, unlocked } = state;
   if (failure !== undefined)
     return toAlarm(`locks were not renewed: ${failure.message}`, `${failure.remedy} \`ledgerhold serve\` tries again.`);

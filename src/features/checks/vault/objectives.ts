@@ -1,6 +1,6 @@
 import { getObjectives } from '../../../config/reports/objectives.ts';
 import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { assignNodes, type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { NodeObjectives } from '../../../core/reports/report.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { mapNodes } from '../../../vault/access/concurrency.ts';
@@ -17,8 +17,9 @@ export const objectivesCheck: Check = {
     const findings = await mapNodes(nodes, async (node) => {
       const objectives = getObjectives(ctx.config, node) ?? {};
       const ofLoss = checkDataLoss(node.name, objectives, getIntervalSeconds(node));
-      if (objectives.recoveryTime === undefined) return ofLoss;
-      return [...ofLoss, await checkRecoveryTime(ctx, node.name, objectives.recoveryTime)];
+      const { recoveryTime } = objectives;
+      const ofTime = recoveryTime === undefined ? [] : [await checkRecoveryTime(ctx, node.name, recoveryTime)];
+      return assignNodes([node.name], [...ofLoss, ...ofTime]);
     });
     return findings.flat();
   },
@@ -33,7 +34,7 @@ function checkDataLoss(node: string, { dataLoss, isContinuous }: NodeObjectives,
   const text = isContinuous
     ? `${schedule}, so only its transaction log or replica can ensure ${objective}, and the report cannot show that`
     : `${schedule}, which cannot ensure ${objective}`;
-  return [toWarnFinding(text, 'Back it up more often, or raise `objectives.dataLoss`.')];
+  return [toWarnFinding('LOSS_OBJECTIVE_UNMET', text, 'Back it up more often, or raise `objectives.dataLoss`.')];
 }
 
 async function checkRecoveryTime(ctx: CheckContext, node: string, limitSeconds: number): Promise<CheckFinding> {
@@ -42,11 +43,16 @@ async function checkRecoveryTime(ctx: CheckContext, node: string, limitSeconds: 
   const objective = `the objective is ${formatSeconds(limitSeconds)}`;
   if (test === undefined)
     return toWarnFinding(
+      'RECOVERY_TIME_UNMEASURED',
       `no restore test has measured the recovery time of ${node}; ${objective}`,
       `Run \`ledgerhold restore test --node ${node}\`.`,
     );
   const text = `the recovery of ${test.set} took ${formatSeconds(test.rtoMilliseconds / 1000)} in a test; ${objective}`;
   return test.rtoMilliseconds <= limitSeconds * 1000
     ? toOkFinding(text)
-    : toWarnFinding(text, 'Choose a faster kind of backup (docs/kinds.md), or raise `objectives.recoveryTime`.');
+    : toWarnFinding(
+        'RECOVERY_OBJECTIVE_UNMET',
+        text,
+        'Choose a faster kind of backup (docs/kinds.md), or raise `objectives.recoveryTime`.',
+      );
 }

@@ -9,9 +9,12 @@ export const pinsCheck: Check = {
   id: 'pins',
   title: 'pinned backups',
   run: async (ctx) => {
-    // Other checks report a vault that cannot be read.
-    const describe = (node: SetNode) => describePinGrowth(ctx, ctx.vault, node).catch(ignoreError(LedgerholdError));
-    const warnings = await Promise.all(ctx.setNodes.map(describe));
-    return warnings.flatMap((warning) => (warning === undefined ? [] : toWarnFinding(warning.text, warning.remedy)));
+    const checkNode = async (node: SetNode) => {
+      // Other checks report a vault that cannot be read.
+      const warning = await describePinGrowth(ctx, ctx.vault, node).catch(ignoreError(LedgerholdError));
+      return warning && { ...toWarnFinding('PIN_BLOCKS_EXPIRY', warning.text, warning.remedy), nodes: [node.name] };
+    };
+
+    return (await Promise.all(ctx.setNodes.map(checkNode))).flatMap((finding) => finding ?? []);
   },
 };

@@ -105,6 +105,7 @@ async function judgeNode(
   const backups = `${load.kind === 'chain' ? 'files' : 'backups'} of ${formatBytes(getNewestBytes(load))}`;
   const data = repositoryBytes > 0 ? `${formatBytes(repositoryBytes)} in pgBackRest` : backups;
   return toWarnFinding(
+    'READ_BACK_BUDGET_LOW',
     `${budget} cannot keep up with ${data}: within a year, some will be unread for more than ${OVERDUE_DAYS} days`,
     adviseBudget(sufficient, load.kind, config.secondVault !== undefined),
   );

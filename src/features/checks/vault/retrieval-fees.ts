@@ -82,6 +82,7 @@ export function judgeRetrievalFee(fee: RetrievalFee): CheckFinding {
     return { ...toOkFinding(text), remedy: 'docs/cold-storage.md compares the storage classes.' };
 
   return toWarnFinding(
+    'RETRIEVAL_FEES',
     text,
     'The standard class would cost less. Change the bucket’s default class or lifecycle rule: see docs/cold-storage.md.',
   );

@@ -24,5 +24,5 @@ export async function checkStoreClock(
   const direction = aheadMs > 0 ? 'ahead of' : 'behind';
   const skew = formatSeconds(Math.round(skewMs / 60_000) * 60);
   const text = `this machine’s clock is ${skew} ${direction} that of ${store.vault.url}, so the dates and ages of backups may be wrong`;
-  return [{ ...toFailFinding(text, 'Correct the clock that is wrong, and enable NTP there.'), code: 'CLOCK_SKEW' }];
+  return [toFailFinding('CLOCK_SKEW', text, 'Correct the clock that is wrong, and enable NTP there.')];
 }

@@ -60,13 +60,17 @@ async function checkUpload({ vault, testUpload }: Store, fileBytes: number): Pro
 
     const text = `${vault.url} keeps the parts of unfinished uploads, such as this test’s ${formatBytes(bytes)}: ${abortFailure.message}`;
     return [
-      toWarnFinding(text, 'Allow s3:AbortMultipartUpload, or add a lifecycle rule that aborts incomplete uploads.'),
+      toWarnFinding(
+        'UPLOAD_PARTS_KEPT',
+        text,
+        'Allow s3:AbortMultipartUpload, or add a lifecycle rule that aborts incomplete uploads.',
+      ),
     ];
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
 
     const text = `${vault.url} does not accept a part of a large backup: ${error.message}`;
-    if (isVaultDiskFullError(error)) return [toWarnFinding(text, error.remedy)];
+    if (isVaultDiskFullError(error)) return [toWarnFinding('LARGE_UPLOAD_REFUSED', text, error.remedy)];
 
     // A proxy may close the connection before its answer has arrived.
     const mayBeTooLarge = listErrorCodes(error).some((code) => /^(413|EntityTooLarge|EPIPE|ECONNRESET)$/.test(code));
@@ -89,7 +93,13 @@ async function checkRangedRead(vault: Vault): Promise<CheckFinding[]> {
   try {
     const received = await readAllBytes(vault.read(key, { start: 1, end: expected.length - 1 }, options));
     if (!received.equals(expected.subarray(1)))
-      return [toFailFinding(`${vault.url} sends wrong bytes for a range, so backups cannot be read`, PASS_RANGES_ON)];
+      return [
+        toFailFinding(
+          'RANGES_WRONG',
+          `${vault.url} sends wrong bytes for a range, so backups cannot be read`,
+          PASS_RANGES_ON,
+        ),
+      ];
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
 
@@ -98,7 +108,11 @@ async function checkRangedRead(vault: Vault): Promise<CheckFinding[]> {
   }
 
   const slow = `${vault.url} refuses or ignores ranges, so each file is downloaded on one connection, which slows a restore`;
-  return [seen.isOneStream ? toWarnFinding(slow, PASS_RANGES_ON) : toOkFinding(`${vault.url} can be read in ranges`)];
+  return [
+    seen.isOneStream
+      ? toWarnFinding('RANGES_SLOW', slow, PASS_RANGES_ON)
+      : toOkFinding(`${vault.url} can be read in ranges`),
+  ];
 }
 
 const FILE_START = { start: 0, end: 1023 } as const;
@@ -117,7 +131,11 @@ async function checkFilesReadable(
 
     const text = `the backup’s file ${key} cannot be read: ${error.message}`;
     // Without a read-back, this machine may lack the permission on purpose.
-    return [config.readBack?.perDay === 0 ? toWarnFinding(text, error.remedy) : { ...toErrorFinding(error), text }];
+    return [
+      config.readBack?.perDay === 0
+        ? toWarnFinding('BACKUP_FILE_UNREADABLE', text, error.remedy)
+        : { ...toErrorFinding(error), text },
+    ];
   };
 
   return (await mapNodes(files, readStart)).flat();

@@ -31,7 +31,7 @@ export const networkCheck: Check = {
       `the vault ${vault.url} belongs to network ${network}, not ${config.network}`,
       'Name another vault, or correct `network`.',
     );
-    return [{ ...toFailFinding(`${name}: ${message}`, remedy), kind }];
+    return [{ ...toFailFinding('VAULT_OF_OTHER_NETWORK', `${name}: ${message}`, remedy), kind }];
   },
 };
 
@@ -59,7 +59,13 @@ export const vaultCheck: Check = {
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await readFormatBytes(vault)) ?? new Uint8Array();
     return (await vault.putOnce(FORMAT_KEY, bytes))
-      ? [toFailFinding(`${vault.url} overwrites existing objects`, 'Use a store with conditional writes.')]
+      ? [
+          toFailFinding(
+            'VAULT_OVERWRITES',
+            `${vault.url} overwrites existing objects`,
+            'Use a store with conditional writes.',
+          ),
+        ]
       : [
           toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`),
           ...risks,
@@ -88,7 +94,10 @@ async function checkAuditRecords({ vault, config, path }: CheckContext): Promise
 
     const remedy = `Let Ledgerhold write to the whole vault, including ${AUDITS_PREFIX}.`;
     return [
-      { ...toFailFinding(`the daily audit cannot store its results: ${error.message}`, remedy), kind: error.kind },
+      {
+        ...toFailFinding('AUDIT_UNWRITABLE', `the daily audit cannot store its results: ${error.message}`, remedy),
+        kind: error.kind,
+      },
     ];
   }
 }
@@ -103,7 +112,7 @@ function checkOutlivesNamespace({ config: { vault, secondVault }, childEnv }: Ch
   const isInPod = childEnv['KUBERNETES_SERVICE_HOST'] !== undefined;
   if (!isInPod || (secondVault ?? vault).folder === undefined || vault.folder === undefined) return [];
   const text = 'the vault is a folder of this pod, so deleting its namespace may delete every backup';
-  return [toWarnFinding(text, 'Put `vault` or `secondVault` into a bucket outside the cluster.')];
+  return [toWarnFinding('VAULT_IN_POD', text, 'Put `vault` or `secondVault` into a bucket outside the cluster.')];
 }
 
 /** Tests the second vault with the writes of a copy, if this machine makes the copies. */
@@ -125,7 +134,11 @@ export const secondStoreCheck: Check = {
 const toEmptyVaultFinding = (url: string, isWritable: boolean): CheckFinding =>
   isWritable
     ? toOkFinding(`${url} is empty, and can be written to`)
-    : toWarnFinding(`${url} is empty. The first run shows if it can be written to`, 'Run `ledgerhold backup`.');
+    : toWarnFinding(
+        'VAULT_UNWRITTEN',
+        `${url} is empty. The first run shows if it can be written to`,
+        'Run `ledgerhold backup`.',
+      );
 
 /** Checks that the vault's disk has room for the next set. */
 export const diskCheck: Check = {
@@ -141,11 +154,15 @@ export const diskCheck: Check = {
     const text = `${room}; the newest backups need ${formatBytes(last)}`;
     if (free < last)
       return [
-        toFailFinding(text, advise`Free space, move the vault, or keep fewer backups (${setting('retention')}).`),
+        toFailFinding(
+          'DISK_FULL',
+          text,
+          advise`Free space, move the vault, or keep fewer backups (${setting('retention')}).`,
+        ),
       ];
     return [
       free < last * 3
-        ? toWarnFinding(text, 'Three more backups do not fit: free space, or keep fewer backups.')
+        ? toWarnFinding('DISK_LOW', text, 'Three more backups do not fit: free space, or keep fewer backups.')
         : toOkFinding(text),
     ];
   },

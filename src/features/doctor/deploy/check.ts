@@ -1,3 +1,4 @@
+import { isAccessDenied } from '../../../aws/clients/access-denied.ts';
 import { type CheckFinding, catchErrorAsFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { AccountCheck, Check } from '../../checks/check.ts';
 
@@ -12,20 +13,14 @@ export type DeployCheck = Pick<Check, 'id' | 'title'> & {
   run(ctx: DeployContext): Promise<readonly CheckFinding[]>;
 };
 
-/** AWS's names for a missing permission. Our error messages include them. */
-const ACCESS_DENIED_PATTERN = /AccessDenied|Forbidden|UnauthorizedOperation|HTTP 403/;
-
 /** Like `catchErrorAsFinding`, but a call that AWS denies becomes a "not checked" warning instead of a failure. */
 export async function catchAccessDeniedAsWarning(
   runCheck: () => Promise<readonly CheckFinding[]>,
 ): Promise<readonly CheckFinding[]> {
-  const findings = await catchErrorAsFinding(runCheck);
-  return findings.map((finding) =>
-    finding.level !== 'ok' && finding.isSkipped !== true && ACCESS_DENIED_PATTERN.test(finding.text)
-      ? toWarnFinding(
-          `not checked: ${finding.text}`,
-          'Run this again with credentials that may read everything in the account.',
-        )
-      : finding,
-  );
+  const remedy = 'Run this again with credentials that may read everything in the account.';
+
+  return (await catchErrorAsFinding(runCheck)).map((finding) => {
+    const isDenied = finding.thrown !== undefined && isAccessDenied(finding.thrown);
+    return isDenied ? toWarnFinding('ACCESS_DENIED', `not checked: ${finding.text}`, remedy) : finding;
+  });
 }

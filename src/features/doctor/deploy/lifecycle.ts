@@ -10,7 +10,14 @@ export const lifecycleCheck: DeployCheck = {
     if (aws?.retained?.bucket === undefined) return [];
     const { bucket } = aws.retained;
     const found = await inspectBucketLifecycle({ bucket, prefix: network, account: aws.account, region: aws.region });
-    if (found !== undefined) return found.harms.map(({ text, remedy }) => toFailFinding(text, remedy));
-    return [toWarnFinding(`not checked: the lifecycle rules of ${bucket}`, 'It needs `s3:GetLifecycleConfiguration`.')];
+    if (found !== undefined)
+      return found.harms.map(({ text, remedy }) => toFailFinding('LIFECYCLE_RULE_HARMFUL', text, remedy));
+    return [
+      toWarnFinding(
+        'LIFECYCLE_UNREAD',
+        `not checked: the lifecycle rules of ${bucket}`,
+        'It needs `s3:GetLifecycleConfiguration`.',
+      ),
+    ];
   },
 };

@@ -85,6 +85,7 @@ export function listNewSecretNames(config: Config): string[] {
 
 const toNameTakenFinding = (resourceType: string, name: string): CheckFinding =>
   toFailFinding(
+    'NAME_TAKEN',
     `the ${resourceType} ${name} exists: the network is deployed in another Region, or an earlier deployment has left the ${resourceType}`,
     `If it is deployed in another Region, write \`regionInNames: true\` under \`aws\`. If not, delete the ${resourceType} if nothing uses it.`,
   );
@@ -94,8 +95,14 @@ function checkSecretNameIsFree(name: string, state: Awaited<ReturnType<AccountNa
   const adoptRemedy = 'Run `ledgerhold init --retained` to adopt what that deployment has left.';
   if (state === 'exists') {
     const remedy = `${adoptRemedy} If its vault is gone, delete the secret: \`aws secretsmanager delete-secret --secret-id ${name} --force-delete-without-recovery\`.`;
-    return [toFailFinding(`the secret ${name} of an earlier deployment exists`, remedy)];
+    return [toFailFinding('SECRET_EXISTS', `the secret ${name} of an earlier deployment exists`, remedy)];
   }
   const remedy = `First run \`aws secretsmanager restore-secret --secret-id ${name}\`. ${adoptRemedy}`;
-  return [toFailFinding(`the secret ${name} is being deleted, and its name is taken until then`, remedy)];
+  return [
+    toFailFinding(
+      'SECRET_BEING_DELETED',
+      `the secret ${name} is being deleted, and its name is taken until then`,
+      remedy,
+    ),
+  ];
 }

@@ -105,6 +105,7 @@ async function checkForUnadoptedEarlierVault(
 
 const toUnadoptedFinding = (bucket: string): CheckFinding =>
   toFailFinding(
+    'EARLIER_VAULT_EXISTS',
     `the vault ${bucket} of an earlier deployment exists, and a new stack would create another one`,
     'Run `ledgerhold init --retained`, to keep its histories and members.',
   );
@@ -118,7 +119,11 @@ function checkFoundSecretsAreListed(
   const missed = found.secrets.filter((arn) => !listedArns.includes(arn));
   if (missed.length === 0) return [toOkFinding('the keys and secrets of the earlier deployment can be used')];
   return [
-    toFailFinding(`\`aws.retained\` lacks ${missed.join(', ')}, whose name a new stack cannot use`, INIT_AGAIN_REMEDY),
+    toFailFinding(
+      'RETAINED_INCOMPLETE',
+      `\`aws.retained\` lacks ${missed.join(', ')}, whose name a new stack cannot use`,
+      INIT_AGAIN_REMEDY,
+    ),
   ];
 }
 
@@ -133,7 +138,7 @@ async function checkRetainedVault(
   if (format === undefined)
     return [await inspectBucketWithoutVault(await openBucket({ ...location, prefix: '' }), config.network)];
   const newer = (await findNewerFormatMarkers(vault)).map(({ text }) =>
-    toFailFinding(text, 'Deploy with that version.'),
+    toFailFinding('VAULT_NEWER', text, 'Deploy with that version.'),
   );
   const problems = [...newer, ...(await checkMemberAccountsMatchConfig(vault, config))];
   return problems.length > 0 ? problems : [toOkFinding(`${vault.url} belongs to ${config.network}`)];
@@ -143,9 +148,13 @@ async function checkRetainedVault(
 async function inspectBucketWithoutVault(bucket: Vault, network: string): Promise<CheckFinding> {
   const remedy = 'Correct `aws.retained.bucket`, or remove `aws.retained` if there is nothing to adopt.';
   for await (const { key } of bucket.list('')) {
-    return toFailFinding(`${bucket.url} has no vault of ${network}, but one of ${key.split('/')[0]}`, remedy);
+    return toFailFinding(
+      'VAULT_OF_OTHER_NETWORK',
+      `${bucket.url} has no vault of ${network}, but one of ${key.split('/')[0]}`,
+      remedy,
+    );
   }
-  return toFailFinding(`${bucket.url} is empty`, remedy);
+  return toFailFinding('VAULT_EMPTY', `${bucket.url} is empty`, remedy);
 }
 
 /** Reports registered members whose account differs from the config: deliveries only go to the config's accounts. */
@@ -158,9 +167,17 @@ async function checkMemberAccountsMatchConfig(vault: Vault, { members = [] }: Co
     if (account === destination.account) return [];
     if (account === undefined) {
       const text = `${member} of account ${destination.account} is a member in the vault, but not in the config, and gets nothing`;
-      return [toWarnFinding(text, 'Add it to `members`, or remove it with `ledgerhold members remove`.')];
+      return [
+        toWarnFinding('MEMBER_UNLISTED', text, 'Add it to `members`, or remove it with `ledgerhold members remove`.'),
+      ];
     }
     const text = `${member} has registered a bucket of account ${destination.account}, and the config says ${account || 'a folder'}: it gets nothing`;
-    return [toFailFinding(text, 'Correct `account` in the config, or let the member register again.')];
+    return [
+      toFailFinding(
+        'MEMBER_ACCOUNT_DIFFERS',
+        text,
+        'Correct `account` in the config, or let the member register again.',
+      ),
+    ];
   });
 }

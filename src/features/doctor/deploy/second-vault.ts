@@ -28,10 +28,11 @@ export const secondBucketCheck = createSecondBucketNameCheck(
 const RENAME_REMEDY = 'Write another name into `secondVault.s3.bucket`: all AWS accounts share these names.';
 
 const toNameTakenFinding = (bucket: string): CheckFinding =>
-  toFailFinding(`${bucket} belongs to somebody else`, RENAME_REMEDY);
+  toFailFinding('BUCKET_FOREIGN', `${bucket} belongs to somebody else`, RENAME_REMEDY);
 
 const toBucketExistsFinding = (bucket: string, account: string): CheckFinding =>
   toWarnFinding(
+    'BUCKET_EXISTS',
     `${bucket} exists in account ${account}. If no stack has it, the second vault cannot be deployed`,
     'Then delete the bucket if it is empty, or write another name into `secondVault.s3.bucket`.',
   );
@@ -43,6 +44,7 @@ function interpretHeadBucketError(bucket: string, error: unknown): CheckFinding 
   if (name === 'NoSuchBucket' || name === 'NotFound') return toOkFinding(`the name ${bucket} is free`);
   if ($metadata?.httpStatusCode !== 403) throw error;
   return toWarnFinding(
+    'BUCKET_OWNER_UNKNOWN',
     `${bucket} exists, and these credentials may not look at it. If it is not yours, its name is taken`,
     RENAME_REMEDY,
   );

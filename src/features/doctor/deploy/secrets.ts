@@ -44,7 +44,7 @@ function checkSecretLocation({ aws }: Config, secretId: string, configPath: stri
   if (aws === undefined || region === undefined || account === undefined) return undefined;
   if (region === aws.region && account === aws.account) return undefined;
   const text = `${configPath}: the secret ${secretId} is in ${region} of account ${account}, and the steps run in ${aws.region} of ${aws.account}`;
-  return [toFailFinding(text, 'Store it there too, and name that secret in the config.')];
+  return [toFailFinding('SECRET_ELSEWHERE', text, 'Store it there too, and name that secret in the config.')];
 }
 
 function checkSecretExists(
@@ -54,7 +54,13 @@ function checkSecretExists(
 ): CheckFinding[] {
   if (state === 'exists') return [];
   if (state === 'none')
-    return [toFailFinding(`${configPath}: there is no secret ${secretId}`, 'Create it, or correct its ARN.')];
+    return [
+      toFailFinding(
+        'SECRET_MISSING',
+        `${configPath}: there is no secret ${secretId}`,
+        'Create it, or correct its ARN.',
+      ),
+    ];
   const remedy = `Run \`aws secretsmanager restore-secret --secret-id ${secretId}\`, or name another.`;
-  return [toFailFinding(`${configPath}: the secret ${secretId} is being deleted`, remedy)];
+  return [toFailFinding('SECRET_BEING_DELETED', `${configPath}: the secret ${secretId} is being deleted`, remedy)];
 }

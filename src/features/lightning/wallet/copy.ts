@@ -75,6 +75,7 @@ async function queryStandbys(session: Session, connection: Connection): Promise<
 
 const toCopy = (state: LedgerCopy['state'], text: string): LedgerCopy => ({
   ...toChannelsCopy(state, `its database is on PostgreSQL, ${text}`),
+  cause: 'postgres',
   isExternal: true,
 });
 

@@ -6,7 +6,8 @@ import type { RunCondition, RunState } from '../contracts/recovery.ts';
 /** The programs with which a person looks into a restored database. */
 const SQL_CONSOLE = /^(psql|pgcli|pgAdmin|DBeaver|DataGrip|TablePlus)/;
 
-export const mayBeNode = ({ mayWrite, text }: DatabaseClient): boolean => mayWrite && !SQL_CONSOLE.test(text);
+export const mayBeNode = ({ mayWrite, program = '' }: DatabaseClient): boolean =>
+  mayWrite && !SQL_CONSOLE.test(program);
 
 export const isInUse = async (database: DatabaseReader): Promise<boolean> =>
   (await database.listClients()).some(mayBeNode);

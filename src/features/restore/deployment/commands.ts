@@ -23,7 +23,13 @@ export async function checkCommands(
   commands: Readonly<Record<string, string | undefined>>,
 ): Promise<Obstacle[]> {
   if (!existsSync(dir))
-    return [toFailFinding(`the folder ${dir} does not exist`, 'Put it back, or correct `dir` of the `deployment`.')];
+    return [
+      toFailFinding(
+        'DEPLOYMENT_FOLDER_MISSING',
+        `the folder ${dir} does not exist`,
+        'Put it back, or correct `dir` of the `deployment`.',
+      ),
+    ];
   const succeeds = async (command: string) => (await askShell(ctx, command, dir)).isOk;
   const found: Obstacle[] = [];
   for (const [key, command] of Object.entries(commands)) {
@@ -31,9 +37,15 @@ export async function checkCommands(
     const program = PROGRAM.exec(command)?.[1] ?? ':';
     const remedy = `Correct \`${key}\` of the \`deployment\`.`;
     if (!(await succeeds(`${program.includes('/') ? 'test -x' : 'command -v'} ${program}`)))
-      found.push(toFailFinding(`\`${key}\` calls ${program}, which is missing or not executable in ${dir}`, remedy));
+      found.push(
+        toFailFinding(
+          'PROGRAM_MISSING',
+          `\`${key}\` calls ${program}, which is missing or not executable in ${dir}`,
+          remedy,
+        ),
+      );
     else if (!(await succeeds(`sh -nc ${quoteShellArg(command)}`)))
-      found.push(toFailFinding(`\`${key}\` is not a valid shell command`, remedy));
+      found.push(toFailFinding('COMMAND_INVALID', `\`${key}\` is not a valid shell command`, remedy));
     else if (program === 'sudo' && !(await succeeds('sudo -n -l')))
       found.push(
         toLocalObstacle(`\`${key}\` calls sudo, which wants a password`, 'Run the recovery itself with sudo.'),

@@ -53,14 +53,20 @@ export function openCompose(
     listObstacles: async () => {
       const found = [...(await checkCommands(ctx, dir, { start, stop })), ...checkRequiredOptions(node)];
       if (deletesVolumes(node))
-        found.push(toFailFinding('`stop` deletes the volumes, with the old data', 'Remove its --volumes or -v.'));
+        found.push(
+          toFailFinding(
+            'STOP_DELETES_VOLUMES',
+            '`stop` deletes the volumes, with the old data',
+            'Remove its --volumes or -v.',
+          ),
+        );
       if (found.length > 0 || !isCalled) return found;
       const defined = await listDefined();
       const hasContainer = (await listContainers()).some(({ Service }) => Service === postgresService);
       if (variables === undefined) return [];
       if (defined.length === 0 || defined.includes(postgresService)) return checkSameVolume(ctx, node, hasContainer);
       const remedy = `Set \`postgresService\` to one of ${defined.join(', ')}.`;
-      return [toFailFinding(`the compose files have no service ${postgresService}`, remedy)];
+      return [toFailFinding('SERVICE_MISSING', `the compose files have no service ${postgresService}`, remedy)];
     },
     listServices: async () => {
       const named = listStoppedServices(node);
@@ -99,7 +105,7 @@ function checkRequiredOptions({ start, scripts }: ComposeProject): Obstacle[] {
   const text = `\`start\` lacks options that its script needs: ${missing.join(' ')}`;
   const remedy = 'Write `start` of the `deployment` as you start the node by hand.';
   // A variable may hold them.
-  return [{ level: start.includes('$') ? 'warn' : 'fail', text, remedy }];
+  return [{ problem: 'START_OPTIONS_MISSING', level: start.includes('$') ? 'warn' : 'fail', text, remedy }];
 }
 
 const LABEL = 'com.docker.compose';
@@ -127,6 +133,7 @@ async function checkSameVolume(ctx: Asker, node: ComposeProject, hasContainer: b
   if (hasContainer && others.length === 0) return [];
   return [
     toFailFinding(
+      'COMPOSE_FILES_DIFFER',
       `${postgresService} runs with ${others.join(', ') || `the project name ${project}`}, which a recovery would leave out, so it could restore into another volume`,
       `Add \`project: ${project}, files: [${files.join(', ')}]\` to \`deployment.compose\`.`,
     ),

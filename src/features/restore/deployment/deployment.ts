@@ -1,4 +1,4 @@
-import type { CheckFinding } from '../../../core/checks/results.ts';
+import type { ProblemFinding } from '../../../core/checks/results.ts';
 import { defineError } from '../../../core/errors.ts';
 import { runProgram } from '../../../io/process/program.ts';
 import type { Context } from '../../shared/context.ts';
@@ -14,7 +14,7 @@ export interface Service {
   readonly isApp?: boolean;
 }
 
-export interface Obstacle extends CheckFinding<string> {
+export interface Obstacle extends ProblemFinding<string> {
   /** Another user or machine may not have it, so `doctor` only warns. */
   readonly isLocal?: boolean;
 }
@@ -33,6 +33,7 @@ export interface LiveDeployment {
 export const DeploymentUnreadable = defineError('DeploymentUnreadable', 'external');
 
 export const toLocalObstacle = (text: string, remedy: string): Obstacle => ({
+  problem: 'LOCAL_OBSTACLE',
   level: 'fail',
   text,
   remedy,

@@ -37,14 +37,28 @@ export function openEcs(ecs: EcsServices): LiveDeployment {
 async function listObstacles(cluster: EcsCluster, name: string): Promise<Obstacle[]> {
   const service = await cluster.find(name);
   if (service === undefined)
-    return [toFailFinding(`its ECS cluster has no service ${name}`, 'Deploy it, or correct its name in `deployment`.')];
+    return [
+      toFailFinding(
+        'SERVICE_MISSING',
+        `its ECS cluster has no service ${name}`,
+        'Deploy it, or correct its name in `deployment`.',
+      ),
+    ];
   if (service.isDaemon)
-    return [toFailFinding(`${name} is a daemon service, which ECS cannot scale to 0`, 'Make it a replica service.')];
+    return [
+      toFailFinding(
+        'SERVICE_IS_DAEMON',
+        `${name} is a daemon service, which ECS cannot scale to 0`,
+        'Make it a replica service.',
+      ),
+    ];
   const active = await cluster.listActiveScaling(name);
   const suspended = service.beforeStop?.scaling.filter((kind) => !active.includes(kind)) ?? [];
   if (service.desired === 0 || suspended.length === 0) return [];
   const remedy = `If that recovery has ended, resume ${suspended.join(', ')}, and remove the tag ${ECS_STOP_TAG}.`;
-  return [toWarnFinding(`${name} runs, but a recovery has left its autoscaling suspended`, remedy)];
+  return [
+    toWarnFinding('AUTOSCALING_SUSPENDED', `${name} runs, but a recovery has left its autoscaling suspended`, remedy),
+  ];
 }
 
 async function readState(cluster: EcsCluster, name: string): Promise<Service['state']> {

@@ -46,6 +46,7 @@ export function openKubernetes(ctx: Asker, node: NonNullable<Deployment['kuberne
     if (found === undefined)
       return [
         toFailFinding(
+          'WORKLOAD_MISSING',
           `the namespace ${node.namespace} has no ${id}`,
           'Install it, or correct its name in `deployment`.',
         ),
@@ -115,12 +116,19 @@ function listCautions(id: string, { metadata, spec }: Resource): Obstacle[] {
   return [
     ...suspensions.map(([tool, command]) =>
       toWarnFinding(
+        'WORKLOAD_MANAGED',
         `${tool} manages ${id}, and can start it during a recovery`,
         `Before a recovery, run \`${command}\`. See docs/deployment.md.`,
       ),
     ),
     ...((spec?.replicas ?? 1) > 1
-      ? [toWarnFinding(`${id} has ${spec?.replicas} replicas, and a recovery starts one`, 'Scale it up afterwards.')]
+      ? [
+          toWarnFinding(
+            'SEVERAL_REPLICAS',
+            `${id} has ${spec?.replicas} replicas, and a recovery starts one`,
+            'Scale it up afterwards.',
+          ),
+        ]
       : []),
   ];
 }

@@ -44,6 +44,7 @@ export const openSystemd = (ctx: Asker, node: SystemdUnits): LiveDeployment => (
       LoadState === 'loaded'
         ? []
         : toFailFinding(
+            'UNIT_UNAVAILABLE',
             `the unit ${name} is ${LoadState}`,
             LoadState === 'masked'
               ? `Run \`systemctl unmask ${name}\`.`
@@ -79,7 +80,13 @@ async function checkRights(ctx: Asker, node: SystemdUnits): Promise<Obstacle[]> 
     'Run the recovery with sudo. If sudoers or polkit has a rule for these units, set `sudo` of the `deployment` to true or false: see docs/deployment.md.';
   // An ordinary user cannot ask polkit about single units. 127: there is no polkit to ask.
   if (status !== '127')
-    return [toWarnFinding('this user may not stop and start units, unless a polkit rule names them', remedy)];
+    return [
+      toWarnFinding(
+        'UNIT_PERMISSION_UNKNOWN',
+        'this user may not stop and start units, unless a polkit rule names them',
+        remedy,
+      ),
+    ];
   return [toLocalObstacle('this user may not stop and start units', remedy)];
 }
 
@@ -94,6 +101,7 @@ async function checkHold(ctx: Asker, node: SystemdUnits): Promise<Obstacle[]> {
     if (!(await askSystemd(ctx, node, `cat ${quoteShellArg(unit)}`)).split('\n').includes(line))
       found.push(
         toWarnFinding(
+          'UNIT_STARTS_AT_BOOT',
           `a reboot can start ${unit} during a recovery`,
           `Run \`systemctl edit ${unit}\`, and add under [Unit]: ${line}`,
         ),

@@ -38,9 +38,14 @@ interface VaultRequest extends Pick<RestorePlanRequest, 'node' | 'lost'> {
   readonly changesNothing?: boolean | undefined;
 }
 
-const BEGUN_THERE = 'it was begun there';
-const NOT_FILLED = 'the first vault is not yet filled from it';
-const UNREADABLE = 'the first cannot be read';
+/** Why a recovery uses a copy instead of the first vault. */
+interface CopyReason {
+  readonly code: 'begun-there' | 'not-filled' | 'unreadable' | 'behind';
+  readonly text: string;
+}
+
+const BEGUN_THERE: CopyReason = { code: 'begun-there', text: 'it was begun there' };
+const NOT_FILLED: CopyReason = { code: 'not-filled', text: 'the first vault is not yet filled from it' };
 const ANSWER_SECONDS = 20;
 /** A server that only restarts is not lost, and may have newer backups than its copy. */
 const RETRY_SECONDS = [5, 5, 5];
@@ -86,7 +91,7 @@ async function compareVaults(given: Context, vaults: Vaults, request: VaultReque
       await fillFirstVaultOrWarn(first, address);
     if (!isNamed) return keepVault(given);
     if (await hasLaterOpenRun(first, copy)) return keepVault(first);
-  } else if (why !== BEGUN_THERE || !(await isPausedInFirst(first, copy))) return takeCopy(vaults, request, why);
+  } else if (why.code !== 'begun-there' || !(await isPausedInFirst(first, copy))) return takeCopy(vaults, request, why);
 
   // The closing backup goes into the first vault, which then takes the run's records from the second.
   if (second === undefined) return keepVault(given);
@@ -94,19 +99,19 @@ async function compareVaults(given: Context, vaults: Vaults, request: VaultReque
 }
 
 /** The node does not wait until all backups are copied: the first vault is filled afterwards. */
-async function takeCopy(vaults: Vaults, request: VaultRequest, why: string): Promise<RecoveryVault> {
+async function takeCopy(vaults: Vaults, request: VaultRequest, why: CopyReason): Promise<RecoveryVault> {
   const { first, copy, second, address } = vaults;
   const name = second === undefined ? 'the copy' : 'the second vault';
-  first.report({ type: 'warning', message: `this recovery uses ${name} ${address}: ${why}` });
+  first.report({ type: 'warning', message: `this recovery uses ${name} ${address}: ${why.text}` });
 
-  const isRecordedInFirst = why === NOT_FILLED && (await hasLaterOpenRun(first, copy));
+  const isRecordedInFirst = why.code === 'not-filled' && (await hasLaterOpenRun(first, copy));
   if (second !== undefined && !isRecordedInFirst && (await isWritable(second))) {
     // An earlier plan may name the lost vault.
     const hasPlan = request.planFile !== undefined || (await listLastRuns(second)).some(isOpenRun);
     const ctx = hasPlan ? readFrom(second, address) : second;
     const { run, fill } = recoverInSecondVault({ first, copy: ctx, address });
     const adapt = (fresh: Context): Context => aimAt(fresh, ctx.config.vault);
-    return { ctx, adapt, run, fill: why.startsWith(UNREADABLE) ? undefined : fill };
+    return { ctx, adapt, run, fill: why.code === 'unreadable' ? undefined : fill };
   }
 
   if (request.changesNothing === true)
@@ -181,7 +186,7 @@ async function explainLoss(
   copy: Context,
   request: VaultRequest,
   unnamed: string | undefined,
-): Promise<string | undefined> {
+): Promise<CopyReason | undefined> {
   const ask = <T>(question: () => Promise<T>) => withTimeLimit(ANSWER_SECONDS, first.signal, question);
   const [vault, other] = await Promise.all([first.openVault(), copy.openVault()]);
   if ((await queryWithFallback(() => ask(() => other.stat(FORMAT_KEY)), undefined)).answer === undefined)
@@ -196,12 +201,15 @@ async function explainLoss(
   } catch (error) {
     first.signal.throwIfAborted();
     if (unnamed !== undefined) await assertLost(first, error, unnamed);
-    return `${UNREADABLE}, and may have newer backups (${getErrorMessage(error)})`;
+    return {
+      code: 'unreadable',
+      text: `the first cannot be read, and may have newer backups (${getErrorMessage(error)})`,
+    };
   }
-  const compare = async () => {
+  const compare = async (): Promise<CopyReason | undefined> => {
     if (await hasLaterOpenRun(first, copy)) return undefined;
     const behind = await listNodesBehind(first, vault, other, request);
-    if (behind.length > 0) return `${vault.url} lacks backups of ${behind.join(', ')}`;
+    if (behind.length > 0) return { code: 'behind', text: `${vault.url} lacks backups of ${behind.join(', ')}` };
     const isBegunThere =
       (await hasLaterOpenRun(copy, first)) && (unnamed !== undefined || (await isPausedInSecond(first)));
     return isBegunThere ? BEGUN_THERE : undefined;

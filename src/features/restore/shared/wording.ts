@@ -38,6 +38,7 @@ export function describePlannedPart({ lost, choice }: PlanPart): string {
 }
 
 export const describeCaution = ({ about, text }: NetworkPlan['cautions'][number]): string =>
+  // oxlint-disable-next-line ledgerhold/no-message-search -- only avoids printing it twice
   text.startsWith(about) ? text : `${about}: ${text}`;
 
 export const listSetCautions = ({ cautions }: NetworkPlan): string[] =>

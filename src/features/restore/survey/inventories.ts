@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
 import { type CantonInventory, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -10,7 +10,7 @@ export interface LiveInventories {
   /** By component. */
   readonly inventories: ReadonlyMap<string, CantonInventory>;
   /** By component: why its database did not answer. */
-  readonly unread: ReadonlyMap<string, string>;
+  readonly unread: ReadonlyMap<string, LedgerholdError>;
   /** By component: its identity, if that is not the backup's. Then its inventory says nothing about that node. */
   readonly strangers: ReadonlyMap<string, string>;
 }
@@ -33,11 +33,16 @@ export async function queryLiveInventories(
       if (other !== undefined) strangers.set(component, other);
       return database.readInventory();
     };
-    return { component, ...(await queryWithFallback<CantonInventory>(query, {})) };
+    try {
+      return { component, answer: await query() };
+    } catch (error) {
+      if (!(error instanceof LedgerholdError)) throw error;
+      return { component, answer: {}, error };
+    }
   });
   return {
     inventories: new Map(answers.map(({ component, answer }) => [component, answer])),
     strangers,
-    unread: new Map(answers.flatMap(({ component, unasked }) => (unasked === undefined ? [] : [[component, unasked]]))),
+    unread: new Map(answers.flatMap(({ component, error }) => (error === undefined ? [] : [[component, error]]))),
   };
 }

@@ -34,6 +34,8 @@ export const NetworkWouldFork = defineError(
 
 /** A restored component that does not fit with one that stays. */
 export interface NodeConflict {
+  /** The id of the restored component. */
+  readonly about: string;
   readonly text: string;
   /** False if only times could be compared, or only a set of the other component. */
   readonly isCertain: boolean;
@@ -85,6 +87,7 @@ export async function findConflictsWithUnrestoredDatabases(
     const name = choice?.kind === 'set' ? `${other.id} of ${choice.set}` : other.id;
     return [
       {
+        about: restored.id,
         text: `${restored.id}: ${describeStateConflict(found, side, name)}`,
         isCertain: !unread.has(other.id) && isCertainConflict(found, side),
         isReader: side === 'lower',

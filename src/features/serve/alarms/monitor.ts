@@ -2,6 +2,7 @@ import { ALARMS, isServeAlarm } from '../../../core/alarms/alarms.ts';
 import type { Assessment, HealthFinding } from '../../../core/checks/findings.ts';
 import { isAlarmWaiting, isOutage } from '../../../core/checks/results.ts';
 import { getErrorMessage } from '../../../core/errors.ts';
+import { omitSubject } from '../../../core/text/subject.ts';
 import type { Pause } from '../../../io/async/time-limit.ts';
 import { KEYS_CHECK } from '../../../vault/checks/keys.ts';
 import { MEMBERS_CHECK } from '../../checks/chain/members.ts';
@@ -66,7 +67,7 @@ function joinCause(
   if (!recovery.some(({ node, restorable }) => node === subject && restorable === 'no')) return finding;
   const { alarm } = all.find((each) => each.subject === subject && isCauseOfLoss(each)) ?? {};
   if (alarm === undefined) return finding;
-  return { ...finding, alarm, code: 'NOT_RESTORABLE', message: `${subject} cannot be restored.`, remedy: '' };
+  return { ...finding, alarm, occurrence: 'NOT_RESTORABLE', message: `${subject} cannot be restored.`, remedy: '' };
 }
 
 const isCauseOfLoss = ({ id, alarm }: HealthFinding): boolean =>
@@ -81,12 +82,10 @@ function toFoundAlarms(findings: readonly HealthFinding[]): FoundAlarm[] {
   return [...groups.values()].flatMap((group) => {
     const { subject = '', alarm = '' } = group[0] ?? {};
     if (!isServeAlarm(alarm)) return [];
-    const getCause = ({ id, code }: HealthFinding) => (alarm === 'CHECK_FAILED' ? id : (code ?? ''));
+    const getCause = ({ id, occurrence = '' }: HealthFinding) => (alarm === 'CHECK_FAILED' ? id : occurrence);
     // The notification names the subject by itself.
     const describe = ({ message, remedy }: HealthFinding) =>
-      [message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message, remedy]
-        .filter(Boolean)
-        .join('. ');
+      [omitSubject(message, subject), remedy].filter(Boolean).join('. ');
     const what = [...new Set(group.map(describe))].join(' ');
     return [
       { alarm, node: subject, reason: [...new Set(group.map(getCause).filter(Boolean))].sort().join(', '), what },
@@ -119,18 +118,21 @@ function mayBeOfRetiredNode({ findings, recovery, audits }: Assessment, { alarm,
 const MEMBER_ALARMS: readonly string[] = ['MEMBER_SUSPENDED', 'MEMBER_LAGS', 'BACKFILL_STALLED'];
 
 /** An alarm stays raised while the check that could end it cannot run. */
-function couldNotCheck({ findings, notChecked }: Assessment, { alarm, node, reason }: RaisedAlarm): boolean {
+function couldNotCheck(
+  { findings, notChecked }: Assessment,
+  { alarm, node, reason: occurrences }: RaisedAlarm,
+): boolean {
   // The subject of such an alarm is the member, but a failure of its check is reported for the network.
   if (MEMBER_ALARMS.includes(alarm))
     return findings.some((each) => each.id === MEMBERS_CHECK.id && each.alarm === 'CHECK_FAILED');
-  if (findings.some((each) => isOutage(each) && (each.subject === node || reason === 'vault'))) return true;
+  if (findings.some((each) => isOutage(each) && (each.subject === node || occurrences === 'vault'))) return true;
   if (alarm !== 'CHECK_FAILED' && findings.some((each) => each.subject === node && isUnreadable(each))) return true;
   return notChecked.some(({ id, subject }) => {
     if (subject === undefined) return false;
     const checks = ALARM_CHECKS.filter((check) => check.id === id);
     const isAboutNode = subject === node || checks.some(({ reportsOnNodes }) => reportsOnNodes);
     const raisesAlarm = checks.some((check) => check.alarm === alarm || check.otherAlarm === alarm);
-    return isAboutNode && (raisesAlarm || reason.split(', ').includes(id));
+    return isAboutNode && (raisesAlarm || occurrences.split(', ').includes(id));
   });
 }
 

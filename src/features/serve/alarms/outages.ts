@@ -45,7 +45,7 @@ export async function openOutageWatch(ports: OutagePorts): Promise<OutageWatch> 
   const now = () => clock.now().getTime();
   const isBrief = (since = now()) => Math.abs(now() - since) < GRACE_MS && now() < (state.staleAt ?? Infinity);
   /** The second vault, a run's store, or the place of a snapshot did not answer. */
-  const mayPass = ({ id, code = '', alarm = '', severity }: HealthFinding) =>
+  const mayPass = ({ id, code, alarm = '', severity }: HealthFinding) =>
     (bucketAlarms.includes(alarm) && /^unreachable$| VaultUnavailable$/.test(code)) ||
     (id === 'restorable' && severity === 'warn' && alarm === 'CHECK_FAILED');
   /** The checks set the deadline of a node's failure. One that they have not found has no deadline. */

@@ -1,6 +1,6 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import { ALARMS } from '../../../core/alarms/alarms.ts';
-import { type Assessment, Recovery } from '../../../core/checks/findings.ts';
+import { type Assessment, type NodeVerdict, Recovery, State } from '../../../core/checks/findings.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { AlarmBoard } from '../alarms/alarm-board.ts';
 import type { ServePorts } from '../scheduler/ports.ts';
@@ -67,9 +67,7 @@ export function createServeMetrics(network: string, clock: Clock): ServeMetrics 
       add('last_run_duration_seconds', { node }, lastSeconds);
     }
     if (assessment !== undefined) addAssessment(add, assessment);
-    else
-      for (const node of last?.assessment.recovery.map((each) => each.node) ?? runs.keys())
-        addRestorable(add, node, 'unknown');
+    else addUnknownNodes(add, last?.assessment.recovery.map((each) => each.node) ?? [...runs.keys()]);
   };
 
   return {
@@ -87,7 +85,26 @@ export function createServeMetrics(network: string, clock: Clock): ServeMetrics 
   };
 }
 
-function addAssessment(add: AddSample, { checkedAt, recovery, findings, notChecked }: Assessment): void {
+function addUnknownNodes(add: AddSample, nodes: readonly string[]): void {
+  for (const node of nodes) addRestorable(add, node, 'unknown');
+  addStates(
+    add,
+    'unknown',
+    nodes.map((node) => ({ node, state: 'unknown' })),
+  );
+}
+
+function addStates(add: AddSample, network: State, nodes: readonly Pick<NodeVerdict, 'node' | 'state'>[]): void {
+  for (const state of State.options) {
+    add('state', { state }, Number(state === network));
+    for (const verdict of nodes) add('node_state', { node: verdict.node, state }, Number(state === verdict.state));
+  }
+}
+
+function addAssessment(add: AddSample, assessment: Assessment): void {
+  const { checkedAt, recovery, findings, notChecked } = assessment;
+  addStates(add, assessment.state, assessment.nodes);
+
   for (const { node, restorable, lossSeconds, maxLossSeconds, nextRunAt, ...known } of recovery) {
     addRestorable(add, node, restorable);
     for (const [kind, each] of Object.entries({

@@ -7,6 +7,11 @@ export const METRICS = {
   assessment_timestamp_seconds: { help: 'When the checks last ended. Absent until they first have.', labels: [] },
   assessment_stale: { help: `1 if the checks have not ended for ${STALE_AFTER_SECONDS / 60} minutes.`, labels: [] },
   needs_attention: { help: '1 if a person must act. Absent until that is known.', labels: [] },
+  state: { help: 'The network’s state, as in status: 1 for one of fail, unknown, warn and ok.', labels: ['state'] },
+  node_state: {
+    help: 'The node’s state, as in status: 1 for one of fail, unknown, warn and ok.',
+    labels: ['node', 'state'],
+  },
   alarm_raised: {
     help: '1 for each raised alarm. The subject is a node, a member or the network.',
     labels: ['alarm', 'subject', 'level'],

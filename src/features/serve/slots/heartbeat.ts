@@ -31,7 +31,8 @@ export async function withHeartbeat<T>(
   const added = { vault: ports.vault.url, at: Object.fromEntries(addedTimes) };
   const store = openHeartbeat(ctx);
   // `serve` has warned already if the state folder cannot be written.
-  const beat = () => store.write({ at: clock.now().toISOString(), isService, nodes, added }).catch(() => {});
+  const beat = () =>
+    store.write({ at: clock.now().toISOString(), isService, previousAt: previous?.at, nodes, added }).catch(() => {});
   let beating = beat();
   await beating;
   const timer = setInterval(() => void (beating = beating.then(beat)), HEARTBEAT_MS).unref();

@@ -18,6 +18,8 @@ const Heartbeat = z.object({
   at: z.iso.datetime(),
   /** False for `serve --once`, which is expected to end. */
   isService: z.boolean(),
+  /** The last heartbeat of the `serve` before this one. One `serve --once` alone does not show that a timer runs it. */
+  previousAt: z.iso.datetime().optional(),
   nodes: z.array(z.string()),
   /** When each enabled node was first served with this vault, so that no restart renews the wait for its first backup. */
   added: z.object({ vault: z.string(), at: z.record(z.string(), z.iso.datetime()) }).optional(),

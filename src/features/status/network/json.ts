@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { ChainManifest } from '../../../core/chain/chain.ts';
 import { Backlog, Replaced } from '../../../core/chain/observations.ts';
 import { RecoveryTime } from '../../../core/chain/recovery-time.ts';
-import { Assessment } from '../../../core/checks/findings.ts';
+import { Assessment, State } from '../../../core/checks/findings.ts';
 import { LeftoverDatabaseJson } from '../../../core/restore/leftover-databases.ts';
 import { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import { Takeover } from '../../../core/restore/takeover.ts';
@@ -23,6 +23,8 @@ import type { NetworkStatus } from './status.ts';
 
 const commonFields = {
   node: z.string(),
+  /** `assessment.nodes` has the reasons. */
+  state: State,
   enabled: z.boolean(),
   everySeconds: z.number(),
   overdue: z.boolean(),
@@ -136,6 +138,7 @@ export function toNodeStatusJson(node: NodeStatus): Json<typeof NodeStatusJson> 
   const { drill, logLag, leftDatabases, executionsError } = node;
   return {
     node: node.node,
+    state: node.state,
     enabled: node.enabled,
     everySeconds: node.everySeconds,
     kept: node.kept,
@@ -185,6 +188,7 @@ function toChainStatusJson(chain: ChainStatus): Json<typeof ChainStatusJson> {
   const [lease] = chain.running;
   return {
     node,
+    state: chain.state,
     enabled,
     everySeconds,
     files,

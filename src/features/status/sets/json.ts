@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { ChainManifest } from '../../../core/chain/chain.ts';
+import { describeKeepReason } from '../../../core/decision/keep-reasons.ts';
 import { getIdentitiesState } from '../../../core/sets/absent-identities.ts';
 import { getSetBytes } from '../../../core/sets/chunks.ts';
 import { Manifest, Tombstone } from '../../../core/sets/manifest.ts';
@@ -146,7 +147,7 @@ function toSetJson(set: ReadableSet): Json<typeof SetJson> {
     ...(isDamaged && { isDamaged }),
     ...(isColdSet(set) && { isCold: true }),
     ...(physical.length > 0 && { findings: physical }),
-    ...(keptFor && { keptFor }),
+    ...(keptFor && { keptFor: keptFor.map(describeKeepReason) }),
     bytes: getSetBytes(manifest.value),
     components: components.map(({ component }) => component),
     manifest: manifest.sha256,

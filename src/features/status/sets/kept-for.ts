@@ -1,4 +1,4 @@
-import { describeKeepReason } from '../../../core/decision/keep-reasons.ts';
+import { type KeepReason } from '../../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { getIfChecked } from '../../../core/restore/faults.ts';
 import { keepsAll } from '../../../core/sets/retention-policy.ts';
@@ -14,7 +14,7 @@ import { previewRetention } from '../plan/node-plan.ts';
 export async function explainKeptSets(
   ctx: VaultContext,
   inventory: Inventory,
-): Promise<ReadonlyMap<string, readonly string[]>> {
+): Promise<ReadonlyMap<string, readonly KeepReason[]>> {
   const { vault, node } = inventory.request;
   if (!inventory.rows.some(({ shouldExist }) => shouldExist)) return new Map();
   const warn = (why: string) => {
@@ -28,9 +28,7 @@ export async function explainKeptSets(
     if (loaded === undefined || keepsAll(policy)) return await explainHolds(inventory);
     const plan = await previewRetention(createContext(ctx, loaded), vault, node, policy);
     if ('refused' in plan) return warn(plan.refused);
-    return new Map(
-      plan.sets.map(({ set, keep, reasons }) => [set.stored.id, keep ? reasons.map(describeKeepReason) : []]),
-    );
+    return new Map(plan.sets.map(({ set, keep, reasons }) => [set.stored.id, keep ? reasons : []]));
   } catch (error) {
     if (error instanceof LedgerholdError) return warn(error.message);
     throw error;
@@ -40,7 +38,11 @@ export async function explainKeptSets(
 async function explainHolds(inventory: Inventory) {
   const { rows } = await withHolds(inventory);
   const held = rows.map(
-    ({ stored, holds }) => [stored.id, getIfChecked(holds)?.users.map(({ text }) => text) ?? []] as const,
+    ({ stored, holds }) =>
+      [
+        stored.id,
+        getIfChecked(holds)?.users.map(({ text }): KeepReason => ({ code: 'on-hold', statement: text })) ?? [],
+      ] as const,
   );
   return new Map(held.filter(([, reasons]) => reasons.length > 0));
 }

@@ -1,3 +1,4 @@
+import { type KeepReason } from '../../../core/decision/keep-reasons.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
 import { parseSetSeq } from '../../../core/names.ts';
@@ -37,7 +38,9 @@ export interface ReadableSet extends StoredSet {
   /** One of its files must be thawed before a restore. */
   readonly isCold?: boolean;
   /** Why it is kept; empty if the next retention removes it. Only in a list, with a policy or a hold. */
-  readonly keptFor?: readonly string[] | undefined;
+  readonly keptFor?: readonly KeepReason[] | undefined;
+  /** A view has left some of the reasons out. */
+  readonly hasMoreReasons?: true;
   /** Undefined if no public keys were given. */
   readonly signature: SignatureStatus | undefined;
 }
@@ -100,7 +103,7 @@ export async function listVaultSets(base: VaultContext, request: SetListRequest 
 interface NodeList {
   readonly stored: readonly (StoredSet | UnreadableSet)[];
   readonly rows: readonly BackupRow[];
-  readonly keptFor: ReadonlyMap<string, readonly string[]>;
+  readonly keptFor: ReadonlyMap<string, readonly KeepReason[]>;
   /** Held back, so that warnings keep the order of the nodes. */
   readonly events: readonly ProgressEvent[];
 }

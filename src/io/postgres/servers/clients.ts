@@ -6,6 +6,8 @@ import type { Session, SqlRow } from '../sessions/session-port.ts';
 export interface DatabaseClient {
   /** For display: program, user, address, start time, and whether it writes. */
   readonly text: string;
+  /** Its `application_name`. Absent if only a superuser may see it. */
+  readonly program?: string | undefined;
   /** False only if the client's user may change no table, or if the client is ledgerhold itself. */
   readonly mayWrite: boolean;
   /** Whether the client is one of ledgerhold's own connections, which may be about to close. */
@@ -62,6 +64,7 @@ export async function listDatabaseClients(
     const from = address ?? 'a local socket';
     return {
       text: `${program} (user ${user}, from ${from}, since ${since}${formatWriteActivitySuffix(mayWrite, isWriting)})`,
+      program: program ?? undefined,
       mayWrite,
       ours,
       isWriting,

@@ -28,7 +28,14 @@ export const standbyCheck: NodeCheck<MultiChainNode> = {
     const name = formatStandbyName(node);
     if (node.standby.rpc === node.rpc) {
       const remedy = 'Set up another node as `standby`, or remove that from the config.';
-      return [{ level: 'warn', text: `${name} has taken over, and has no standby itself`, remedy }];
+      return [
+        {
+          problem: 'STANDBY_MISSING',
+          level: 'warn',
+          text: `${name} has taken over, and has no standby itself`,
+          remedy,
+        },
+      ];
     }
     const from = await createWalletRpc(node, ports);
     const to = await createWalletRpc(copyNodeConfigWithEndpoint(node, name, node.standby), ports);
@@ -60,13 +67,16 @@ export const twinCheck: NodeCheck<MultiChainNode> = {
       new Set(owned),
       ports,
     );
-    return twin === undefined ? [] : [{ level: 'fail', ...describeSharedKeyRisk(node.name, twin) }];
+    return twin === undefined
+      ? []
+      : [{ problem: 'KEYS_SHARED', level: 'fail', ...describeSharedKeyRisk(node.name, twin) }];
   },
 };
 
-const toWarning = (risk: Risk): CheckFinding => ({ level: 'warn', ...risk });
+const toWarning = (risk: Risk): CheckFinding => ({ problem: 'STANDBY_AT_RISK', level: 'warn', ...risk });
 
 const reportUnencryptedRpc = (standby: string, rpc: string): CheckFinding => ({
+  problem: 'RPC_UNENCRYPTED',
   level: 'warn',
   text: `private keys travel unencrypted to ${standby}, ${rpc}`,
   remedy: 'Put TLS in front of its JSON-RPC, or reach it through a tunnel.',
@@ -80,17 +90,23 @@ async function checkExactlyOnePaused(pair: StandbyPair, isPaused: boolean): Prom
   if (!isPaused && !isNodePaused) {
     const text = `${name} and ${standby} are both unpaused: with the same keys, they can spend the same assets twice`;
     const remedy = `${await getWarningIfPausingStandbyStallsChain(pair)}Pause the one that must not send: \`multichain-cli ${blockchain} pause mining\`. Write paused=4 into its multichain.conf.`;
-    return { level: 'fail', text, remedy };
+    return { problem: 'SEVERAL_SENDERS', level: 'fail', text, remedy };
   }
   if (isPaused && isNodePaused) {
     const remedy = `Resume the one that should be active, once it has every block: \`multichain-cli ${blockchain} resume mining\`.`;
-    return { level: 'warn', text: `${name} and ${standby} are both paused: neither may send or mine`, remedy };
+    return {
+      problem: 'NO_SENDER',
+      level: 'warn',
+      text: `${name} and ${standby} are both paused: neither may send or mine`,
+      remedy,
+    };
   }
   if (isPaused) return { level: 'ok', text: `${standby} is paused, and ${name} is not` };
   return { level: 'ok', text: `${name} is paused, and ${standby} is not: it has taken over` };
 }
 
 const reportStandbyIncomingPaused = (node: MultiChainNode): CheckFinding => ({
+  problem: 'STANDBY_TAKES_NO_BLOCKS',
   level: 'fail',
   text: `${formatStandbyName(node)} accepts no blocks, because \`incoming\` is paused: it falls behind, and must not take over`,
   remedy: `Run \`multichain-cli ${node.blockchain} resume incoming\` there. Start it with paused=4 and autocombinemaxinputs=0 in its multichain.conf.`,
@@ -100,7 +116,12 @@ async function checkStandbyCaughtUp({ node, from, to }: StandbyPair, signal: Abo
   const comparison = await compareChainsWaitingForCatchUp(to, from, signal);
   const text = describeChainComparison(formatStandbyName(node), node.name, comparison);
   if (comparison.state === 'level') return { level: 'ok', text };
-  return { level: 'fail', text, remedy: `Do not let it take over. ${describeForkOrLagRemedy(comparison)}` };
+  return {
+    problem: 'STANDBY_DIVERGED',
+    level: 'fail',
+    text,
+    remedy: `Do not let it take over. ${describeForkOrLagRemedy(comparison)}`,
+  };
 }
 
 async function findStandbyGaps({ node, from, to }: StandbyPair): Promise<CheckFinding[]> {
@@ -113,5 +134,10 @@ async function findStandbyGaps({ node, from, to }: StandbyPair): Promise<CheckFi
       ? []
       : [`${formatCount(missing.length, 'address', 'addresses')}, such as ${missing[0]?.address}`]),
     ...(subscriptions.length === 0 ? [] : [`the subscriptions to ${joinFirstTenNames(subscriptions)}`]),
-  ].map((what) => ({ level: 'warn', text: `${formatStandbyName(node)} lacks ${what}`, remedy }));
+  ].map((what) => ({
+    problem: 'STANDBY_LACKS_SUBSCRIPTIONS',
+    level: 'warn',
+    text: `${formatStandbyName(node)} lacks ${what}`,
+    remedy,
+  }));
 }

@@ -10,7 +10,6 @@ import { ignoreNodeError } from '../../shared/answers.ts';
 import { checkBlockOnActiveChain, readTip } from '../chain.ts';
 import { readHandshakeAddresses } from '../fence/other-nodes.ts';
 import type { OtherNodeConfig } from '../fence/schema.ts';
-import { PEERS_NOT_ASKED } from '../multichain.ts';
 import { createWalletRpc, type MultiChainRpcNode, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { joinFirstTenNames, listSubscribedStreamsAndAssets } from '../subscriptions.ts';
@@ -162,12 +161,14 @@ export async function readOffChainCopy(
   const { found, isComplete } = await findOwnOffChainStreams(rpc, copied);
   if (found.length > 0) {
     const unanswered = silent.length === 0 ? '' : ` (no answer from ${silent.join(', ')})`;
-    const unasked = node.hasUnaskedPeers === true ? ` (${PEERS_NOT_ASKED})` : '';
+    const unasked = node.hasUnaskedPeers === true ? ' (backups on AWS cannot ask its peers)' : '';
     const text = `off-chain items are in streams that no node on another machine is known to subscribe to: ${joinFirstTenNames(found)}${unanswered}${unasked}`;
     const mayBeCopied = inOutage.length > 0;
-    return mayBeCopied
-      ? keepIfMissing(answer('unconfirmed', text), parseCopyNotes(previous).copies)
-      : answer('missing', text);
+    const copy = {
+      ...answer(mayBeCopied ? 'unconfirmed' : 'missing', text),
+      ...(node.hasUnaskedPeers === true && { cause: 'peers-not-asked' }),
+    };
+    return mayBeCopied ? keepIfMissing(copy, parseCopyNotes(previous).copies) : copy;
   }
   if (!isComplete) return answer('unconfirmed', 'not all of its streams could be searched for off-chain items');
   return answer('elsewhere', 'no off-chain item is only on the node');

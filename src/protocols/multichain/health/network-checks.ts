@@ -1,5 +1,5 @@
 import { type CheckFinding, toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { formatCopyRemedy } from '../../../core/sets/ledger-copies.ts';
+import { formatCopyRemedy, parseCopyNotes } from '../../../core/sets/ledger-copies.ts';
 import type { NodeCheck } from '../../contracts/ledger.ts';
 import { listAddressesWithMinePermission } from '../chain.ts';
 import { readNodeState } from '../fence/other-nodes.ts';
@@ -21,15 +21,20 @@ export const peersCheck: NodeCheck<MultiChainNode> = {
   isProbe: true,
   run: async (node, ports) => {
     const silent = await describeSilentPeers(node, ports);
-    const findings = silent.map((text) => toWarnFinding(`${node.name}: ${text}`, SILENT_PEER_REMEDY));
+    const findings = silent.map((text) => toWarnFinding('PEER_SILENT', `${node.name}: ${text}`, SILENT_PEER_REMEDY));
 
     const part = 'off-chain-items';
     if (node.state !== undefined || node.acceptLoss?.includes(part) === true) return findings;
 
     const facts = (await ports.newestSet())?.facts ?? {};
     const { state, text } = await readOffChainCopy(node, await createWalletRpc(node, ports), ports, facts);
-    if (state === 'elsewhere' || facts[`keys.copy.${part}`]?.endsWith(text) === true) return findings;
-    return [...findings, toWarnFinding(`${node.name}: ${text}`, formatCopyRemedy(part, OUTSIDE_PARTS[part]))];
+    // The check of the ledger's copies reports what the backup has noted.
+    const isNoted = parseCopyNotes(facts).copies.some((noted) => noted.part === part && noted.text === text);
+    if (state === 'elsewhere' || isNoted) return findings;
+    return [
+      ...findings,
+      toWarnFinding('OFF_CHAIN_ITEMS_UNCOPIED', `${node.name}: ${text}`, formatCopyRemedy(part, OUTSIDE_PARTS[part])),
+    ];
   },
 };
 
@@ -50,12 +55,17 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
     const findings: CheckFinding[] = [];
     if (isFrozen) {
       const remedy = `Run \`multichain-cli ${node.blockchain} resume incoming\`.`;
-      findings.push({ level: 'warn', text: `${node.name} accepts no blocks: \`incoming\` is paused`, remedy });
+      findings.push({
+        problem: 'NODE_TAKES_NO_BLOCKS',
+        level: 'warn',
+        text: `${node.name} accepts no blocks: \`incoming\` is paused`,
+        remedy,
+      });
     }
     if (ownedMiners.length > 0 && isPaused && isAlone)
       findings.push(reportPausedMiner(node, ownedMiners.length === miners.length));
     if (ownedMiners.length > 0 && node.state !== undefined)
-      findings.push({ level: 'warn', ...describeBackupStopsMinerRisk(node.name) });
+      findings.push({ problem: 'BACKUP_STOPS_MINER', level: 'warn', ...describeBackupStopsMinerRisk(node.name) });
     return findings;
   },
 };
@@ -63,6 +73,14 @@ export const miningCheck: NodeCheck<MultiChainNode> = {
 function reportPausedMiner({ name, blockchain }: MultiChainNode, isOnlyMiner: boolean): CheckFinding {
   const remedy = `When no other node has its keys or a longer chain, run \`multichain-cli ${blockchain} resume mining\`, and remove \`paused\` from its options.`;
   return isOnlyMiner
-    ? toFailFinding(`${name} is the only miner, and its mining is paused: no transaction is confirmed`, remedy)
-    : toWarnFinding(`${name} may mine, and its mining is paused: the other miners may wait for it`, remedy);
+    ? toFailFinding(
+        'ONLY_MINER_PAUSED',
+        `${name} is the only miner, and its mining is paused: no transaction is confirmed`,
+        remedy,
+      )
+    : toWarnFinding(
+        'MINER_PAUSED',
+        `${name} may mine, and its mining is paused: the other miners may wait for it`,
+        remedy,
+      );
 }

@@ -4,7 +4,7 @@ import type { CachedView, NodeActivityJson, ProblemJson } from '../../../feature
 import { linkTo, route } from '../route.ts';
 import { isOutOfTouch, now, type Resource, state } from '../store.ts';
 import { Icon } from './icon.tsx';
-import { Ago, capitalize, Sentence, Text, type Tone } from './text.tsx';
+import { Ago, Command, capitalize, Sentence, Text, type Tone } from './text.tsx';
 
 interface WithChildren {
   children?: ComponentChildren;
@@ -67,7 +67,7 @@ export function Snippet({ text }: { text: string }) {
   };
   return (
     <div class="command">
-      <code>{text}</code>
+      <Command text={text} />
       <button
         type="button"
         class="icon-button"

@@ -1,54 +1,55 @@
-import { type Finding, findCommand, groupByCause, toConsoleAction } from '../findings.ts';
+import { listProblems, type Problem, type Symptom } from '../../../core/checks/problems.ts';
+import { omitSubject } from '../../../core/text/subject.ts';
+import { findCommand, toConsoleAction } from '../findings.ts';
 import { formatTime } from '../format.ts';
 import { linkTo, linkToNode } from '../route.ts';
 import { isAllowed, state, useView } from '../store.ts';
+import { STATE_LABELS } from '../verdict.ts';
 import { ActionButton } from './buttons.tsx';
 import { Panel, Snippet } from './layout.tsx';
 import { Badge, Sentence } from './text.tsx';
 
-const SEVERITY_LABELS = { fail: 'Failure', warn: 'Warning', unknown: 'Unknown', ok: 'OK' };
+const LEVEL_NOTES = { page: 'alerts the person on call', notify: 'sends a notification' };
 
-export function Problems({ findings, command }: { findings: readonly Finding[]; command: string | undefined }) {
-  if (findings.length === 0) return null;
+export function Problems({ problems, command }: { problems: readonly Problem[]; command: string | undefined }) {
+  if (problems.length === 0) return null;
   return (
     <Panel title="Problems" command={command}>
       <ul class="problems">
-        {groupByCause(findings).map(([first, ...others], n) => (
-          <Cause key={`${first.id} ${first.subject} ${n}`} first={first} others={others} />
+        {problems.map((problem, n) => (
+          <Cause key={`${problem.main.problem} ${problem.main.subject} ${n}`} problem={problem} />
         ))}
       </ul>
     </Panel>
   );
 }
 
-function Cause({ first, others }: { first: Finding; others: readonly Finding[] }) {
-  const { severity, level, subject, alarm, waits, runbook } = first;
+function Cause({ problem: { main, others, preventedChecks } }: { problem: Problem }) {
+  const { level = 'show', subject, alarm, runbook } = main;
   const [, runbookName] = /([a-z-]+)\.md$/.exec(runbook ?? '') ?? [];
   return (
     <li>
-      {level === 'show' ? (
-        <Badge tone={waits ? 'warn' : severity}>{waits ? 'Waiting' : SEVERITY_LABELS[severity]}</Badge>
-      ) : (
-        <Badge tone={level === 'page' ? 'fail' : 'warn'}>{level === 'page' ? 'Page' : 'Notify'}</Badge>
-      )}
+      <Badge tone={main.state}>{STATE_LABELS[main.state]}</Badge>
       <div>
         <div class="problem-head">
           <Subject name={subject} />
           {alarm !== undefined && <code>{alarm}</code>}
+          {level !== 'show' && <span class="muted">{LEVEL_NOTES[level]}</span>}
           {runbookName !== undefined && (
             <a href={linkTo('runbook', runbookName)} aria-label={`Runbook for ${alarm ?? runbookName}`}>
               Runbook
             </a>
           )}
         </div>
-        <Problem finding={first} />
+        <SymptomText symptom={main} />
+        {preventedChecks.length > 0 && <div class="muted">Not checked: {preventedChecks.join(', ')}.</div>}
         {others.length > 0 && (
           <details>
             <summary>{others.length} more with this cause</summary>
-            {others.map((finding, n) => (
-              <div key={`${finding.subject} ${n}`}>
-                <Subject name={finding.subject} />
-                <Problem finding={finding} />
+            {others.map((symptom, n) => (
+              <div key={`${symptom.subject} ${n}`}>
+                <Subject name={symptom.subject} />
+                <SymptomText symptom={symptom} />
               </div>
             ))}
           </details>
@@ -63,26 +64,23 @@ function Subject({ name }: { name: string }) {
   return <strong>{node === undefined ? name : <a href={linkToNode(node)}>{name}</a>}</strong>;
 }
 
-/** Offers the remedy's first command: as a button if this console can run it, or else to copy. */
-function Problem({ finding }: { finding: Finding }) {
-  const { subject, message, remedy = '', waits } = finding;
-  const command = findCommand(finding);
+/** Also offers the remedy's first command: as a button if this console can run it, or else to copy. */
+function SymptomText({ symptom }: { symptom: Symptom }) {
+  const { subject, message, remedy = '', waits } = symptom;
+  const command = findCommand(symptom);
   const button = command && toConsoleAction(command.args);
   const hasButton = button !== undefined && isAllowed(button.action.kind);
-  const advice = remedy
-    .replace(`\`${command?.text}\``, hasButton ? 'the action below' : 'the command below')
-    .replace(/^Run the \w+ below\.\s*/, '');
   return (
     <>
-      <Sentence text={message.startsWith(`${subject}: `) ? message.slice(subject.length + 2) : message} />
+      <Sentence text={omitSubject(message, subject)} />
       {waits && (
         <div class="muted">
           No alarm before {formatTime(waits.until)}: waiting for {waits.for}.
         </div>
       )}
-      {advice !== '' && (
+      {remedy !== '' && (
         <div class="muted">
-          <Sentence text={advice} />
+          <Sentence text={remedy} />
         </div>
       )}
       {hasButton ? <ActionButton {...button} /> : command && <Snippet text={command.text} />}
@@ -93,6 +91,10 @@ function Problem({ finding }: { finding: Finding }) {
 /** The Overview's problems that concern these nodes or members. */
 export function SubjectProblems({ subjects }: { subjects: readonly string[] }) {
   const { assessment, command } = useView('overview').value?.data ?? {};
-  const findings = assessment?.findings.filter(({ subject }) => subjects.includes(subject)) ?? [];
-  return <Problems findings={findings} command={command} />;
+  const concernsSubjects = ({ subject, nodes }: Symptom) => [subject, ...nodes].some((name) => subjects.includes(name));
+
+  const problems = (assessment === undefined ? [] : listProblems(assessment)).filter(({ main, others }) =>
+    [main, ...others].some(concernsSubjects),
+  );
+  return <Problems problems={problems} command={command} />;
 }

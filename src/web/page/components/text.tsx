@@ -15,20 +15,25 @@ const FOLDED_LENGTH = 200;
 const EXACT_TIME = /\b(\d{4}-\d\d-\d\d)T(\d\d:\d\d:\d\d)\.\d+Z/g;
 const NAME_WITH_HYPHEN = /(?<![\w/-])([a-z][a-z\d]{0,23}(?:-[a-z\d]{1,23}){1,3}(?:\/\d+)?)(?![\w-])/;
 
+/** `pattern` has one group, whose matches are not broken. */
+const keepOnOneLine = (text: string, pattern: RegExp) =>
+  text.split(pattern).map((part, n) =>
+    n % 2 === 1 && part.length <= 32 ? (
+      <span key={n} class="name">
+        {part}
+      </span>
+    ) : (
+      part
+    ),
+  );
+
 /** Leaves out milliseconds, and keeps a name such as `validator-1/4` on one line. */
-const formatProse = (text: string) =>
-  text
-    .replace(EXACT_TIME, '$1 $2 UTC')
-    .split(NAME_WITH_HYPHEN)
-    .map((part, n) =>
-      n % 2 === 1 && part.length <= 32 ? (
-        <span key={n} class="name">
-          {part}
-        </span>
-      ) : (
-        part
-      ),
-    );
+const formatProse = (text: string) => keepOnOneLine(text.replace(EXACT_TIME, '$1 $2 UTC'), NAME_WITH_HYPHEN);
+
+const OPTION = /((?<=^| )--?[a-z][a-z-]{0,30}(?= |$))/;
+
+/** A browser would break the line after any hyphen, also inside an option. */
+export const Command = ({ text }: { text: string }) => <code>{keepOnOneLine(text, OPTION)}</code>;
 
 /** Text from the vault or a server. What is between backticks is a command; a very long text is folded. */
 export function Text({ text }: { text: string }) {
@@ -37,7 +42,7 @@ export function Text({ text }: { text: string }) {
   const shown = isLong && !isOpen ? `${text.slice(0, FOLDED_LENGTH)}…` : text;
   return (
     <>
-      {shown.split(/`([^`]+)`/).map((part, n) => (n % 2 === 1 ? <code key={n}>{part}</code> : formatProse(part)))}
+      {shown.split(/`([^`]+)`/).map((part, n) => (n % 2 === 1 ? <Command key={n} text={part} /> : formatProse(part)))}
       {isLong && (
         <button type="button" class="link" onClick={() => setOpen(!isOpen)}>
           {isOpen ? 'Show less' : 'Show all'}
@@ -54,9 +59,11 @@ export function capitalize(text: string): string {
   return isName ? text : text.charAt(0).toUpperCase() + text.slice(1);
 }
 
+const endWithPeriod = (text: string): string => (/[.!?]$/.test(text) ? text : `${text}.`);
+
 export const Sentence = ({ text }: { text: string }) => (
   <p>
-    <Text text={`${capitalize(text)}${/[.!?]$/.test(text) ? '' : '.'}`} />
+    <Text text={endWithPeriod(capitalize(text))} />
   </p>
 );
 
@@ -101,6 +108,8 @@ export const Hash = ({ value }: { value: string }) => (
   </code>
 );
 
+const BASIS_LABELS = { verified: 'Verified', recorded: 'As stored, not verified', unknown: 'Unknown' };
+
 const BASIS_MEANINGS = {
   verified: 'Checked here against a trusted key',
   recorded: 'As it was recorded; not checked here',
@@ -115,7 +124,7 @@ export function BasisLabel({ kind, at }: { kind: keyof typeof BASIS_MEANINGS; at
     <span class={`basis basis-${kind}`} title={BASIS_MEANINGS[kind]}>
       <Icon name={kind} />
       <span>
-        {capitalize(kind)}
+        {BASIS_LABELS[kind]}
         {kind === 'verified' && at !== undefined && (
           <>
             {' '}

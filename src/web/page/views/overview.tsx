@@ -1,5 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Recovery } from '../../../core/checks/findings.ts';
+import { type NodeVerdict, type Recovery } from '../../../core/checks/findings.ts';
+import { listProblems } from '../../../core/checks/problems.ts';
+import { isUrgent, listNodesWithReason, listPausedNodes } from '../../../core/checks/verdict.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { ConsoleStateJson, NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
@@ -18,11 +20,11 @@ import {
   Sentence,
   TextNote,
   TimeNote,
-  type Tone,
 } from '../components/text.tsx';
 import { formatAge, formatNumber } from '../format.ts';
 import { linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
+import { describeNodeState, describeVerdict, STATE_LABELS } from '../verdict.ts';
 
 type Overview = ViewData<'overview'>;
 
@@ -59,8 +61,10 @@ export function OverviewView({ current }: { current: ConsoleStateJson }) {
             <Panel title="Nodes" command={overview.command}>
               <Nodes overview={overview} nodes={current.nodes} />
             </Panel>
-            <Problems findings={overview.assessment.findings} command={overview.command} />
-            {!overview.isPartial && <SkippedChecks checks={overview.assessment.notChecked} />}
+            <Problems problems={listProblems(overview.assessment)} command={overview.command} />
+            {!overview.isPartial && (
+              <SkippedChecks checks={overview.assessment.notChecked.filter(({ subject }) => subject === undefined)} />
+            )}
           </>
         )}
       </Loaded>
@@ -71,52 +75,8 @@ export function OverviewView({ current }: { current: ConsoleStateJson }) {
 const listConfirmations = ({ read, restoreTested, keyConfirmed }: Recovery) =>
   [read, restoreTested, keyConfirmed].filter((each) => each !== undefined);
 
-/** A `yes` is green only while nothing that it rests on is missing or overdue. */
-function getTone(recovery: Recovery): Tone {
-  const { restorable, lossSeconds = Infinity, maxLossSeconds = Infinity } = recovery;
-  if (restorable !== 'yes') return restorable === 'no' ? 'fail' : 'unknown';
-  const states = listConfirmations(recovery).map((each) => each.state);
-  if (lossSeconds > maxLossSeconds || states.includes('stale') || states.includes('bad')) return 'warn';
-  return states.includes('never') || lossSeconds === Infinity ? 'good' : 'ok';
-}
-
-/** The checks name a node's next run only while they see its scheduler at work. */
-function lacksScheduler({ assessment, schedules }: Overview, { name, run }: NodeActivityJson): boolean {
-  const recovery = assessment.recovery.find(({ node }) => node === name);
-  const isScheduled = Object.hasOwn(schedules, name)
-    ? schedules[name] !== null
-    : recovery?.maxLossSeconds !== undefined;
-  const isInMaintenance = assessment.maintenance?.some(({ node }) => node === name) === true;
-  return isScheduled && !isInMaintenance && run === null && recovery?.nextRunAt === undefined;
-}
-
-/** Puts the checks' result into one line. Green needs their consent, and a vault that can be read. */
-function describeAssessment(overview: Overview, { fault, nodes }: ConsoleStateJson): readonly [Tone, string] {
-  const { assessment, isPartial } = overview;
-  const { needsAttention, findings, recovery } = assessment;
-  const failures = findings.filter(({ level }) => level !== 'show');
-  const tone = failures.some(({ level }) => level === 'page') ? 'fail' : 'warn';
-  if (failures.length > 0 && (tone === 'fail' || recovery.every(({ restorable }) => restorable === 'yes')))
-    return [tone, `${formatCount(failures.length, 'problem needs', 'problems need')} attention`];
-  if (recovery.some(({ restorable }) => restorable === 'no')) return ['fail', 'Not every node can be restored'];
-  if (isPartial) return ['active', 'Waiting for the running nodes to answer'];
-  if (fault !== null || recovery.length === 0 || recovery.some(({ restorable }) => restorable === 'unknown'))
-    return ['unknown', 'It is not known whether every node can be restored'];
-  if (needsAttention) return ['warn', 'Every node can be restored, but something needs attention'];
-  const unscheduled = nodes.filter((node) => lacksScheduler(overview, node)).length;
-  if (unscheduled > 0)
-    return ['warn', `Every node can be restored, but no scheduler is seen for ${formatCount(unscheduled, 'node')}`];
-  if (findings.length > 0)
-    return ['warn', `Every node can be restored, with ${formatCount(findings.length, 'warning')}`];
-  if (recovery.some((each) => getTone(each) !== 'ok'))
-    return ['warn', 'Every node has a backup, but not all the evidence for it'];
-  if (assessment.notChecked.some(({ subject }) => subject !== undefined))
-    return ['warn', 'Every node can be restored, but not every check got an answer'];
-  return ['ok', 'Every node can be restored'];
-}
-
 function Summary({ overview, current }: { overview: Overview; current: ConsoleStateJson }) {
-  const [tone, text] = describeAssessment(overview, current);
+  const [tone, text] = describeVerdict(overview, current);
   const { recovery, findings, checkedAt } = overview.assessment;
   const restorable = recovery.filter((each) => each.restorable === 'yes').length;
   return (
@@ -128,9 +88,6 @@ function Summary({ overview, current }: { overview: Overview; current: ConsoleSt
           {overview.isPartial && 'By the vault alone: '}
           {restorable} of {formatCount(recovery.length, 'node')} restorable · checked <Ago at={checkedAt} />
         </p>
-        {current.nodes.some((node) => lacksScheduler(overview, node)) && (
-          <Sentence text="New backups need a scheduler: check that `ledgerhold serve`, its timer or the stack’s schedule runs" />
-        )}
       </div>
       {findings.length > 0 && current.nodes.length > NODES_PER_SCREEN && (
         <button type="button" onClick={() => document.querySelector('.problems')?.closest('section')?.scrollIntoView()}>
@@ -142,19 +99,20 @@ function Summary({ overview, current }: { overview: Overview; current: ConsoleSt
 }
 
 function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeActivityJson[] }) {
-  const { recovery, checkedAt, findings, maintenance = [] } = overview.assessment;
-  // The findings are sorted worst first.
-  const troubled = findings.filter(({ alarm }) => alarm !== undefined).map(({ subject }) => subject);
-  const ranking = [...troubled, ...maintenance.map(({ node }) => node), ...nodes.map(({ name }) => name)];
+  const { assessment } = overview;
+  const { recovery, checkedAt, maintenance = [] } = assessment;
+  const urgent = assessment.nodes.filter(({ state }) => isUrgent(state)).map(({ node }) => node);
+  const ranking = [...urgent, ...maintenance.map(({ node }) => node), ...nodes.map(({ name }) => name)];
   const rows = nodes
     .toSorted((a, b) => ranking.indexOf(a.name) - ranking.indexOf(b.name))
     .map((node) => ({
       everySeconds: Object.hasOwn(overview.schedules, node.name) ? overview.schedules[node.name] : undefined,
       activity: node,
-      isUnscheduled: lacksScheduler(overview, node),
+      verdict: assessment.nodes.find((each) => each.node === node.name),
+      isUnscheduled: listNodesWithReason(assessment, 'NO_SCHEDULER').includes(node.name),
       recovery: recovery.find((each) => each.node === node.name),
       maintenanceUntil: maintenance.find((each) => each.node === node.name)?.until,
-      isPaused: findings.some(({ subject, code }) => subject === node.name && code === 'RestoreUnfinished'),
+      isPaused: listPausedNodes(assessment).includes(node.name),
     }));
   if (rows.length === 0)
     return <Empty title="No nodes">A node appears here with its config, or its first backup.</Empty>;
@@ -179,11 +137,7 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
             </>
           ),
         },
-        {
-          title: 'Restorable',
-          kind: 'wide',
-          cell: (row) => <Restorable recovery={row.recovery} />,
-        },
+        { title: 'State', kind: 'wide', cell: (row) => <NodeState verdict={row.verdict} recovery={row.recovery} /> },
         { title: 'Evidence', kind: 'wide', cell: (row) => <Evidence recovery={row.recovery} /> },
         { title: 'Data at risk', cell: (row) => <Loss recovery={row.recovery} checkedAt={checkedAt} /> },
         { title: 'Schedule', cell: (row) => <Schedule {...row} /> },
@@ -197,12 +151,18 @@ interface RecoveryProps {
   recovery: Recovery | undefined;
 }
 
-function Restorable({ recovery }: RecoveryProps) {
+const NOT_JUDGED = { label: STATE_LABELS.unknown, tone: 'unknown' } as const;
+
+const RESTORABLE_NOTES = { yes: 'Can be restored', no: 'Cannot be restored', unknown: 'May not be restorable' };
+
+function NodeState({ verdict, recovery }: RecoveryProps & { verdict: NodeVerdict | undefined }) {
   const { restorable = 'unknown', backup, reason } = recovery ?? { reason: 'not in the config' };
+  const { label, tone } = verdict === undefined ? NOT_JUDGED : describeNodeState(verdict);
+  const from = backup === undefined ? '' : ` from ${backup}`;
   return (
     <>
-      <Badge tone={recovery === undefined ? 'unknown' : getTone(recovery)}>{capitalize(restorable)}</Badge>
-      {backup !== undefined && <TextNote text={`from ${backup}`} />}
+      <Badge tone={tone}>{label}</Badge>
+      <TextNote text={`${RESTORABLE_NOTES[restorable]}${from}`} />
       {reason !== undefined && <TextNote text={reason} />}
     </>
   );
@@ -305,9 +265,7 @@ function Days({ node }: { node: string }) {
           />
         ))}
       </div>
-      <Note>
-        <BasisLabel kind="recorded" />
-      </Note>
+      <Note>from the vault’s records</Note>
       {failed > 0 && <Note>{formatCount(failed, 'failed run')}</Note>}
     </>
   );

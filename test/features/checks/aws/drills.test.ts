@@ -27,6 +27,8 @@ test('a node without restore tests on AWS gets a warning with a remedy', async (
     { level: 'ok', text: 'in-rds' },
     {
       level: 'warn',
+      problem: 'RESTORE_TEST_UNSUPPORTED',
+      nodes: ['dumped'],
       text: 'AWS does not test restores of dumped, which has no database in RDS',
       remedy: expect.stringMatching(/ledgerhold restore test --node dumped.*Fargate/),
     },

@@ -17,6 +17,12 @@ test('doctor reports a risk once, listing all affected nodes', async () => {
   } as unknown as CheckContext;
   const warnings = (await machineCheck.run(context)).filter(({ level }) => level === 'warn');
   expect(warnings).toEqual([
-    { level: 'warn', text: expect.stringMatching(/^one, two: \/tmp is on the node’s own host/) },
+    {
+      level: 'warn',
+      problem: 'CONFIG_RISK',
+      nodes: ['one', 'two'],
+      text: expect.stringMatching(/^one, two: \/tmp is on the node’s own host/),
+      remedy: expect.stringMatching(/^Move it/),
+    },
   ]);
 });

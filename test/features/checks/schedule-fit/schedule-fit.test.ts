@@ -35,10 +35,10 @@ const listWarnings = (findings: readonly CheckFinding[]): string[] =>
 async function readWarnings(more = '', nodes = [SET_NODE]): Promise<string[]> {
   const ctx = await folder.load(nodes, { more });
   // The files keep the dates that a test has given them.
-  const { checks } = await runDoctor(createContext({ ...ctx, convertFileTime: undefined }, ctx.findConfig() ?? ctx));
-  const findings = checks.find(({ check }) => check.id === 'schedule-fit')?.findings ?? [];
+  const report = await runDoctor(createContext({ ...ctx, convertFileTime: undefined }, ctx.findConfig() ?? ctx));
+  const findings = report.findings.filter(({ check }) => check.id === 'schedule-fit');
   expect(findings).not.toEqual([]);
-  return listWarnings(findings);
+  return findings.filter(({ severity }) => severity !== 'ok').map(({ message, remedy }) => `${message}. ${remedy}`);
 }
 
 async function loadNode() {

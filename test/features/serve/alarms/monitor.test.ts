@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import type { AlarmBoard, RaisedAlarm } from '../../../../src/features/serve/alarms/alarm-board.ts';
 import { refreshAlarms } from '../../../../src/features/serve/alarms/monitor.ts';
+import { toTestAssessment, toTestNotChecked } from '../../../support/alarms/assessment.ts';
 
 test.each([
   ['chains', 'bank', 'BLOCKS_REPLACED', 'bank/3', true],
@@ -15,10 +16,10 @@ test.each([
     const answers: boolean[] = [];
     const sync: AlarmBoard['sync'] = async (_, couldNotCheck) =>
       void answers.push(couldNotCheck({ alarm, node: 'bank', reason } as RaisedAlarm));
-    const notChecked = [{ id, title: id, ...(subject && { subject }), reason: 'no answer' }];
+    const notChecked = [toTestNotChecked(id, subject)];
     const ports = {
       alarms: { sync, flush: async () => {} } as unknown as AlarmBoard,
-      assess: async () => ({ checkedAt: '', needsAttention: false, recovery: [], findings: [], notChecked }),
+      assess: async () => ({ ...toTestAssessment(), notChecked }),
       pause: async () => {},
       log: () => {},
       ping: async () => {},

@@ -1,7 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { getCloudWatchAlarmRule } from '../../../../src/core/alarms/alarms.ts';
+import { toAssessment } from '../../../../src/core/checks/assessment.ts';
 import type { Recovery } from '../../../../src/core/checks/findings.ts';
-import { type CheckFinding, toAssessment, toErrorFinding, toFailFinding } from '../../../../src/core/checks/results.ts';
+import { type CheckFinding, toErrorFinding, toFailFinding } from '../../../../src/core/checks/results.ts';
 import { VaultUnavailable } from '../../../../src/core/vault.ts';
 import { createAlarmBoard, type Notification } from '../../../../src/features/serve/alarms/alarm-board.ts';
 import { refreshAlarms } from '../../../../src/features/serve/alarms/monitor.ts';
@@ -84,7 +85,7 @@ test.each([true, false])(
 
 test('an outage neither ends nor repeats an earlier alarm', async () => {
   const { sent, check } = await startService();
-  const wrong = [{ ...toFailFinding('wrong', ''), subject: 'a' }];
+  const wrong = [{ ...toFailFinding('WRONG', 'wrong', ''), subject: 'a' }];
   for (const [at, findings] of [wrong, OUTAGE, wrong].entries()) await check(at, findings);
   expect(sent).toEqual(['0 a CHECK_FAILED raised']);
 });
@@ -116,7 +117,7 @@ test('a database that does not answer is left to the checks, and reported if the
 
 test('a finding that waits raises no alarm, and ends none', async () => {
   const { sent, check } = await startService();
-  const wrong = { ...toFailFinding('wrong', ''), subject: 'a' };
+  const wrong = { ...toFailFinding('WRONG', 'wrong', ''), subject: 'a' };
   const waiting = { ...wrong, waits: { until: '', for: '' } };
   for (const [at, findings] of [[waiting], [wrong], [waiting], []].entries()) await check(at, findings);
   expect(sent).toEqual(['1 a CHECK_FAILED raised', '3 a CHECK_FAILED cleared']);
@@ -125,8 +126,8 @@ test('a finding that waits raises no alarm, and ends none', async () => {
 test('a second bucket that does not answer is reported once for all nodes, after 15 minutes', async () => {
   const { sent, check } = await startService();
   const away = {
-    ...toFailFinding('503', ''),
-    code: 'unreachable',
+    ...toFailFinding('WRONG', '503', ''),
+    occurrence: 'unreachable',
     alarm: 'SECOND_VAULT_BEHIND',
   } as const;
   for (const at of [0, 10, 15]) await check(at, [away]);
@@ -143,7 +144,7 @@ test.each([
   async (restorable, raised) => {
     const { sent, check } = await startService();
     const found = (['SET_DAMAGED', 'RPO_EXCEEDED'] as const).map((alarm) => ({
-      ...toFailFinding(alarm, ''),
+      ...toFailFinding('WRONG', alarm, ''),
       subject: 'a',
       alarm,
     }));
@@ -159,7 +160,7 @@ test.each(['CHECK_FAILED', 'RPO_EXCEEDED', 'WATCHDOG_SILENT'] as const)('on AWS,
 
 test('a member’s alarm stays open while the vault cannot be read', async () => {
   const { sent, check } = await startService({ id: 'members' });
-  const lag = { ...toFailFinding('it lags', 'Deliver.'), subject: 'bank', alarm: 'MEMBER_LAGS' } as const;
+  const lag = { ...toFailFinding('WRONG', 'it lags', 'Deliver.'), subject: 'bank', alarm: 'MEMBER_LAGS' } as const;
   await check(0, [lag]);
   await check(5, OUTAGE);
   await check(10, [lag]);

@@ -5,7 +5,7 @@ import { refreshAlarms } from '../../../../src/features/serve/alarms/monitor.ts'
 import { createServeMetrics } from '../../../../src/features/serve/metrics/metrics.ts';
 import { NotificationFailed } from '../../../../src/features/serve/notifications/notify.ts';
 import type { SlotSteps } from '../../../../src/features/serve/slots/slot-work.ts';
-import { toTestAssessment } from '../../../support/alarms/assessment.ts';
+import { toTestAssessment, toTestNotChecked } from '../../../support/alarms/assessment.ts';
 
 const { signal } = new AbortController();
 const HEALTHY: Assessment = {
@@ -45,7 +45,7 @@ test('Prometheus metrics show a node’s health as unknown until the first healt
 test('Prometheus metrics show the problems and alarms that the latest health check found', async () => {
   const { scrape, assess, monitor } = createService();
   const problem = { id: 'restorable', subject: 'a', alarm: 'RPO_EXCEEDED' };
-  const notChecked = [{ id: 'positions', title: '', subject: 'a', reason: '' }];
+  const notChecked = [toTestNotChecked('positions', 'a')];
   assess.mockResolvedValueOnce({ ...toTestAssessment([problem, problem]), notChecked });
   await monitor();
   expect(await scrape()).toEqual(

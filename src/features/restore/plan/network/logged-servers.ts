@@ -102,7 +102,7 @@ async function listCrossNodeConflictCautions(
     const conflicts = await findConflictsWithUnrestoredDatabases(ctx, choices, verify, staying);
     for (const { text } of conflicts) ctx.report({ type: 'warning', message: text });
     return [
-      ...conflicts.map(({ text }) => ({ kind: 'node' as const, about: text.split(':')[0] ?? '', text })),
+      ...conflicts.map(({ about, text }) => ({ kind: 'node' as const, about, text })),
       ...(await listOtherNodeCautions(ctx, identity, choices, options)),
     ];
   };

@@ -181,6 +181,7 @@ export function describeFailure(error: unknown, next: WorkflowInput | undefined)
     message: isOurs ? error.message : `unexpected ${name}`,
     instructions: [
       remedy,
+      // oxlint-disable-next-line ledgerhold/no-message-search -- looks for options, whose names do not change
       ...(/ --(done|skip|set|at|use|accept|lost|take-over|new-names|abandon|undo)\b/.test(remedy) ? [OPTION_NOTE] : []),
       next === undefined ? 'Correct your input, and start an execution with it.' : `The input in "next" ${purpose}.`,
     ],

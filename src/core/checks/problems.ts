@@ -1,0 +1,99 @@
+import type { Json } from '../parsing/json.ts';
+import { addSubject, omitSubject } from '../text/subject.ts';
+import type { Assessment, HealthFinding, NotChecked, State } from './findings.ts';
+import { compareStates, getFindingState, listNodesWithReason } from './verdict.ts';
+
+/** One finding or skipped check, in the form that both have in a list of problems. */
+export interface Symptom
+  extends Pick<HealthFinding, 'subject' | 'problem' | 'nodes' | 'cause' | 'message' | 'remedy'>,
+    Partial<Pick<HealthFinding, 'level' | 'alarm' | 'waits' | 'runbook'>> {
+  readonly actions?: Json<typeof HealthFinding>['actions'];
+  readonly state: State;
+  /** The title of the check, if the problem has kept it from running. */
+  readonly preventedCheck?: string | undefined;
+}
+
+/** What a reader sees as one problem: all symptoms of one cause, or the same symptom on several nodes. */
+export interface Problem<S extends Symptom = Symptom> {
+  /** The worst symptom. Its state, message and remedy stand for all. */
+  readonly main: S;
+  readonly others: readonly S[];
+  /** The nodes that it concerns. If there are none, its subjects. */
+  readonly names: readonly string[];
+  /** The titles of the checks that it has kept from running. */
+  readonly preventedChecks: readonly string[];
+}
+
+/** Lists the problems of an assessment, worst first. */
+export function listProblems(assessment: Json<typeof Assessment>): Problem[] {
+  return groupSymptoms([
+    ...assessment.findings.map(toSymptom),
+    ...listNodesWithReason(assessment, 'NO_SCHEDULER').map(toSchedulerSymptom),
+    ...assessment.notChecked.flatMap(toSkippedSymptoms),
+  ]);
+}
+
+export const toSymptom = (finding: Json<typeof HealthFinding>): Symptom => ({
+  ...finding,
+  state: getFindingState(finding),
+});
+
+const toSchedulerSymptom = (node: string): Symptom => ({
+  state: 'warn',
+  subject: node,
+  problem: 'NO_SCHEDULER',
+  nodes: [node],
+  message: `${node}: no scheduler seems to be running`,
+  remedy: 'Check that `ledgerhold serve`, its timer or the stack’s schedule runs.',
+});
+
+/** A check without a subject was not meant to run, so it is not a problem. */
+function toSkippedSymptoms({ subject, title, reason, ...fields }: NotChecked): Symptom[] {
+  return subject === undefined ? [] : [{ ...fields, state: 'warn', subject, message: reason, preventedCheck: title }];
+}
+
+/** Reports each cause once. Problems of one state stay in the order of their symptoms. */
+export function groupSymptoms<S extends Symptom>(symptoms: readonly S[]): Problem<S>[] {
+  const groups = Map.groupBy(symptoms.toSorted(compareStates), getGroupKey);
+
+  return [...groups.values()].flatMap((group) => {
+    const [main, ...others] = group.toSorted(
+      (a, b) => compareStates(a, b) || rankAsExplanation(a) - rankAsExplanation(b),
+    );
+    if (main === undefined) return [];
+
+    const names = group.flatMap(({ nodes, subject }) => (nodes.length === 0 ? subject : nodes));
+    const preventedChecks = group.flatMap(({ preventedCheck }) => preventedCheck ?? []);
+    return { main, others, names: [...new Set(names)], preventedChecks: [...new Set(preventedChecks)] };
+  });
+}
+
+/** The symptom with the lowest rank explains its cause best, and has the most complete remedy. */
+function rankAsExplanation({ preventedCheck, problem }: Symptom): number {
+  if (preventedCheck === undefined) return problem === 'FILE_DAMAGED' ? 0 : 1;
+  return problem === 'DATABASE_UNREAD' ? 3 : 2;
+}
+
+/** These problems are the same on every node that has them, although each message names its own node. */
+const UNIFORM_PROBLEMS: readonly string[] = ['NO_BACKUP'];
+
+function getGroupKey({ cause, problem, state, level, alarm, waits, subject, message }: Symptom): string {
+  if (cause !== undefined) return cause;
+
+  const details = UNIFORM_PROBLEMS.includes(problem) ? '' : omitSubject(message, subject);
+  return JSON.stringify([problem, state, level, alarm, waits, details]);
+}
+
+/** One sentence that names the problem's nodes. `formatNames` may abbreviate a long list. */
+export function describeProblem(
+  { main, names }: Problem,
+  formatNames: (names: readonly string[]) => string = (all) => all.join(', '),
+): string {
+  const { subject, message, nodes, problem } = main;
+  const isSubjectANode = nodes.includes(subject);
+  if (names.length === 1) return isSubjectANode ? addSubject(message, subject) : message;
+
+  if (UNIFORM_PROBLEMS.includes(problem)) return `${message} (this applies to ${formatNames(names)})`;
+  const hasOwnNames = !isSubjectANode && nodes.length === names.length;
+  return hasOwnNames ? message : `${formatNames(names)}: ${omitSubject(message, subject)}`;
+}

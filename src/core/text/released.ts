@@ -1,0 +1,25 @@
+/**
+ * Earlier releases stored or sent some facts only inside a sentence. Those sentences cannot change, so this module may
+ * search them. Everything else reads fields.
+ */
+
+/** A database's client, as a probe before 0.11.0 describes it. */
+export const parseReleasedClient = (text: string): { readonly program: string; readonly isWriting: boolean } => ({
+  program: text.split(' (user ', 1).join(''),
+  isWriting: text.endsWith(', writing now)'),
+});
+
+/** Why a part of a ledger has no copy, from the note of a backup before 0.11.0. */
+export function parseReleasedCopyCause(text: string): 'postgres' | 'peers-not-asked' | undefined {
+  if (text.includes('its database is on PostgreSQL')) return 'postgres';
+  return text.includes('backups on AWS cannot ask its peers') ? 'peers-not-asked' : undefined;
+}
+
+/** The error of a failed step of a restore test. Its record has the name before the message. */
+export const parseErrorName = (text: string): string | undefined => /^(\w+):/.exec(text)?.[1];
+
+/** Whether a replica has refused a request because its release does not know it. */
+export const isUnknownRequestRefusal = (message: string): boolean => message.includes('does not know requests of kind');
+
+/** Whether the stored reason of a member's suspension is the default one, which has the operator's login and host. */
+export const isDefaultSuspensionReason = (message: string): boolean => /^suspended by \S+@\S+$/.test(message);
