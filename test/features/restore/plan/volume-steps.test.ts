@@ -30,7 +30,12 @@ function commands(components: readonly string[], volume?: object): string[] {
   const plan = { id: 'plan', set: 'node-1/1', components: parts };
   const node = { name: 'node-1', protocol: 'canton', components: { participant: { postgres: { volume } } } };
   const steps = buildVolumeSteps(
-    { plan: plan as unknown as RestorePlan, file: 'plan.json', manifest: { seq: 1, facts } as unknown as Manifest },
+    {
+      plan: plan as unknown as RestorePlan,
+      file: 'plan.json',
+      recoveryPoint: '2026-11-01T00:00:00Z',
+      manifest: { seq: 1, facts } as unknown as Manifest,
+    },
     volume && (node as unknown as SetNode),
     (component) => `get ${component}`,
   );
