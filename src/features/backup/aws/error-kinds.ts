@@ -32,22 +32,23 @@ export const ERROR_NAMES_BY_KIND = {
     UnsafeAuthRefused UsageError WatchRefused WrongChainName WrongIdentity WrongPassword`,
   unknown: `
     BlockNotRebuilt DatabaseUnseen DumpTaskUnknown HashRuleUnclear HealthAddressInUse KeptSettingMissing NoNewBlock
-    NodeNotStarted NotADump PositionUnread RestoreUntested SetNotProven SignerUnknown TestStopped TestUnfinished
-    TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
+    NodeNotStarted NotADump OptionsLeftOut PositionUnread RestoreUntested RowCountDiffers SetNotProven SignerUnknown
+    TablespaceNotMoved TestStopped TestUnfinished TimesNotShown UnknownFormat UnknownStatus UnsupportedDump
+    ValidatorsUnknown WindowTooLarge`,
   refused: `
-    ActionNotAllowed AddressRefused AnotherChain ApprovalMissing ArchiveTargetMissing BootVolume CannotStop
-    ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed ContractBroken CopyOnOldBranch
-    DatabaseExists DatabaseNameTaken DatadirBusy DatadirNotEmpty DefinitionRefused DeploymentUnusable DrillRunning
-    DumpTaskRivalled FenceMissing FillUnfinished FolderInUse ForeignSubscription FreshIdentity HistoryExists
-    IdentityChanged IdentityUnread InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused
-    MemberRefused NeedUnusable NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet
-    NodeLockedOut NodeNotContinued NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused
-    OldNodeActive OldServerActive OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo
-    ParticipantIdTaken PlanOutdated PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused
-    PromotionOvertaken QuotaReached RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded
-    ReplicaSetBack RestoreConflict RestoreRunning RestoreUnfinished ServerNotVerified ServerVersionMissing
-    SetBlockMissing SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep
-    StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged
-    TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared
-    WriteRefused`,
+    ActionNotAllowed AddressRefused AncientFolderNotEmpty AnotherChain ApprovalMissing ArchiveTargetMissing
+    BootVolume CannotStop ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed
+    ContractBroken CopyOnOldBranch DatabaseExists DatabaseNameTaken DatabaseNotInLog DatadirBusy DatadirNotEmpty
+    DefinitionRefused DeploymentUnusable DrillRunning DumpTaskRivalled FenceMissing FillUnfinished FolderInUse
+    ForeignSubscription FreshIdentity HistoryExists IdentityChanged IdentityUnread InstanceNameTaken KeyTaken
+    KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused NeedUnusable NetworkWouldFork NewerSetThere
+    NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut NodeNotContinued NodeRuns NotLeftOver
+    NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive OldServerActive OtherChain
+    OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken PlanOutdated PoolerInBetween
+    PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken QuotaReached RecoveryConflict
+    RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack RestoreConflict RestoreRunning
+    RestoreUnfinished ServerNotVerified ServerVersionMissing SetBlockMissing SetShrunk SignInRefused SourceReplaced
+    StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing StateTooLarge StepsDoNotFit
+    StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged TooManyActs VaultBehind VaultReadOnly
+    VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared WriteRefused`,
 };
