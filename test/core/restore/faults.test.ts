@@ -4,7 +4,15 @@ import { addResults } from '../../../src/core/evidence/add-results.ts';
 import { NO_EVIDENCE, type Result } from '../../../src/core/evidence/record.ts';
 import { getKindOfId } from '../../../src/core/kinds/kinds.ts';
 import { ComponentName, toInstant } from '../../../src/core/names.ts';
-import { listRecordedFaults } from '../../../src/core/restore/faults.ts';
+import {
+  type BackupFacts,
+  listChainFaults,
+  listFaults,
+  listRecordedFaults,
+  listUnchecked,
+} from '../../../src/core/restore/faults.ts';
+import { COLD } from '../../../src/core/verify/cold.ts';
+import { createNote, createUnknownFinding, createViolation } from '../../../src/core/verify/proof.ts';
 
 const repository = 'pgbackrest:my_db:repo1';
 const toId = (label: string) => `${repository}/${label}`;
@@ -63,4 +71,72 @@ test('reading a dump in both vaults does not speak for a snapshot in the same ba
     expect(judge(evidence, { seq: 1 }, new Date(5000), data.slice(0, 1)).state).toBe('good');
     expect(judge(evidence, { seq: 1 }, new Date(1e9), data).state).toBe('stale');
   }
+});
+
+const AGE_LIMIT = { now: new Date('2026-11-03T00:00:00Z'), policy: { maxAgeDays: 2, maxAgeReason: 'it is pruned' } };
+const NOTE = createNote('ORDER_ONLY', 'app', 'a note');
+const WHOLE: BackupFacts = {
+  seq: 2,
+  role: 'first',
+  data: [],
+  files: ['app.dump', 'ledger.dump'],
+  evidence: toEvidence([{ kind: 'restore', seq: 1, failure: 'an older backup' }]),
+  expired: false,
+  findings: [NOTE],
+  archived: [],
+  gone: [],
+  uncopied: [],
+  replaced: undefined,
+  discarded: undefined,
+  lacking: [],
+  moved: [],
+  takenAt: '2026-11-01T00:00:00Z',
+};
+const violating = (code: string) => [NOTE, createViolation(code, 'ledger.dump', 'a violation')];
+const damageIn = (file: string) => ({
+  ...NO_EVIDENCE,
+  damage: [{ vault: 'first' as const, file, text: 'changed', at: toInstant(new Date(0)) }],
+});
+
+test.each<[string, Partial<BackupFacts>, string[]]>([
+  ['nothing against it', {}, []],
+  ['no files', { expired: true }, ['damaged expired']],
+  ['a changed file', { findings: violating('BYTES_CHANGED') }, ['damaged damaged']],
+  ['a missing file', { findings: violating('ARTIFACT_MISSING') }, ['damaged incomplete']],
+  ['a missing snapshot', { gone: violating('SNAPSHOT_MISSING') }, ['damaged incomplete']],
+  ['a wrong order', { findings: violating('ORDER_VIOLATED') }, ['damaged violated']],
+  ['a reader ahead of its source', { findings: violating('POSITIONS_VIOLATED') }, ['damaged violated']],
+  ['a snapshot without a copy', { uncopied: ['ledger'] }, ['damaged incomplete']],
+  ['an unknown order', { findings: [createUnknownFinding('POSITIONS_UNKNOWN', '', 'new')] }, ['unverified unproven']],
+  ['a cold document', { findings: [createUnknownFinding(COLD, 'end.json', 'cold')] }, ['archived unproven']],
+  ['a cold file', { archived: ['ledger.dump'] }, ['archived unproven']],
+  ['a replaced source', { replaced: 'replaced' }, ['replaced unproven']],
+  ['a history that was undone', { discarded: 'undone' }, ['discarded unproven']],
+  ['damage on record', { evidence: damageIn('ledger.dump') }, ['damaged damaged']],
+  ['damage in another backup', { evidence: damageIn('other.dump') }, []],
+  ['a failed test', { evidence: toEvidence([{ kind: 'restore', seq: 2, failure: 'no' }]) }, ['test-failed unproven']],
+  ['fewer databases than the config', { lacking: ['index'] }, ['other-source unproven']],
+  ['another address than the config', { moved: ['moved'] }, ['other-source unproven']],
+  ['an age just above the limit', { takenAt: '2026-10-31T23:59:59Z' }, ['too-old old']],
+  ['an unreadable date', { takenAt: 'never' }, ['too-old old']],
+])('the faults of a backup with %s', (_case, change, expected) => {
+  const faults = listFaults({ ...WHOLE, ...change }, AGE_LIMIT);
+
+  expect(faults.map(({ cause, hazard }) => `${cause} ${hazard}`)).toEqual(expected);
+});
+
+test('a fact that was not checked is no fault, but is named', () => {
+  const unchecked = { findings: { notChecked: 'not verified' }, replaced: { notChecked: 'no history' } };
+  const facts = { ...WHOLE, ...unchecked, evidence: { ...NO_EVIDENCE, unreadable: '7.json' } };
+
+  expect(listFaults(facts)).toEqual([]);
+  expect(listUnchecked(facts)).toEqual(['not verified', 'no history', expect.stringContaining('7.json')]);
+  expect(listUnchecked(WHOLE)).toEqual([]);
+});
+
+test('damage in any file of a chain counts against its newest backup', () => {
+  const faults = listChainFaults(damageIn('block-0-3.rlp'), violating('ARTIFACT_MISSING'), ['block-4-7.rlp']);
+
+  expect(faults.map(({ hazard }) => hazard)).toEqual(['incomplete', 'damaged', 'unproven']);
+  expect(listChainFaults(NO_EVIDENCE)).toEqual([]);
 });
