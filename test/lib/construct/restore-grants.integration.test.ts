@@ -85,6 +85,7 @@ describe('the role of `grantRestore`', () => {
       'DBClusterSnapshots',
       'DBParameterGroups',
       'DBClusterParameterGroups',
+      'DBEngineVersions',
       'OptionGroups',
       'OrderableDBInstanceOptions',
     ];
