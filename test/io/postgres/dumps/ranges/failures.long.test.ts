@@ -10,7 +10,7 @@ import type { PostgresSource } from '../../../../../src/io/postgres/connection.t
 import type { DumpOptions } from '../../../../../src/io/postgres/dumps/dump.ts';
 import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
 import { readAllBytes } from '../../../../../src/io/streams/chunks.ts';
-import { compareWithPgDump, dumpByRanges, toScript } from '../../../../support/postgres/ranged-dumps.ts';
+import { compareWithPgDump, dumpByRanges, TINY_RANGES, toScript } from '../../../../support/postgres/ranged-dumps.ts';
 import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../../support/postgres.ts';
 import { pollUntilDefined } from '../../../../support/processes.ts';
@@ -179,20 +179,18 @@ describeWithPostgres('a dump by ranges', () => {
   });
 
   test('is not dropped by `tcp_user_timeout` while its programs wait', async () => {
-    await node.query(
-      `CREATE TABLE packages AS SELECT repeat(md5(i::text), 50) AS body FROM generate_series(1, 11000) i`,
-    );
+    // Small on disk, so the second `pg_dump` reads it, but its text fills every buffer on the way.
+    await node.query("CREATE TABLE packages AS SELECT repeat('x', 1000000) AS body FROM generate_series(1, 60)");
     const impatient = await createLogin('impatient');
     await node.query("ALTER ROLE impatient SET tcp_user_timeout = '1s'");
-    // Only `events` is large, so the second `pg_dump` blocks in `packages`.
-    const tools = await createTools({ psql: `sed -u 's/bytes >= 1 /bytes >= 22000000 /' | "$REAL" "$@"; exit` });
+    const rangeSizes = { ...TINY_RANGES, minTableBytes: 1.5e6 };
 
     const store: DumpOptions['store'] = async (dump) => {
       let chunks = 0;
       for await (const _ of dump) if (++chunks === 20) await sleep(5000);
       return {} as Artifact;
     };
-    const { notes } = await dumpByRanges({ url: impatient, tools }, { store });
+    const { notes } = await dumpByRanges({ url: impatient }, { rangeSizes, store });
 
     await node.query('DROP TABLE packages');
     expect(notes).toMatchObject({ dumpJobs: '3' });
