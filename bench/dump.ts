@@ -8,6 +8,7 @@ import {
   type LockingServer,
   startLockingServer,
 } from '../test/support/emulators/locked-bucket.ts';
+import { REPLICATION_SETTINGS } from '../test/support/postgres/standby.ts';
 import type { BenchResult } from './result.ts';
 import {
   BASELINE,
@@ -24,6 +25,7 @@ import {
   type SiteOptions,
   startLargeParticipant,
 } from './support/dumps/participant.ts';
+import { compareWithStandby } from './support/dumps/standby.ts';
 import { measureCommand } from './support/measure-command.ts';
 import { chooseSize } from './support/size.ts';
 
@@ -41,7 +43,7 @@ const SEAL_FILES = `find stock -type f ! -name '*.age' -print0 |
  * hashed and synced. The peer, `pg_dump+age`, does the same to the dump with a parallel `pg_dump` and standard tools.
  */
 export async function run(): Promise<BenchResult> {
-  await using participant = await startLargeParticipant(GIGABYTES);
+  await using participant = await startLargeParticipant(GIGABYTES, REPLICATION_SETTINGS);
   const minio = await startMinioIfWanted();
   await using _ = minio && { [Symbol.asyncDispose]: minio.stop };
   // Flush now, so that no measurement pays for the database's writes.
@@ -55,6 +57,8 @@ export async function run(): Promise<BenchResult> {
     ['default', 'baseline'],
     ['s3', 'baseline-s3'],
   ]);
+
+  if (!isSkipped('standby')) await compareWithStandby(participant);
 
   const ours = Number(costs.get('default')?.seconds);
   const peer = Number(costs.get('pg_dump+age')?.seconds);

@@ -611,6 +611,22 @@ export interface ComponentProps {
    * @default - the database's own secret, if the node has `vpc` or `probe`, and no other component is in that database
    */
   readonly positions?: PositionsProps;
+  /**
+   * For a database that is dumped: a standby from which the dumps are taken.
+   * @default - the primary is dumped
+   */
+  readonly dumpFrom?: DumpFromProps;
+}
+
+/** A standby for dumps. The node's dump tasks must reach it: add it to `connectsTo`, or open it to `connections`. */
+export interface DumpFromProps {
+  /** A secret with the standby's `postgres://` address. */
+  readonly url: ISecret;
+  /**
+   * Whether the backup fails if the standby cannot be used.
+   * @default - the primary is then dumped, with a warning
+   */
+  readonly required?: boolean;
 }
 
 /** A login to a database in RDS. `grantRestore` allows reading it. */

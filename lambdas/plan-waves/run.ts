@@ -11,7 +11,7 @@ export async function run(
   { run, fence }: InputOf<typeof planWaves>,
   { lookupProtocol }: PlanWavesPorts,
 ): Promise<OutputOf<typeof planWaves>> {
-  const { network, node, protocol, slot, pollSeconds } = run;
+  const { network, node, protocol, slot, pollSeconds, usesPrimary } = run;
   const planned = sortIntoWaves(run.components, lookupProtocol(protocol));
   const roles = new Map(run.components.map(({ component, role }) => [component, role]));
   return {
@@ -25,6 +25,7 @@ export async function run(
         component,
         pollSeconds,
         role: roles.get(component) ?? component,
+        ...(usesPrimary && { usesPrimary }),
       })),
     ),
   };

@@ -56,6 +56,10 @@ export function toConfigDocument(
       const remedy = 'Give the database itself, or a secret whose text is a `postgres://` address.';
       throw new PropsInvalid(`${database.node.path} is the JSON secret of a database`, remedy);
     }
+    if (rest.dumpFrom?.url instanceof SecretTargetAttachment) {
+      const remedy = 'Give `dumpFrom` a secret whose text is the standby’s `postgres://` address.';
+      throw new PropsInvalid(`${rest.dumpFrom.url.node.path} is the JSON secret of a database`, remedy);
+    }
     if (!isDatabase(database)) {
       if (positions === undefined) return { ...rest, postgres: { url: database } };
       throw new PropsInvalid(`a dump of ${name} has \`positions\``, 'Leave them out: each dump records its own.');

@@ -118,13 +118,14 @@ function grantDumpTaskPermissions(role: Role, storage: Storage, node: string, so
     resources: [storage.envelopeKey.keyArn],
   });
   const because = 'It reads the addresses of the databases that the configuration names, with their passwords.';
-  allowReadingSecrets(role, [...new Set(dumps.flatMap(({ database }) => listSecretArns(database)))], because);
+  const logins = dumps.flatMap(({ database }): DumpSource[] => [database, database.standby ?? {}]);
+  allowReadingSecrets(role, [...new Set(logins.flatMap(listSecretArns))], because);
   allowRdsLogins(
     role,
     dumps.flatMap(({ database }) => database.rds ?? []),
   );
   allowIamLogin(
     role,
-    dumps.flatMap(({ database: { url = '', password = {} } }) => ('rdsIam' in password ? [url] : [])),
+    logins.flatMap(({ url = '', password = {} }) => ('rdsIam' in password ? [url] : [])),
   );
 }

@@ -5,9 +5,10 @@ import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets
 import { delaySharedOrderers } from '../protocols/canton/orderer/layout.ts';
 import type { Protocol } from '../protocols/protocol.ts';
 import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
-import { listChainCompanionNodes } from './chain/payloads.ts';
+import { getChainCompanionNode, listChainCompanionNodes } from './chain/payloads.ts';
 import type { AnyNode, ComponentConfig, EthereumNode, PostgresConfig, SetNode } from './nodes.ts';
 import { getLayout } from './sections/layout.ts';
+import { findStandbyProblems } from './sections/standbys.ts';
 import {
   type ConfiguredComponent,
   findQuiescedDatabasesWithoutPositions,
@@ -72,6 +73,8 @@ export function* findNodeListProblems({ nodes }: { readonly nodes: readonly AnyN
     if (names.indexOf(node.name) < index) yield [[...path, 'name'], 'another node has this name'];
     if (reservedNames.includes(node.name))
       yield [[...path, 'name'], 'this name is used for the backups of a chain’s private payloads'];
+    const withDatabases = isSetNode(node) ? node : getChainCompanionNode(node);
+    if (withDatabases !== undefined) yield* findStandbyProblems(withDatabases, path);
     if (!isSetNode(node)) continue;
     yield* findPgBackRestProblems(node, nodes.slice(0, index), path);
     yield* findComponentProblems(node, path);

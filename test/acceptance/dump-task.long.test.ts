@@ -23,7 +23,7 @@ import {
 } from '../../src/aws/sets/lambda-captures.ts';
 import { startOAuthServer } from '../../src/cli/demo/network/oauth-server.ts';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
-import { ORDER_VARIABLE } from '../../src/core/aws/dump-task.ts';
+import { type DumpSource, ORDER_VARIABLE } from '../../src/core/aws/dump-task.ts';
 import { Instant, NetworkName, NodeName } from '../../src/core/names.ts';
 import { Run } from '../../src/core/sets/run.ts';
 import { DEFAULT_LOCK } from '../../src/core/storage/object-lock.ts';
@@ -51,6 +51,7 @@ import { OWNER } from '../fakes/aws/s3-memory.ts';
 import { ServiceFault, serveAwsJson } from '../support/aws-json.ts';
 import { collect } from '../support/bytes.ts';
 import type { Loopback } from '../support/loopback.ts';
+import { createStandbySite, toPlainUrl } from '../support/postgres/standby-site.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
@@ -228,6 +229,30 @@ describeWithPostgres('the program of the dump task', () => {
     expect(dump.includes('a rewritten row')).toBe(true);
   });
 
+  test('a Fargate task dumps the standby in a secret, and the primary if that secret is missing', async () => {
+    await using site = await createStandbySite();
+    const standby = await site.addStandby();
+    Object.assign(secrets, { primary: site.primary.url('participant'), standby: toPlainUrl(standby) });
+
+    const dump = async (slot: string, secret: string, more: object = {}) => {
+      const source = { urlSecretArn: `${SECRETS}primary`, standby: { urlSecretArn: `${SECRETS}${secret}`, ...more } };
+      const order = await claimed(orderAt(slot, { protocol: 'canton', source }));
+      await start(order).ended;
+      return resultOf(order);
+    };
+
+    expect(await dump('standby', 'standby')).toMatchObject({
+      captured: { notes: { dumpedFrom: `127.0.0.1:${standby.port}` } },
+    });
+    expect(await dump('fallback', 'missing')).toMatchObject({
+      captured: { notes: { standbyUnused: expect.any(String) } },
+    });
+    expect(await dump('required', 'missing', { required: true })).toMatchObject({
+      status: 'failed',
+      name: 'StandbyUnusable',
+    });
+  });
+
   test('a second Fargate task started for the same dump fails, and the first keeps running', async () => {
     const order = await claimed(orderAt('twice'));
     const first = start({ ...order, ...slow });
@@ -347,7 +372,10 @@ describeWithPostgres('the program of the dump task', () => {
 
     const databases: Readonly<Record<string, string>> = { 'validator-app': 'app', participant: 'participant' };
 
-    function backup(slot: string) {
+    function backup(
+      slot: string,
+      { standby, usesPrimary }: Pick<DumpSource, 'standby'> & Pick<Run, 'usesPrimary'> = {},
+    ) {
       const encryption = createKmsEncryption(clients.kms, 'alias/envelope');
       const place = { cluster: 'dumps', taskDefinition: 'dump:1', subnets: ['subnet-1'], securityGroups: ['sg-1'] };
       const captures = createCaptureDispatcher({
@@ -358,7 +386,7 @@ describeWithPostgres('the program of the dump task', () => {
         findSource: (_node, component) => {
           const secret = databases[component];
           if (secret === undefined) return createLambdaSource(identities, { vault, encryption });
-          const database = { urlSecretArn: `${SECRETS}${secret}` };
+          const database = { urlSecretArn: `${SECRETS}${secret}`, ...(standby && { standby }) };
           return createDumpTaskSource(
             { at: secret, database, placement: place },
             { ecs: clients.ecs, clock, heartbeatSeconds: 1 },
@@ -371,9 +399,12 @@ describeWithPostgres('the program of the dump task', () => {
         lookupProtocol: getProtocol,
         captures: { ...captures, stop: async () => {} },
       };
-      return createBackupRuntime(loadBuiltWorkflow('backup'), everything).backup(run(slot), {
-        executionId: `execution-${slot}`,
-      });
+      return createBackupRuntime(loadBuiltWorkflow('backup'), everything).backup(
+        { ...run(slot), ...(usesPrimary && { usesPrimary }) },
+        {
+          executionId: `execution-${slot}`,
+        },
+      );
     }
 
     test('two Fargate database dumps and a validator’s identity keys form a backup that verifies', async () => {
@@ -391,6 +422,13 @@ describeWithPostgres('the program of the dump task', () => {
       expect(sets).toMatchObject([{ status: 'proven', findings: [] }]);
       expect(sets[0]?.comparisons.length).toBeGreaterThan(0);
       expect(ecs.tasks()).toHaveLength(before + 2);
+    });
+
+    test('the tasks of a recovery’s closing backup ignore a required standby', async () => {
+      const standby = { urlSecretArn: `${SECRETS}missing`, required: true } as const;
+      expect(await backup('closing', { standby, usesPrimary: true })).toMatchObject({
+        sealManifest: { verdict: 'proven' },
+      });
     });
 
     test('killing a Fargate dump task fails the backup with DumpTaskStopped', async () => {

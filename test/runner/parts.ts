@@ -22,6 +22,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   canton: [
     'test/acceptance/canton',
     'test/acceptance/causal-order',
+    'test/acceptance/standby-order',
     'test/acceptance/super-validator',
     'test/acceptance/synchronizer-order',
     'test/acceptance/topologies',

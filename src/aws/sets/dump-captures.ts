@@ -67,8 +67,14 @@ const CAPACITY_BACKOFF_SECONDS: readonly number[] = [20, 40, 80];
 
 const sleep = (seconds: number) => setTimeout(seconds * 1000);
 
-function buildDumpOrder(order: CaptureOrder, source: DumpSource, { heartbeatSeconds = HEARTBEAT_SECONDS }: DumpPorts) {
-  const { network, node, slot, fence, component, protocol, role } = order;
+function buildDumpOrder(
+  order: CaptureOrder,
+  database: DumpSource,
+  { heartbeatSeconds = HEARTBEAT_SECONDS }: DumpPorts,
+) {
+  const { network, node, slot, fence, component, protocol, role, usesPrimary } = order;
+  const { standby: _, ...withoutStandby } = database;
+  const source = usesPrimary ? withoutStandby : database;
   return DumpOrder.parse({ network, node, slot, fence, component, protocol, role, source, heartbeatSeconds });
 }
 

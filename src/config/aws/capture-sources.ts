@@ -1,5 +1,5 @@
 import type { CaptureSource, CaptureSources } from '../../core/aws/capture-sources.ts';
-import { DumpSource } from '../../core/aws/dump-task.ts';
+import { type DumpLogin, DumpSource } from '../../core/aws/dump-task.ts';
 import type { ComponentName } from '../../core/names.ts';
 import { splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
@@ -52,7 +52,7 @@ function getNodeCaptureSources(config: Config, node: SetNode): CaptureSources[st
 
 function toDatabaseSource(
   component: string,
-  { postgres, rds, rdsCluster }: ComponentConfig,
+  { postgres, rds, rdsCluster, dumpFrom }: ComponentConfig,
   node: SetNode,
 ): CaptureSource {
   if (rds !== undefined) return { rds: { instance: rds } };
@@ -60,7 +60,18 @@ function toDatabaseSource(
   if (postgres === undefined) throw new TypeError('a component has no source');
   const at = typeof postgres.url === 'string' ? stripUsername(postgres.url) : 'an address that is a secret';
   const address = node.fargate === undefined ? undefined : getLoginIfUsableByDumpTask(postgres);
-  return address === undefined ? { elsewhere: { kind: 'postgres', at } } : toDumpSource(component, at, address, node);
+  if (address === undefined) return { elsewhere: { kind: 'postgres', at } };
+
+  const standby = dumpFrom && toStandby(dumpFrom, postgres);
+  return toDumpSource(component, at, { ...address, ...(standby && { standby }) }, node);
+}
+
+function toStandby(dumpFrom: NonNullable<ComponentConfig['dumpFrom']>, primary: PostgresConfig): DumpSource['standby'] {
+  // The IAM permission names the user, so that login passes only to a plain address.
+  const inheritsIam = typeof dumpFrom.url === 'string' && primary.password?.rdsIam === true;
+  const password = dumpFrom.password ?? (inheritsIam ? primary.password : undefined);
+  const login: DumpLogin | undefined = getLoginIfUsableByDumpTask({ ...dumpFrom, password });
+  return { ...login, ...(dumpFrom.required === true && { required: true }) };
 }
 
 function toArchiveSource(component: string, { name, components }: SetNode, archive: SetNode): CaptureSource {

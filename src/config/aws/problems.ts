@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import type { CaptureSource } from '../../core/aws/capture-sources.ts';
+import { TASK_STANDBY_REMEDY } from '../../core/aws/dump-task.ts';
 import { isUsualRegionName } from '../../core/aws/partitions.ts';
 import { describeShortHistory } from '../../core/retention/snapshot-budget.ts';
 import { formatRetention } from '../../core/sets/retention-policy.ts';
@@ -95,6 +96,7 @@ type Sources = Readonly<Record<string, CaptureSource>>;
 const findCaptureProblems = (node: SetNode, sources: Sources): AwsProblem[] => [
   ...findUncapturableComponents(node, sources),
   ...findDumpedVolumes(node, sources),
+  ...findUnusableStandbys(node, sources),
   ...findPlainHttp(node, sources),
   ...findUnreachableHosts(node, listCalledUrlsOf(sources, false), 'capture'),
   ...findUnreachableHosts(node, listCalledUrlsOf(sources, true), 'capture', 'its backups lack its keys'),
@@ -119,6 +121,20 @@ const findDumpedVolumes = ({ name, components }: SetNode, sources: Sources): Aws
       message: `AWS dumps ${component} of ${name} in Fargate, and takes no snapshot of its \`volume\``,
       remedy: 'Remove `volume`. For snapshots, remove `fargate`, and back the node up with `ledgerhold serve`.',
     }));
+
+function findUnusableStandbys(node: SetNode, sources: Sources): AwsProblem[] {
+  return Object.entries(sources).flatMap(([component, source]): AwsProblem[] => {
+    const standby = 'dump' in source ? source.dump.database.standby : undefined;
+    if (standby === undefined || standby.urlSecretArn !== undefined) return [];
+
+    const consequence = standby.required ? 'its runs fail' : 'its dumps come from the primary';
+    if (standby.url !== undefined) return findUnreachableHosts(node, [standby.url], 'capture', consequence);
+
+    const message = `a dump task cannot use the \`dumpFrom\` of ${component} of ${node.name}, so ${consequence}`;
+    const severity = standby.required ? 'fail' : 'warn';
+    return [{ id: 'standby-unusable', subject: node.name, severity, message, remedy: TASK_STANDBY_REMEDY }];
+  });
+}
 
 function findPlainHttp({ name, vpc }: SetNode, sources: Sources): AwsProblem[] {
   const urls = Object.values(sources).flatMap(listCalledUrls);

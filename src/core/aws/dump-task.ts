@@ -21,16 +21,26 @@ const SecretByArn = z.strictObject({ secretsManager: z.string().startsWith('arn:
 /** Trusts the authorities of RDS and the public ones, or only the PEM certificates in a secret. */
 export const VerifyTls = z.union([z.literal(true), SecretByArn]);
 
+/** How a task logs in to a server. */
+const DumpLogin = z.strictObject({
+  /** An address without a password. */
+  url: z.string().min(1).optional(),
+  /** Or the ARN of a secret with the address. */
+  urlSecretArn: z.string().startsWith('arn:').optional(),
+  password: z.union([SecretByArn, z.strictObject({ rdsIam: z.literal(true) })]).optional(),
+});
+export type DumpLogin = z.infer<typeof DumpLogin>;
+
 /** A database that a task dumps. Has only the ARN of its secret, because this becomes an environment variable. */
 export const DumpSource = z
   .strictObject({
-    /** An address without a password. */
-    url: z.string().min(1).optional(),
-    /** Or the ARN of a secret with the address. */
-    urlSecretArn: z.string().startsWith('arn:').optional(),
+    url: DumpLogin.shape.url,
+    urlSecretArn: DumpLogin.shape.urlSecretArn,
     /** Or a database of the node in RDS that the dump is an archive of. */
     rds: ProbedDatabase.extend({ node: z.string() }).optional(),
-    password: z.union([SecretByArn, z.strictObject({ rdsIam: z.literal(true) })]).optional(),
+    password: DumpLogin.shape.password,
+    /** The component's `dumpFrom`. Without an address, it has settings that a task cannot use. */
+    standby: DumpLogin.extend({ required: z.literal(true).optional() }).optional(),
     verifyTls: VerifyTls.optional(),
     /** The participant id registered for the node. A database that belongs to another participant is refused. */
     participant: z.string().min(1).optional(),
@@ -44,6 +54,9 @@ export const DumpSource = z
     error: 'give exactly one of url, urlSecretArn, rds',
   });
 export type DumpSource = z.infer<typeof DumpSource>;
+
+export const TASK_STANDBY_REMEDY =
+  'Give `dumpFrom` only a `url` and a `password`, each secret as `{ secretsManager: ARN }`. Remove its other keys, or `fargate`.';
 
 /** The input of a dump task. Contains only names, no secrets. */
 export const DumpOrder = z.strictObject({

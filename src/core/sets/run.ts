@@ -48,6 +48,8 @@ export const Run = z.strictObject({
   hasOwnRetention: z.literal(true).optional(),
   /** Configured components that `components` leaves out, because they belong to a successor that has not started. */
   notStarted: z.array(z.string()).min(1).optional(),
+  /** Set if the run ignores `dumpFrom`. Absent for a node without it, because an older stack would refuse it. */
+  usesPrimary: z.literal(true).optional(),
 });
 export type Run = z.infer<typeof Run>;
 
@@ -87,5 +89,6 @@ export const Ticket = z.strictObject({
   component: ComponentName,
   role: z.string(),
   pollSeconds: z.int().min(0).max(300),
+  usesPrimary: Run.shape.usesPrimary,
 });
 export type Ticket = z.infer<typeof Ticket>;

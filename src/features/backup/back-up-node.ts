@@ -1,5 +1,6 @@
 import { getChainCompanionNode } from '../../config/chain/payloads.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
+import type { SetNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { Slot } from '../../core/names.ts';
 import type { Reason } from '../../core/sets/manifest.ts';
@@ -8,6 +9,7 @@ import { requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
 import { listNodeLogs, rememberNewestBackups } from '../shared/inventory/known-backups.ts';
 import { backUpChain, type ChainBackupOutcome } from './chain/backup.ts';
+import type { BackupRequest } from './run-backup.ts';
 import {
   backUpSetNode,
   backUpSetNodeLocally,
@@ -24,6 +26,8 @@ export interface NodeBackupRequest extends CaptureOptions {
   /** Default: the current time. */
   readonly slot?: Slot | undefined;
   readonly reason: Reason;
+  /** Dumps the primary, whatever `dumpFrom` says. */
+  readonly ignoresStandbys?: boolean;
 }
 
 /** For a chain with private payloads, `status` covers both the blocks and the payloads. */
@@ -47,16 +51,21 @@ export async function backUpNode(ctx: Context, request: NodeBackupRequest): Prom
 
 async function runNodeBackup(ctx: Context, request: NodeBackupRequest): Promise<NodeBackup> {
   const run = { slot: request.slot ?? toSlot(ctx.clock.now()), reason: request.reason };
+  const toRunOf = ({ components }: SetNode): BackupRequest => {
+    const hasStandby = Object.values(components).some(({ dumpFrom }) => dumpFrom !== undefined);
+    return hasStandby && request.ignoresStandbys === true ? { ...run, usesPrimary: true } : run;
+  };
+
   const node = requireNamedOrOnlyNode(ctx.config, request.node);
   if (!isChainNode(node)) {
-    const set = await backUpSetNode(ctx, node, run, request);
+    const set = await backUpSetNode(ctx, node, toRunOf(node), request);
     return { kind: 'set', status: set.status, set };
   }
   const chain = await backUpChain(ctx, node, run);
   const chainStatus = chain.outcome === 'sealed' ? 'SEALED' : 'ALREADY_SEALED';
   const payloadNode = getChainCompanionNode(node);
   if (payloadNode === undefined) return { kind: 'chain', status: chainStatus, chain };
-  const payloads = await backUpSetNodeLocally(ctx, payloadNode, run, request);
+  const payloads = await backUpSetNodeLocally(ctx, payloadNode, toRunOf(payloadNode), request);
   const status = payloads.status === 'ALREADY_SEALED' ? chainStatus : payloads.status;
   return { kind: 'chain', status, chain, payloads };
 }

@@ -32,10 +32,12 @@ import { readPreviousSize, withExpectedSize } from './capture/expected-size.ts';
 import { withServiceStopped } from './capture/halts.ts';
 import { createPairedDumps, type PairedDumps } from './capture/paired-dumps.ts';
 import { createPgBackRestCaptures } from './capture/pgbackrest.ts';
+import type { DumpStandby } from './capture/standby-dumps.ts';
 import { finishVolumeCapture } from './capture/volumes.ts';
 import { createHaltPorts, findErrorIfNodeHalted } from './halted-nodes.ts';
 import { createOneTimeQuiesceIfConfigured, createRdsSnapshotCapture, type Quiesce } from './quiesce.ts';
 import { listSnapshotSources } from './snapshot-sources.ts';
+import { findDumpStandby } from './standbys.ts';
 import { NOT_STOPPED_NOTE } from './unstoppable.ts';
 import { createRunningVolumeCapture } from './volumes/running.ts';
 import { assertVolumeCanBeSnapshotted, checkDatabaseVolume, takeVolumeSnapshot } from './volumes/snapshots.ts';
@@ -67,7 +69,14 @@ export function createComponentCaptureFactory(
     const ofRepository = physical?.get(component);
     if (ofRepository !== undefined) return withNotedState(ofRepository, pairs);
 
-    const capture = createDatabaseCapture(component, database, prepared, { ...ports, env }, { quiesce, pairs });
+    const standby = ports.dumper === undefined ? findDumpStandby(ctx, prepared, component) : undefined;
+    const capture = createDatabaseCapture(
+      component,
+      database,
+      prepared,
+      { ...ports, env },
+      { quiesce, pairs, standby },
+    );
     const isOnRunningVolume = takeVolume !== undefined && getDatabaseVolumes(node).has(component);
     return isOnRunningVolume ? withNotedState({ ...capture, take: takeVolume }, pairs) : capture;
   };
@@ -89,17 +98,24 @@ export function createComponentCaptureFactory(
   };
 }
 
+/** What decides where and when a dump's snapshot is taken. */
+interface DumpChoices {
+  readonly quiesce: Quiesce | undefined;
+  readonly pairs: PairedDumps;
+  readonly standby: DumpStandby | undefined;
+}
+
 function createDatabaseCapture(
   component: string,
   source: PostgresSource,
   { node, protocol, databases }: PreparedNode,
   ports: CapturePorts,
-  { quiesce, pairs }: { readonly quiesce: Quiesce | undefined; readonly pairs: PairedDumps },
+  { quiesce, pairs, standby }: DumpChoices,
 ): LocalCapture {
   const registered = getSetLedger(node.protocol).getIdentity?.(node);
   const { rateLimit: bytesPerSecond, dumpJobs: jobs } = node;
   const concurrent = countConcurrentDumps(node, component, databases);
-  const database = { source, protocol, registered, bytesPerSecond, jobs, concurrent, pairs };
+  const database = { source, protocol, registered, bytesPerSecond, jobs, concurrent, standby, pairs };
   const options = { environment: ports.env };
   const volume = ports.dumper === undefined ? getDatabaseVolumes(node).get(component) : undefined;
   const checkDumpToolOrVolume = async (signal: AbortSignal): Promise<void> => {

@@ -35,6 +35,7 @@ export interface BackupRequest {
   readonly slot: Slot;
   readonly reason: Reason;
   readonly extra?: ExtraCause | undefined;
+  readonly usesPrimary?: true | undefined;
 }
 
 export interface BackupDeps extends Pick<CapturePorts, 'clock' | 'env' | 'dumper' | 'beforeStop'> {
@@ -76,8 +77,12 @@ async function runSetWorkflow(
   { clock, env, signal, onCapture, dumper, testRecipient, beforeStop, warn = () => {}, ...overrides }: BackupDeps,
 ): Promise<BackupResult> {
   await restartStoppedNodesOrWarn(ctx, clock, warn);
-  const { slot, reason, extra } = request;
-  const run = { ...buildBackupRunInput(ctx, prepared, slot, reason), ...(extra && { extra }) };
+  const { slot, reason, extra, usesPrimary } = request;
+  const run = {
+    ...buildBackupRunInput(ctx, prepared, slot, reason),
+    ...(extra && { extra }),
+    ...(usesPrimary && { usesPrimary }),
+  };
   const { folder: vaultFolder } = ctx.config.vault;
   const vault = await openWritableVault(ctx.config.vault, ctx);
   await assertNoSlotCaseConflict(vault, run.node, request.slot);

@@ -4,14 +4,15 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { formatConfig } from '../../config/yaml/format.ts';
 import { parseWithSourceMap } from '../../config/yaml/source-map.ts';
-import { removeSecrets } from '../../config/yaml/without-secrets.ts';
+import { maskSecrets } from '../../config/yaml/without-secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
+import { omitExtendedKeys } from '../../core/storage/extended-config.ts';
 import { readAllBytes } from '../../io/streams/chunks.ts';
 import { writeFileAtomically } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/system/text-file.ts';
 import { findStateFolders, writeInStateFolder } from '../../local/state/state-folder.ts';
-import { type StoredConfig, storeConfig } from '../../vault/records/configs.ts';
+import { type ConfigContent, storeConfig } from '../../vault/records/configs.ts';
 import { formatRecoveryPage, getRecoveryPagePath, REHEARSAL_HEADING } from '../shared/advice/recovery-page.ts';
 import { removeSpliceInstallations } from '../shared/advice/splice-page.ts';
 import { type LoadedConfig, openEncryption, openSigner } from '../shared/config.ts';
@@ -23,15 +24,13 @@ export async function storeConfigOrWarn(ctx: Context): Promise<void> {
   const warn = createWarningReporter(ctx);
   const { network, nodes } = ctx.config;
   try {
-    const readable = removeSecrets(ctx.configText);
-    const encrypted = readable.omitted.length === 0 ? undefined : await encryptConfig(ctx);
-    const isNew = await storeConfig(await ctx.openVault(), await openSigner(ctx), {
-      network,
-      nodes: nodes.map(({ name }) => name),
-      storedAt: toInstant(ctx.clock.now()),
-      ...readable,
-      ...(encrypted && { encrypted }),
-    });
+    const root = parseWithSourceMap('', ctx.configText).root as object;
+    const about = { network, nodes: nodes.map(({ name }) => name), storedAt: toInstant(ctx.clock.now()) };
+    const whole = { ...about, ...(await toConfigContent(ctx, root)) };
+    const withoutExtended = omitExtendedKeys(root);
+    const reduced = withoutExtended && (await toConfigContent(ctx, withoutExtended));
+
+    const isNew = await storeConfig(await ctx.openVault(), await openSigner(ctx), whole, reduced);
     if (isNew && (await isRecoveryPageOutdated(ctx))) {
       const command = ctx.formatCommand(['init', '--page']);
       warn(`${getRecoveryPagePath(ctx)} does not match the config. Run \`${command}\`, and replace your offline copy.`);
@@ -42,11 +41,17 @@ export async function storeConfigOrWarn(ctx: Context): Promise<void> {
   }
 }
 
+async function toConfigContent(ctx: Context, root: object): Promise<ConfigContent> {
+  const { document, omitted } = maskSecrets(root);
+  const encrypted = omitted.length === 0 ? undefined : await encryptConfig(ctx, root);
+  return { text: formatConfig(document), omitted, ...(encrypted && { encrypted }) };
+}
+
 /** Encrypts the config like a backup. Undefined with `encryption: none`. */
-async function encryptConfig(ctx: Context): Promise<StoredConfig['encrypted']> {
+async function encryptConfig(ctx: Context, root: object): Promise<ConfigContent['encrypted']> {
   const encryption = await openEncryption(ctx);
   if (encryption.encoding === undefined) return undefined;
-  const text = formatConfig(parseWithSourceMap('', ctx.configText).root as object);
+  const text = formatConfig(root);
   const encrypt = encryption.filter({ network: ctx.config.network, content: 'config' });
   const encrypted = await readAllBytes(encrypt(Readable.from([Buffer.from(text)])));
   const mac = createHmac('sha256', await readMacKey(ctx))

@@ -1,4 +1,5 @@
 import { getErrorMessage } from '../../core/errors.ts';
+import { StandbyConflict } from '../../core/replication/dump-standby.ts';
 import type { CaptureFailed } from '../../core/sets/receipts.ts';
 import { maskArguments, maskCommand } from '../../core/text/mask-command.ts';
 import type { ProgramEnd } from '../process/program.ts';
@@ -181,6 +182,14 @@ const FAILURES: readonly FailureRule[] = [
     pattern: /ERROR: +out of memory/,
     error: DatabaseUnavailable,
     remedy: 'Free some memory on the server, then run again. A restore needs less with fewer `--jobs`.',
+  },
+  {
+    codes: /^40/,
+    pattern: /conflict with recovery/,
+    requiresPattern: true,
+    error: StandbyConflict,
+    remedy:
+      'On the standby, set `hot_standby_feedback = on`. If a lock on the primary caused the conflict, raise `max_standby_streaming_delay`.',
   },
   {
     pattern: /does not support SSL/,

@@ -3,7 +3,7 @@ import { BLOCKS_PER_FILE, FileCompression } from '../../core/chain/chain.ts';
 import { NodeId } from '../../core/chain/identity.ts';
 import { ComponentName } from '../../core/names.ts';
 import { Deployment } from './deployment-schema.ts';
-import { common, Postgres } from './node-fields.ts';
+import { common, DumpFrom, Postgres } from './node-fields.ts';
 import { getRpcAddressComparisonKey, rpcNode } from './rpc-node.ts';
 import { Seconds } from './values.ts';
 
@@ -55,7 +55,9 @@ const ChainRestoreConfig = z.strictObject({
 
 /** Databases that must be backed up with a chain, because the blocks contain only hashes of their data. */
 const ChainComponents = z.strictObject({
-  tessera: z.strictObject({ postgres: Postgres }).describe('The Tessera database with the private payloads'),
+  tessera: z
+    .strictObject({ postgres: Postgres, dumpFrom: DumpFrom })
+    .describe('The Tessera database with the private payloads'),
 });
 
 export const EthereumNode = z

@@ -56,6 +56,31 @@ export const Postgres = z.strictObject({
 });
 export type PostgresConfig = z.infer<typeof Postgres>;
 
+/** How a standby of a component's server is reached. */
+export const Standby = Postgres.pick({
+  url: true,
+  password: true,
+  sslRootCert: true,
+  sslCert: true,
+  sslKey: true,
+  via: true,
+  tools: true,
+});
+
+export const DumpFrom = Standby.extend({
+  url: PostgresUrl.describe(
+    'The standby’s address, or several hosts, of which the first usable one is taken. The database is that of postgres',
+  ),
+  required: z
+    .boolean()
+    .optional()
+    .describe('The backup fails if the standby cannot be used. Default: the primary is dumped'),
+})
+  .optional()
+  .describe(
+    'A standby of postgres from which dumps are taken. Its password, certificates and tools default to those of postgres',
+  );
+
 const defineAwsIdSchema = (prefix: string) =>
   z
     .string()

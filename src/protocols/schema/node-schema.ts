@@ -5,7 +5,7 @@ import { MODES } from '../../core/replication/posture.ts';
 import { RdsIdentifier } from '../../core/snapshots/snapshots.ts';
 import type { EthereumNode } from './chain-node.ts';
 import { Deployment } from './deployment-schema.ts';
-import { common, Postgres, ProbePlacement } from './node-fields.ts';
+import { common, DumpFrom, Postgres, ProbePlacement, Standby } from './node-fields.ts';
 import { Retention } from './retention.ts';
 import { Seconds } from './values.ts';
 
@@ -27,17 +27,7 @@ const Positions = Postgres.pick({ url: true, password: true, sslRootCert: true }
 /** How a component's database is replicated to its standby server. */
 const Replication = z.strictObject({
   mode: z.enum(MODES).optional().describe('What `doctor` and `serve` expect: synchronous, asynchronous or none'),
-  standby: Postgres.pick({
-    url: true,
-    password: true,
-    sslRootCert: true,
-    sslCert: true,
-    sslKey: true,
-    via: true,
-    tools: true,
-  })
-    .optional()
-    .describe('The standby that takes over. `restore failover` reads its position'),
+  standby: Standby.optional().describe('The standby that takes over. `restore failover` reads its position'),
 });
 
 /** Config of one database of a node: where it is captured from. Its `role` defaults to the component's name. */
@@ -61,6 +51,7 @@ const Component = z
       .optional()
       .describe('For RDS: your app creates this database, also in the second account. The construct sets it'),
     replication: Replication.optional(),
+    dumpFrom: DumpFrom,
   })
   .refine((value) => Object.keys(source).filter((key) => key in value).length === 1, {
     error: `give exactly one of ${Object.keys(source).join(', ')}`,

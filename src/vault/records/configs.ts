@@ -13,13 +13,7 @@ import { putSigned, readDocument } from '../logs/documents.ts';
 import { checkTrustedSignature, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 
-/** One version of a config. Several configs may share a vault; their nodes tell them apart. */
-const StoredConfig = z.object({
-  format: z.literal('ledgerhold/config/1'),
-  network: NetworkName,
-  n: z.int().positive(),
-  storedAt: Instant,
-  nodes: z.array(NodeName),
+const ConfigContent = z.object({
   /** YAML, without what can hold a secret. */
   text: z.string(),
   /** The paths of the values that were removed or masked, such as `notify.slack`. */
@@ -33,17 +27,35 @@ const StoredConfig = z.object({
       mac: z.string(),
     })
     .optional(),
+});
+export type ConfigContent = z.infer<typeof ConfigContent>;
+
+/** One version of a config. Several configs may share a vault; their nodes tell them apart. */
+const StoredConfig = z.object({
+  format: z.literal('ledgerhold/config/1'),
+  network: NetworkName,
+  n: z.int().positive(),
+  storedAt: Instant,
+  nodes: z.array(NodeName),
+  ...ConfigContent.shape,
+  /** The whole config, if version 0.10.0 would refuse one of its keys. The members above then lack such keys. */
+  extended: ConfigContent.optional(),
   /** Its writer also stores the genesis of each chain that names one. */
   storesGenesis: z.literal(true).optional(),
   signer: Sha256,
 });
-export type StoredConfig = z.infer<typeof StoredConfig>;
+/** As readers get it: with the content of `extended`, if the document has that. */
+export type StoredConfig = Omit<z.infer<typeof StoredConfig>, 'extended'>;
 
-/** Stores a config, unless it equals the newest one for any of its nodes. Resolves to false if it does. */
+/**
+ * Stores a config, unless it equals the newest one for any of its nodes. Resolves to false if it does. `reduced` is the
+ * config after `omitExtendedKeys`.
+ */
 export async function storeConfig(
   vault: Vault,
   signer: Signer,
   config: Omit<StoredConfig, 'format' | 'n' | 'storesGenesis' | 'signer'>,
+  reduced?: ConfigContent,
 ): Promise<boolean> {
   const keys = await listConfigKeysNewestFirst(vault);
   const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem()]);
@@ -55,10 +67,13 @@ export async function storeConfig(
     break;
   }
   const n = (parseConfigNumber(keys[0] ?? '') ?? 0) + 1;
+  const { text, omitted, encrypted, ...about } = config;
+  const content = { text, omitted, ...(encrypted && { encrypted }) };
   const value = {
     format: 'ledgerhold/config/1',
     n,
-    ...config,
+    ...about,
+    ...(reduced === undefined ? content : { ...reduced, extended: content }),
     storesGenesis: true,
     signer: await storeSignerPublicKey(vault, signer),
   };
@@ -103,14 +118,14 @@ async function readTrustedConfig(
 ): Promise<StoredConfig | undefined> {
   const found = await readOrAddFinding(findings, key, () => readDocument(vault, key, StoredConfig));
   if (found === undefined) return undefined;
-  const { value } = found;
+  const { extended, ...value } = found.value;
   if (key !== getConfigKey(value.n, found.sha256)) {
     findings.push(createViolation('LINK_FOREIGN', key, `${key} does not match its name: changed, moved or replayed`));
     return undefined;
   }
   const checked = await checkTrustedSignature(vault, trust, found, value.signer).catch(toColdFindings);
   if (Array.isArray(checked)) return void findings.push(...checked);
-  if (checked === 'good') return value;
+  if (checked === 'good') return { ...value, ...extended };
   if (checked !== 'untrusted' || trust.size > 0)
     findings.push(
       createViolation('SIGNATURE_WRONG', key, `${key} has no valid signature by a trusted key (${checked})`),

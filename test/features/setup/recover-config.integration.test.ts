@@ -83,6 +83,23 @@ test('a lost config is recovered from the vault, given the signing key’s finge
   await expect(recover()).rejects.toMatchObject({ name: 'FileExists' });
 });
 
+test('`dumpFrom` comes back and is reviewed, but is not in the members that version 0.10.0 reads', async () => {
+  await store();
+  const text = await readFile(at('old', configFile), 'utf8');
+  const dumpFrom = { url: 'postgres://backup@db-2/participant', via: 'sshpass -p word ssh db-2' };
+  await writeFile(at('old', configFile), text.replace('postgres:', `dumpFrom: ${JSON.stringify(dumpFrom)}, postgres:`));
+  for (const _ of [1, 2]) await storeConfigOrWarn(await loadTestContext({ cwd: at('old') }));
+
+  const names = (await listStored()).sort();
+  const { extended, ...released } = JSON.parse(await readFile(at('disk/backups/acme/configs', names[1] ?? ''), 'utf8'));
+  expect(names).toHaveLength(2);
+  expect(JSON.stringify(released)).not.toContain('dumpFrom');
+  expect(JSON.stringify(extended)).not.toContain('sshpass');
+
+  expect(String((await recover()).review)).toContain(`dumpFrom.via: ${dumpFrom.via}`);
+  expect((await loadRecovered()).nodes).toMatchObject([{ components: { participant: { dumpFrom } } }]);
+});
+
 test('config recovery requires --node if the vault holds several configs', async () => {
   for (const node of ['bank', 'fund', 'bank', 'fund']) await store(node);
   expect(await listStored()).toHaveLength(2);

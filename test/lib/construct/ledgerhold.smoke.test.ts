@@ -266,6 +266,10 @@ describe('with resources that the app defines', () => {
   }) as IBucket;
   const topic = new Topic(stack, 'Topic', { masterKey: new Key(stack, 'TopicKey') }) as ITopic;
   const host = new CfnParameter(stack, 'Host').valueAsString;
+  const dumpFrom = {
+    url: new Secret(stack, 'Standby', { encryptionKey: new Key(stack, 'StandbyKey') }) as ISecret,
+    required: true,
+  };
   const backup = new Ledgerhold(stack, 'Backup', {
     network: 'acme',
     bucket,
@@ -278,7 +282,7 @@ describe('with resources that the app defines', () => {
         name: 'validator-1',
         protocol: 'splice',
         identities: { ...login, url: `https://${host}/api/validator`, clientSecret },
-        components: { 'validator-app': app, participant: { database: address } },
+        components: { 'validator-app': app, participant: { database: address, dumpFrom } },
         vpc,
         connectsTo: [dumped],
       },
@@ -305,6 +309,15 @@ describe('with resources that the app defines', () => {
       identities: { url: 'https://<Host>/api/validator' },
       components: { 'validator-app': { rds: expect.stringMatching(/^<App/) } },
       vpc: { id: expect.stringMatching(/^<Vpc/) },
+    });
+  });
+
+  test('a Fargate dump task may read and decrypt the address of its standby', () => {
+    const policy = JSON.stringify(listPolicy(/TaskRole/));
+    expect(policy).toMatch(/<Standby[0-9A-F]{8}>/);
+    expect(listDecryptableKeys(/TaskRole/)).toContain('<StandbyKey>');
+    expect(readPublishedConfig(template).nodes[0]).toMatchObject({
+      components: { participant: { dumpFrom: { url: { secretsManager: expect.any(String) }, required: true } } },
     });
   });
 

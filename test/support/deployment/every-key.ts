@@ -59,8 +59,14 @@ const withNodes = (...nodes: object[]) => withKeys({ nodes });
 const withPostgres = (keys: object) =>
   withNodes({ ...canton, vpc, fargate: {}, components: { participant: { postgres: { url, ...keys } } } });
 
+const withStandby = (keys: object) => {
+  const dumpFrom = { url: 'postgres://backup@dumps.example.com/participant', ...keys };
+  return withNodes({ ...canton, vpc, fargate: {}, components: { participant: { postgres: { url }, dumpFrom } } });
+};
+
 /** Small configs with the keys that examples/on-aws leaves out. Values differ, so that a template shows whose they are. */
 export const DEPLOYABLE: readonly object[] = [
+  withStandby({ password: createSecret(), required: true }),
   // Without aspects, only the ARN of the delivery role shows the path.
   withKeys({
     aws: { ...aws, rolePath: '/company/', recoveryWorkflow: true },
@@ -373,5 +379,15 @@ export const UNSUPPORTED: Readonly<Record<string, object>> = {
       tools: '/opt/pg',
       pgbackrest: { stanza: 'main', data: '/data', backup: true },
     }).map(([name, value]) => [`nodes[].components.*.postgres.${name}`, withPostgres({ [name]: value })]),
+  ),
+  ...Object.fromEntries(
+    Object.entries({
+      password: { command: 'print-token' },
+      sslCert: './client.pem',
+      sslKey: './client.key',
+      sslRootCert: './ca.pem',
+      via: 'env',
+      tools: '/opt/pg',
+    }).map(([name, value]) => [`nodes[].components.*.dumpFrom.${name}`, withStandby({ [name]: value })]),
   ),
 };

@@ -16,7 +16,11 @@ export interface StandbyServer {
 }
 
 /** A hot standby that streams from a throwaway server with the settings `REPLICATION_SETTINGS`. */
-export async function startStandby(primary: ThrowawayPostgres, name: string): Promise<StandbyServer> {
+export async function startStandby(
+  primary: ThrowawayPostgres,
+  name: string,
+  more: Readonly<Record<string, string>> = {},
+): Promise<StandbyServer> {
   const { tools, password } = primary;
   const { uid, gid } = await stat(primary.socketDir);
   const owner = process.getuid?.() === 0 ? { uid, gid } : {};
@@ -33,6 +37,7 @@ export async function startStandby(primary: ThrowawayPostgres, name: string): Pr
       ...REPLICATION_SETTINGS,
       ...settings,
       hot_standby: 'on',
+      ...more,
     });
     if (typeof server === 'string') throw new Error(`the standby did not start: ${server}`);
     const { port, stop } = server;

@@ -5,13 +5,16 @@ import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { readSecretValue } from '../../../aws/secrets/read-secret.ts';
 import { openSnapshotRestorer } from '../../../aws/snapshots/open.ts';
-import type { DumpSource } from '../../../core/aws/dump-task.ts';
+import { type DumpSource, TASK_STANDBY_REMEDY } from '../../../core/aws/dump-task.ts';
 import type { ProbedDatabase } from '../../../core/aws/probe.ts';
+import { StandbyUnusable } from '../../../core/replication/dump-standby.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
 import { buildDatabaseUrl } from '../../../io/postgres/rds-url.ts';
 import type { Environment } from '../../shared/context.ts';
 import { type LoginPorts, resolveLogin } from '../../shared/logins/database-login.ts';
+import { resolveStandbyConnection } from '../../shared/logins/standby-login.ts';
+import type { DumpStandby } from '../capture/standby-dumps.ts';
 
 /** The database of a dump task. Rejects with `SecretUnavailable`, and for an archive with `DatabaseUnavailable`. */
 export async function resolveDumpSource(dump: DumpSource, env: Environment): Promise<PostgresSource> {
@@ -33,6 +36,24 @@ export async function resolveDumpSource(dump: DumpSource, env: Environment): Pro
   // Anybody can get a certificate from these authorities, so only the name identifies the server.
   const verified = verifyTls === true ? source.url.replace(/(?<=[?&]sslmode=)verify-ca/, 'verify-full') : source.url;
   return { ...source, url: verified, sslRootCert };
+}
+
+/** The task's `dumpFrom`, if it has one. `primary` is the result of `resolveDumpSource`. */
+export function findTaskStandby(dump: DumpSource, primary: PostgresSource, env: Environment): DumpStandby | undefined {
+  if (dump.standby === undefined) return undefined;
+
+  const { url, urlSecretArn, password: own, required } = dump.standby;
+  const hasAddress = (url ?? urlSecretArn) !== undefined;
+  const resolveWith = (password: DumpSource['password']) =>
+    resolveDumpSource({ url, urlSecretArn, password, verifyTls: dump.verifyTls }, env);
+
+  return {
+    isRequired: required === true,
+    obstacle: hasAddress
+      ? undefined
+      : new StandbyUnusable('the standby has settings that a dump task cannot use', TASK_STANDBY_REMEDY),
+    resolve: () => resolveStandbyConnection(primary, { own, ofPrimary: dump.password }, resolveWith),
+  };
 }
 
 /** RDS gives the host, because a recovery replaces the database, and a secret that RDS manages names none. */

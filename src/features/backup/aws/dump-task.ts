@@ -24,7 +24,7 @@ import type { Environment } from '../../shared/context.ts';
 import { Interrupted } from '../../shared/errors/interrupted.ts';
 import type { CaptureControl } from '../capture/captures.ts';
 import { captureDatabase } from '../capture/database-capture.ts';
-import { resolveDumpSource } from './dump-source.ts';
+import { findTaskStandby, resolveDumpSource } from './dump-source.ts';
 
 export type DumpTaskResult = { readonly status: 'captured' } | { readonly status: 'failed'; readonly error: unknown };
 
@@ -101,7 +101,8 @@ async function dumpDatabaseIfAllowed(task: DumpTask, { signal, progress }: Captu
     concurrent,
   };
   const order = { ...task.order, prefix: getAttemptPrefix(node, slot, fence) };
-  const captured = await captureDatabase(database, order, task, { signal, progress });
+  const standby = findTaskStandby(source, resolved, task.env);
+  const captured = await captureDatabase({ ...database, standby }, order, task, { signal, progress });
   // The node in RDS reports its commitments itself, and more often.
   if (source.rds !== undefined) return { ...captured, notes: { ...captured.notes, [ARCHIVE_NOTE]: source.rds.node } };
   const { readCommitments } = createDirectReader(database.source, database.protocol, task.env);

@@ -1,3 +1,4 @@
+import { SHARED_MOMENTS } from '../../../config/sections/standbys.ts';
 import type { CaptureOrder, Clock, Encryption } from '../../../core/ports.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
 import type { ConcurrentDumps } from '../../../core/sets/dump-jobs.ts';
@@ -12,7 +13,8 @@ import { createValidatingPositionReader } from '../../../protocols/readers/posit
 import { type StoreOptions, storeArtifact } from '../../../vault/transfer/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
 import type { PairedDumps } from './paired-dumps.ts';
-import { openStartableSnapshot } from './startable-snapshot.ts';
+import { createSharedMomentError, type DumpStandby, dumpPreferringStandby, type TakeDump } from './standby-dumps.ts';
+import { openDumpSession, takeDumpSnapshot } from './startable-snapshot.ts';
 
 /** The ports that captures need. */
 export interface CapturePorts {
@@ -57,6 +59,7 @@ export interface CapturedDatabase {
   /** The node's `dumpJobs`. */
   readonly jobs?: number | undefined;
   readonly concurrent?: ConcurrentDumps | undefined;
+  readonly standby?: DumpStandby | undefined;
   /** An already open transaction snapshot to dump from. Default: the dump opens its own. */
   readonly opened?: OpenedSnapshot;
   /** The run's pairs of an orderer and its sequencer, if one process takes all of its dumps. */
@@ -68,40 +71,52 @@ export interface CapturedDatabase {
  * backups and by the Fargate task.
  */
 export async function captureDatabase(
-  { source, protocol, registered, bytesPerSecond, jobs, concurrent, opened, pairs }: CapturedDatabase,
+  { source, protocol, registered, bytesPerSecond, jobs, concurrent, standby, opened, pairs }: CapturedDatabase,
   order: StorageOrder,
   ports: CapturePorts,
   { signal, progress }: CaptureControl,
 ): Promise<Captured> {
   const { clock, env, dumper = PG_DUMP } = ports;
+  const { component, role } = order;
   const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
   const readPositions = createValidatingPositionReader(protocol, order, registered);
   let inventory: Readonly<Record<string, string>> = {};
-  const chooseSnapshot = async (): Promise<OpenedSnapshot | undefined> => {
-    const snapshotPorts = { clock, env, signal, progress };
-    const paired = await pairs?.openSnapshot(order.component, snapshotPorts);
-    if (paired !== undefined || order.role !== SEQUENCER) return paired;
-    return openStartableSnapshot(source, snapshotPorts);
+
+  const snapshotPorts = { clock, env, signal, progress };
+  const chooseOnPrimary = async (): Promise<OpenedSnapshot | undefined> => {
+    const paired = await pairs?.openSnapshot(component, snapshotPorts);
+    if (paired !== undefined || role !== SEQUENCER) return paired;
+    return takeDumpSnapshot(await openDumpSession(source, snapshotPorts), role, snapshotPorts);
   };
 
-  const captured = await dumper.dump(order.component, source, {
-    environment: env,
-    clock,
-    signal,
-    jobs,
-    concurrent,
-    onProgress: progress,
-    ...(opened && { opened }),
-    chooseSnapshot,
-    readPositions: async (query) => {
-      const reading = await readPositions(query);
-      pairs?.noteState({ component: order.component, role: order.role, reading });
-      inventory = await queryInventoryNotes(query);
-      return reading;
-    },
-    store: (dump) =>
-      storeCaptureArtifact(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
-  });
+  const takeDump: TakeDump = (openSession) =>
+    dumper.dump(component, source, {
+      environment: env,
+      clock,
+      signal,
+      jobs,
+      concurrent,
+      onProgress: progress,
+      ...(opened && { opened }),
+      chooseSnapshot: async () =>
+        openSession === undefined ? chooseOnPrimary() : takeDumpSnapshot(await openSession(), role, snapshotPorts),
+      readPositions: async (query) => {
+        const reading = await readPositions(query);
+        pairs?.noteState({ component, role, reading });
+        inventory = await queryInventoryNotes(query);
+        return reading;
+      },
+      store: (dump) =>
+        storeCaptureArtifact(ports, order, dump, { name: '.dump', content: dumper.content, ...pace, signal }),
+    });
+
+  const takePreferringStandby = (given: DumpStandby): Promise<Captured> => {
+    const obstacle = pairs?.isPaired(component) === true ? createSharedMomentError(SHARED_MOMENTS.pair) : undefined;
+    const request = { component, primary: source, standby: { ...given, obstacle: given.obstacle ?? obstacle } };
+    return dumpPreferringStandby(request, takeDump, snapshotPorts);
+  };
+
+  const captured = await (standby === undefined || order.usesPrimary ? takeDump() : takePreferringStandby(standby));
   return { ...captured, notes: { ...captured.notes, ...inventory, ...buildEncryptionNote(ports.encryption) } };
 }
 

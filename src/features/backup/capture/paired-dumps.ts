@@ -19,6 +19,8 @@ import { type DumpSession, openDumpSession, type SnapshotPorts, toMomentPorts } 
 export interface PairedDumps {
   /** Called when a component's state is fixed, and again if its dump starts anew. */
   noteState(state: ComponentReading): void;
+  /** Whether the component's dump will have a snapshot of a pair, if it starts now. */
+  isPaired(component: string): boolean;
   /** Undefined if the component has no snapshot of a pair, and must open its own. */
   openSnapshot(component: string, ports: SnapshotPorts): Promise<OpenedSnapshot | undefined>;
 }
@@ -71,6 +73,7 @@ export function createPairedDumps(prepared: PreparedNode): PairedDumps {
       states.set(state.component, state);
       members.find(({ component }) => component === state.component)?.fixed.resolve();
     },
+    isPaired: (component) => held.has(component) || pairs.some(({ orderer }) => orderer.component === component),
     openSnapshot(component, ports) {
       const pair = pairs.find(({ orderer }) => orderer.component === component);
       return pair === undefined ? releaseSnapshot(component) : openPair(pair, ports);

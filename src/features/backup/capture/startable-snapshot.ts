@@ -5,6 +5,7 @@ import { type PostgresSource, parseConnection } from '../../../io/postgres/conne
 import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
 import { openSnapshotSession, type SnapshotSession } from '../../../io/postgres/sessions/snapshot.ts';
 import { chooseMoment, type MomentPorts, type SnapshotTaker } from '../../../protocols/canton/orderer/moment.ts';
+import { SEQUENCER } from '../../../protocols/canton/orderer/pairs.ts';
 import type { CaptureControl } from './captures.ts';
 
 export interface SnapshotPorts extends CaptureControl {
@@ -38,11 +39,20 @@ export const toMomentPorts = ({ signal, progress }: CaptureControl): MomentPorts
   onWait: () => progress({ bytes: 0, message: 'waiting for a block from which the sequencer can start' }),
 });
 
-/** Opens a snapshot of a sequencer's database. If its orderer is in it too, waits for rows from which both start. */
-export async function openStartableSnapshot(source: PostgresSource, ports: SnapshotPorts): Promise<OpenedSnapshot> {
-  const session = await openDumpSession(source, ports);
+/**
+ * Takes a session's snapshot for a dump, or closes the session. If a sequencer's database has its orderer too, waits for
+ * rows from which both start.
+ */
+export async function takeDumpSnapshot(
+  session: DumpSession,
+  role: string,
+  ports: SnapshotPorts,
+): Promise<OpenedSnapshot> {
   try {
-    await chooseMoment({ orderer: session, sequencer: session, hasPeer: false }, toMomentPorts(ports));
+    if (role === SEQUENCER)
+      await chooseMoment({ orderer: session, sequencer: session, hasPeer: false }, toMomentPorts(ports));
+    else await session.begin();
+
     return await session.handOver();
   } catch (error) {
     await session.close();

@@ -1,5 +1,6 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
+import { listUnusedStandbys } from '../../../core/replication/dump-standby.ts';
 import { findIdentitiesAbsence } from '../../../core/sets/absent-identities.ts';
 import { listUnusedDumpJobs } from '../../../core/sets/dump-jobs.ts';
 import { listNotStarted } from '../../../core/sets/generations.ts';
@@ -172,6 +173,7 @@ const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): reado
         ...(getSetLedger(node.protocol).listSetRisks?.(node, manifest.value.facts) ?? []),
         ...listUnreadDumps(manifest.value.facts),
         ...listUnusedDumpJobs(manifest.value.facts),
+        ...listUnusedStandbys(manifest.value.facts),
         ...listNotStoppedWarnings(manifest.value.facts),
       ]
     : [];

@@ -50,7 +50,11 @@ export async function runBackupOnAws(
   return { ...result, execution };
 }
 
-function buildAwsWorkflowRunInput({ network }: Config, node: SetNode, { slot, reason }: BackupRequest): Run {
+function buildAwsWorkflowRunInput(
+  { network }: Config,
+  node: SetNode,
+  { slot, reason, usesPrimary }: BackupRequest,
+): Run {
   const components = getComponents(node, []).map(toRunComponent);
   return {
     network,
@@ -62,5 +66,6 @@ function buildAwsWorkflowRunInput({ network }: Config, node: SetNode, { slot, re
     pollSeconds: POLL_SECONDS,
     maxSpreadSeconds: node.maxSpread,
     ...(node.retention && { hasOwnRetention: true }),
+    ...(usesPrimary && { usesPrimary }),
   };
 }

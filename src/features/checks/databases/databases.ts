@@ -40,8 +40,10 @@ import { getDatabaseVolumes } from '../../shared/inventory/node-snapshots.ts';
 import { getDatabaseRepositories } from '../../shared/inventory/pgbackrest.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { Check, CheckContext } from '../check.ts';
+import { checkDumpStandbys } from './dump-standbys.ts';
 import { checkOtherDatabases } from './other-databases.ts';
 import { checkSharedServers } from './shared-servers.ts';
+import { checkRemoteTlsVerification } from './tls.ts';
 
 /** Checks that every database is reachable, can be dumped, belongs to its component, and has a readable position. */
 export const databasesCheck: Check = {
@@ -62,6 +64,7 @@ export const databasesCheck: Check = {
         if (found.some(({ level }) => level === 'ok')) readable.push(component);
         findings.push(...found);
       }
+      findings.push(...(await checkDumpStandbys(ctx, prepared, readable)));
       // The vault's own checks report a vault that cannot be read.
       const slow = await findSlowDumps(ctx.vault, prepared).catch(ignoreError(LedgerholdError));
       if (slow !== undefined) findings.push(toWarnFinding('DUMP_SLOW', slow.text, slow.remedy));
@@ -89,7 +92,10 @@ async function checkDatabase(
   const restoreSource = (await resolveSourcesWithSuperuserLogin(ctx, prepared)).get(part.component) ?? source;
   const server = `${part.component}: ${formatSourceWithoutCredentials(source)}, PostgreSQL ${snapshot.serverVersion}`;
   const about = `${server}, ${formatBytes(snapshot.bytes)}`;
-  const common = [toPositionFinding(part.component, reading), ...checkRemoteTlsVerification(part.component, source)];
+  const common = [
+    toPositionFinding(part.component, reading),
+    ...checkRemoteTlsVerification(part.component, connection),
+  ];
   const volume = getDatabaseVolumes(node).get(part.component);
   if (volume !== undefined) {
     const { isWalUnchecked, risks } = await checkDatabaseVolume(part.component, source, volume, {
@@ -228,14 +234,3 @@ const toUnreadableTablesFinding = (component: string, tables: readonly string[])
     `${component}: its user cannot read all of ${tables.join(', ')}`,
     'Use the node’s own user, or grant this one pg_read_all_data, and BYPASSRLS if tables have row-level security. Large objects of other users need a superuser.',
   );
-
-/** Warns if a remote server's certificate is not verified: a password and the ledger's keys cross this connection. */
-function checkRemoteTlsVerification(component: string, source: PostgresSource): CheckFinding[] {
-  const { host, via, sslMode } = parseConnection(source);
-  const local = via.length > 0 || host.startsWith('/') || /^(localhost|127\..*|::1)$/.test(host);
-  if (local || sslMode.startsWith('verify')) return [];
-  const text = `${component}: the server at ${host} is not verified (sslmode ${sslMode})`;
-  return [
-    toWarnFinding('SERVER_UNVERIFIED', text, 'Give sslRootCert. Without it somebody in between could read the dump.'),
-  ];
-}

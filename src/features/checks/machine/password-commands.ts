@@ -6,7 +6,9 @@ import type { CheckContext } from '../check.ts';
 /** A password command that works here can fail under the unit beside the config, where the home folder is read-only. */
 export async function checkPasswordCommandsUnderUnit(ctx: CheckContext): Promise<CheckFinding[]> {
   const components = ctx.nodes.flatMap(({ node }) => Object.values(node.components));
-  const commands = components.flatMap(({ postgres }) => postgres?.password?.command ?? []);
+  const commands = components
+    .flatMap(({ postgres, dumpFrom }) => [postgres, dumpFrom])
+    .flatMap((login) => login?.password?.command ?? []);
   if (commands.length === 0) return [];
   const file = getServiceUnitFile(ctx.resolvePath(ctx.configFile));
   const unit = await readFile(file, 'utf8').catch(() => '');

@@ -15,7 +15,8 @@ export async function takeClosingBackup(ctx: Context, node: string): Promise<voi
   const backUp = async (attempt: number) => {
     const slot = toSlot(new Date(getWaitStart(ctx, `backup ${attempt}`)));
     try {
-      return (await backUpNode(ctx, { node, slot, reason: 'manual' })).status;
+      // A standby may have been lost with the node, or still follow its old server.
+      return (await backUpNode(ctx, { node, slot, reason: 'manual', ignoresStandbys: true })).status;
     } catch (error) {
       // The error keeps its name and exit code, on which scripts depend.
       if (error instanceof LedgerholdError && !ctx.signal.aborted)

@@ -1,7 +1,9 @@
 import type { AnyNode } from '../../../config/nodes.ts';
+import { findSharedMoment } from '../../../config/sections/standbys.ts';
 import { getIntervalSeconds } from '../../../config/sets/every.ts';
 import { describeKeepReason, type KeepReason } from '../../../core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
+import { ComponentName } from '../../../core/names.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { SnapshotsUnavailable } from '../../../core/snapshots/janitor.ts';
@@ -143,7 +145,11 @@ function describeCaptureCalls({ node, databases }: PreparedNode, dumper: Dumper)
   const calls = new Map<string, string>();
   const stopsWriters = getSetLedger(node.protocol).writers?.(node) !== undefined;
   const moment = stopsWriters ? ', from a snapshot while its writers are stopped' : '';
-  for (const [component, source] of databases) calls.set(component, `${dumper.describe(source)}${moment}`);
+  for (const [component, source] of databases) {
+    const hasStandby = node.components[ComponentName.parse(component)]?.dumpFrom !== undefined;
+    const usesStandby = hasStandby && findSharedMoment(node, component) === undefined;
+    calls.set(component, `${dumper.describe(source)}${usesStandby ? ', from its standby' : moment}`);
+  }
   for (const component of node.archiveOf === undefined ? [] : Object.keys(node.components))
     calls.set(component, `pg_dump of ${node.archiveOf}/${component} in Fargate`);
   for (const [component, volume] of getDatabaseVolumes(node)) {

@@ -74,14 +74,22 @@ async function connectForSnapshots(
   notes: Snapshot['notes'],
 ): Promise<SnapshotSession> {
   const session = await openSession(given, options);
-  const { connection, close } = session;
   try {
-    await assertNotReplica(session, connection);
+    await assertNotReplica(session, session.connection);
   } catch (error) {
-    await close();
+    await session.close();
     throw error;
   }
 
+  return createSnapshotSession(session, notes);
+}
+
+/** Takes the session over. It does not ask whether the server is a standby, which may be behind. */
+export function createSnapshotSession(
+  session: Session & { readonly connection: Connection },
+  notes: Snapshot['notes'],
+): SnapshotSession {
+  const { connection, close } = session;
   const queryFacts = createLiveFactsQuerier(session);
   let hasSnapshot = false;
   return {
@@ -115,7 +123,7 @@ export async function assertNotReplica(session: Session, { database, host, port 
 }
 
 /** Uses its own session, because a backup must not fail only because these notes cannot be read. */
-async function queryDatabaseNotesOrEmpty(
+export async function queryDatabaseNotesOrEmpty(
   connection: Connection,
   options: ToolOptions,
 ): Promise<{ readonly notes: Record<string, string>; readonly primary: Connection }> {

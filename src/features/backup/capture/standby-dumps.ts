@@ -1,0 +1,142 @@
+import { toInstant } from '../../../core/names.ts';
+import {
+  StandbyConflict,
+  StandbyLagging,
+  type StandbyNotes,
+  StandbyUnusable,
+} from '../../../core/replication/dump-standby.ts';
+import type { Captured } from '../../../core/sets/receipts.ts';
+import { type Connection, formatHosts, type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { toReasonNote } from '../../../io/postgres/dumps/dump.ts';
+import {
+  DatabaseNotReadable,
+  DatabaseUnavailable,
+  DumpCutShort,
+  LoginRefused,
+  PasswordUnavailable,
+  PostgresToolFailed,
+  ServerNotVerified,
+  TableLocked,
+  ToolOlderThanServer,
+  WrongPassword,
+} from '../../../io/postgres/errors.ts';
+import { openStandbySession } from '../../../io/postgres/replication/standby-snapshot.ts';
+import { NoPostgresTools } from '../../../io/postgres/tool-folder.ts';
+import type { DumpSession, SnapshotPorts } from './startable-snapshot.ts';
+
+/** A component's `dumpFrom`. */
+export interface DumpStandby {
+  readonly isRequired: boolean;
+  /** Why this dump cannot come from any standby. */
+  readonly obstacle?: StandbyUnusable | undefined;
+  /** Default: five minutes. */
+  readonly waitSeconds?: number;
+  /** Reads the standby's secrets. Rejects with `StandbyUnusable`. */
+  resolve(): Promise<Connection>;
+}
+
+/** Takes a dump from the sessions that `openSession` gives. Without it, from the primary. */
+export type TakeDump = (openSession?: () => Promise<DumpSession>) => Promise<Captured>;
+
+/** Errors of a running dump that the primary, with its own address and programs, may not have. */
+const SERVER_ERRORS = [
+  StandbyConflict,
+  DatabaseUnavailable,
+  DatabaseNotReadable,
+  DumpCutShort,
+  PostgresToolFailed,
+  TableLocked,
+  LoginRefused,
+  WrongPassword,
+  PasswordUnavailable,
+  ServerNotVerified,
+  NoPostgresTools,
+  ToolOlderThanServer,
+] as const;
+
+/** `why` is one of `SHARED_MOMENTS`. */
+export const createSharedMomentError = (why: string): StandbyUnusable =>
+  new StandbyUnusable(`the standby is of no use: ${why}`, 'Remove `dumpFrom` from this component.');
+
+function createRequiredError(component: string, cause: StandbyUnusable): Error {
+  const Failure = cause instanceof StandbyLagging ? StandbyLagging : StandbyUnusable;
+  return new Failure(
+    `${component} must be dumped from its standby, but ${cause.message}`,
+    `${cause.remedy} Without \`required: true\`, the dump would come from the primary.`,
+    { cause },
+  );
+}
+
+/** Dumps from the standby. If that fails, dumps from the primary and notes why, or rejects with `StandbyUnusable`. */
+export async function dumpPreferringStandby(
+  { component, primary, standby }: { component: string; primary: PostgresSource; standby: DumpStandby },
+  takeDump: TakeDump,
+  ports: SnapshotPorts,
+): Promise<Captured> {
+  let failure: StandbyUnusable;
+  try {
+    return await dumpFromStandby(primary, standby, takeDump, ports);
+  } catch (error) {
+    ports.signal.throwIfAborted();
+    if (!(error instanceof StandbyUnusable)) throw error;
+    failure = error;
+  }
+
+  if (standby.isRequired) throw createRequiredError(component, failure);
+  ports.progress({ bytes: 0, message: `using the primary: ${failure.message}` });
+
+  const captured = await takeDump();
+  const notes: StandbyNotes = { standbyUnused: `${toReasonNote(failure.message)}. ${failure.remedy}` };
+  return { ...captured, notes: { ...captured.notes, ...notes } };
+}
+
+async function dumpFromStandby(
+  primary: PostgresSource,
+  standby: DumpStandby,
+  takeDump: TakeDump,
+  ports: SnapshotPorts,
+): Promise<Captured> {
+  if (standby.obstacle !== undefined) throw standby.obstacle;
+  const connection = await standby.resolve();
+
+  // While a session is being opened, an error other than `StandbyUnusable` is the primary's.
+  let isOnStandby = false;
+  const openSession = async (): Promise<DumpSession> => {
+    isOnStandby = false;
+    const session = await openStandbyDumpSession(primary, connection, standby, ports);
+    isOnStandby = true;
+    return session;
+  };
+
+  try {
+    return await takeDump(openSession);
+  } catch (error) {
+    const serverError = SERVER_ERRORS.flatMap((type) => (error instanceof type ? [error] : []))[0];
+    if (!isOnStandby || serverError === undefined) throw error;
+
+    const message = `the standby ${formatHosts(connection)} did not finish the dump: ${serverError.message}`;
+    throw new StandbyUnusable(message, serverError.remedy, { cause: error });
+  }
+}
+
+async function openStandbyDumpSession(
+  primary: PostgresSource,
+  standby: Connection,
+  { waitSeconds }: DumpStandby,
+  { clock, env, signal, progress }: SnapshotPorts,
+): Promise<DumpSession> {
+  const onWait = (message: string) => progress({ bytes: 0, message });
+  const options = { environment: env, clock, signal, waitSeconds, onWait };
+  const session = await openStandbySession(parseConnection(primary), standby, options);
+
+  return {
+    queryFacts: session.queryFacts,
+    close: session.close,
+    begin: session.begin,
+    async handOver() {
+      const snapshot = await session.exportSnapshot();
+      const notes = { dumpedFrom: formatHosts(snapshot.connection) } satisfies StandbyNotes;
+      return { snapshot, at: toInstant(session.getMoment()), notes };
+    },
+  };
+}

@@ -1,0 +1,87 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { runCli } from '../../../support/cli/cli.ts';
+import type { StandbyServer } from '../../../support/postgres/standby.ts';
+import { createStandbySite, queryValue, type StandbySite, toPlainUrl } from '../../../support/postgres/standby-site.ts';
+import { describeWithPostgres } from '../../../support/postgres.ts';
+import { BFT_DATABASES, buildBftSchemas, startBftStandIn } from '../../../support/sets/bft-stand-in.ts';
+
+describeWithPostgres('the commands, with `dumpFrom`', () => {
+  let site: StandbySite;
+  let standby: StandbyServer;
+
+  beforeAll(async () => {
+    site = await createStandbySite();
+    standby = await site.addStandby();
+  });
+  afterAll(async () => site[Symbol.asyncDispose]());
+
+  const run = (...args: string[]) => runCli([...args, '--json'], site);
+  const configure = (dumpFrom: object, node?: object) =>
+    site.configure({ participant: { dumpFrom: { url: toPlainUrl(standby), ...dumpFrom } } }, node);
+
+  test('`doctor` checks the standby and its settings, and `plan` and `backup` use it', async () => {
+    await configure({ required: true });
+
+    const { stdout } = await run('doctor');
+    expect(stdout).toMatch(/the standby 127\.0\.0\.1:\d+ is up to date/);
+    expect(stdout).toMatch(/cancels a dump 30 s after a vacuum.*hot_standby_feedback = on/);
+    expect((await run('plan')).stdout).toContain('from its standby');
+
+    expect((await run('backup')).exit).toBe(0);
+    expect(await site.readFacts()).toMatchObject({ 'participant.dumpedFrom': `127.0.0.1:${standby.port}` });
+  });
+
+  test('with `quiesce`, the primary is dumped, and `backup` says why', async () => {
+    await configure({}, { quiesce: { stop: 'true', start: 'true' } });
+    expect((await run('backup')).json()['warnings']).toContainEqual(
+      expect.stringMatching(/despite `dumpFrom`.*`quiesce`/),
+    );
+  });
+
+  test('a required standby without its secret fails `doctor` and `backup`, but no recovery', async () => {
+    const write = `${join(site.primary.tools, 'psql')} -Xq postgres://postgres:$(cat password)@127.0.0.1:${site.primary.port}/participant`;
+    const now = 'extract(epoch FROM now()) * 1e6';
+    const event = `INSERT INTO common_sequenced_events VALUES (1, ${now}); UPDATE lapi_ledger_end_synchronizer_index SET record_time = ${now}`;
+    const start = `PGAPPNAME=toy ${write} -c '${event}' -c 'SELECT pg_sleep(600)' > /dev/null 2>&1 &`;
+    await writeFile(join(site.cwd, 'password'), site.primary.password);
+    await configure({ url: { env: 'UNSET' }, required: true }, { deployment: { commands: { stop: 'true', start } } });
+
+    expect((await run('doctor')).stdout).toMatch(/participant cannot be backed up, because .*UNSET/);
+    expect((await run('backup')).json()['error']).toMatchObject({ name: 'StandbyUnusable' });
+
+    await queryValue(site.primary.url('postgres'), 'DROP DATABASE participant');
+    expect((await run('restore', 'plan', '--out', 'plan.json')).exit).toBe(0);
+    const { exit, json } = await run('restore', 'run', 'plan.json', '--fenced', '--stay', '0s');
+    expect([exit, json()['error']]).toEqual([0, undefined]);
+
+    const facts = await site.readFacts();
+    expect(Object.keys(facts).filter((name) => /dumpedFrom|standbyUnused/.test(name))).toEqual([]);
+  });
+});
+
+describeWithPostgres('a synchronizer whose orderer has its own database', () => {
+  test('has its members dumped from the standby, and its pair from the primary', async () => {
+    await using site = await createStandbySite();
+    const { primary } = site;
+    await queryValue(primary.url('postgres'), 'DROP DATABASE participant');
+    for (const database of BFT_DATABASES) {
+      await queryValue(primary.url('postgres'), `CREATE DATABASE ${database}`);
+      await queryValue(primary.url(database), buildBftSchemas(0)[database]);
+    }
+    const dumpFrom = { url: toPlainUrl(await site.addStandby()) };
+    await site.configure(Object.fromEntries(BFT_DATABASES.map((name) => [name, { dumpFrom }])));
+
+    await using node = await startBftStandIn((database) => primary.url(database));
+    await node.order(5);
+    const { exit, json } = await node.whileOrdering(runCli(['backup', '--json'], site));
+
+    expect(exit).toBe(0);
+    expect(await site.readFacts()).toHaveProperty(['participant.dumpedFrom']);
+    expect((json()['warnings'] as string[]).filter((text) => /orderer|sequencer/.test(text)).sort()).toEqual([
+      expect.stringMatching(/^cantonbft was dumped from the primary/),
+      expect.stringMatching(/^sequencer was dumped from the primary/),
+    ]);
+  });
+});
