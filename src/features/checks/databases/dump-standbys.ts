@@ -81,12 +81,19 @@ function toUnusableFinding(component: string, { isRequired }: DumpStandby, error
   if (error instanceof StandbyLagging) {
     const consequence = isRequired ? 'fails' : 'comes from the primary';
     const wait = formatSeconds(STANDBY_WAIT_SECONDS);
-    return toWarnFinding('STANDBY_LAGGING', `${component}: ${message}. A dump waits for ${wait}, and then ${consequence}`, remedy);
+    return toWarnFinding(
+      'STANDBY_LAGGING',
+      `${component}: ${message}. A dump waits for ${wait}, and then ${consequence}`,
+      remedy,
+    );
   }
 
   const why = error instanceof StandbyUnusable ? message : `the standby cannot be dumped: ${message}`;
   return isRequired
-    ? { ...toFailFinding('STANDBY_UNUSABLE', `${component} cannot be backed up, because ${why}`, remedy), kind: 'external' }
+    ? {
+        ...toFailFinding('STANDBY_UNUSABLE', `${component} cannot be backed up, because ${why}`, remedy),
+        kind: 'external',
+      }
     : toWarnFinding('STANDBY_UNUSABLE', `${component} is dumped from the primary, because ${why}`, remedy);
 }
 
@@ -97,6 +104,10 @@ async function checkNewestDump(ctx: CheckContext, { node }: PreparedNode, compon
   const facts = Object.entries(newest?.facts ?? {}).filter(([name]) => name.startsWith(`${component}.`));
 
   return listUnusedStandbys(Object.fromEntries(facts)).map((text) =>
-    toWarnFinding('STANDBY_UNUSED', `in the newest backup, ${text}`, 'If that is corrected, check again after the next backup.'),
+    toWarnFinding(
+      'STANDBY_UNUSED',
+      `in the newest backup, ${text}`,
+      'If that is corrected, check again after the next backup.',
+    ),
   );
 }

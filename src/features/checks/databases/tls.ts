@@ -6,5 +6,7 @@ export function checkRemoteTlsVerification(component: string, { host, via, sslMo
   const local = via.length > 0 || host.startsWith('/') || /^(localhost|127\..*|::1)$/.test(host);
   if (local || sslMode.startsWith('verify')) return [];
   const text = `${component}: the server at ${host} is not verified (sslmode ${sslMode})`;
-  return [toWarnFinding('SERVER_UNVERIFIED', text, 'Give sslRootCert. Without it somebody in between could read the dump.')];
+  return [
+    toWarnFinding('SERVER_UNVERIFIED', text, 'Give sslRootCert. Without it somebody in between could read the dump.'),
+  ];
 }
