@@ -21,7 +21,7 @@ import { spliceOrdering } from './ordering.ts';
 const REPAIR = 'onboard the validator again from its identities: `ledgerhold splice recover`';
 
 const ONBOARD_USERS =
-  'Onboard the users again that were onboarded after the backup, and redo changes to synchronizer connections.';
+  'Onboard the users again that were onboarded after the backup, each with their old party (docs/protocols/splice.md#wallet-users), and redo changes to synchronizer connections.';
 const AFTER_UPGRADE =
   'If there was a logical synchronizer upgrade since the backup, the old synchronizer must still be running. Otherwise onboard again from the identities, with `ledgerhold splice recover`.';
 

@@ -172,7 +172,8 @@ export async function startUpgradedNetwork() {
           connections.defer(() => client.end());
         }
         shiftMs += 300_000;
-        return sequence(serial);
+        await sequence(serial);
+        await sql('app', `UPDATE store_last_ingested_offsets SET last_ingested_offset = lpad('2', 18, '0')`);
       };
       const confirmed = Object.fromEntries(MANUAL_STEPS.map((id) => [id, () => {}]));
       return await recover(run, [...args, '--timeout', '1 minute'], { ...confirmed, 'start-node': start });

@@ -1,3 +1,4 @@
+import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { Notice, RunFindings } from '../../../core/restore/notices.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
@@ -14,8 +15,8 @@ import type { Recovery, RunState, Step, StepSource } from './recovery.ts';
 import type { RestorePlanRequest } from './request.ts';
 import type { ApplyRequest, RestoreTarget } from './target.ts';
 
-/** The plan of one node with databases, or of several. */
-export type DatabasePlan = RestorePlan | NetworkPlan;
+/** The plan of one node with databases, or of several. A failover takes no `facts`, and no step before the start. */
+export type DatabasePlan = RestorePlan | NetworkPlan | FailoverPlan;
 
 /** What a node needs besides its data. */
 export interface LedgerNeeds {

@@ -5,15 +5,13 @@ import {
   listRestoredParts,
   type NetworkPlan,
 } from '../../../core/restore/network-plan.ts';
-import { mergeFindings } from '../../../core/restore/notices.ts';
 import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
-import { RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { DONE, guardSteps, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
-import type { LedgerNeeds, RestoreLedger } from '../contracts/ledger.ts';
+import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
@@ -24,6 +22,7 @@ import { buildBackupSteps } from './backups.ts';
 import { selectClosingItems } from './closing.ts';
 import { buildDataStep, buildPlanSteps, requireInPlace } from './data.ts';
 import { listLateWriteConditions } from './late-writes.ts';
+import { addLedgerNotes, addReadinessSteps, buildLedgerNeeds, combineFindings } from './ledger-needs.ts';
 import { describeUnseenMediators } from './moving.ts';
 import { buildNeighborGuards } from './neighbors.ts';
 import { buildPointSteps } from './points.ts';
@@ -46,12 +45,7 @@ export async function buildDatabaseRecovery(
   const backups = await buildBackupSteps(source, plan, names, async (run, node) => {
     for (const each of kinds) await each.beforeBackup?.(run, node);
   });
-  const needs = (
-    await mapConcurrent(
-      nodes,
-      async (node) => (await ledgers[node.protocol.name]?.buildNeeds?.(source, node, plan)) ?? [],
-    )
-  ).flat();
+  const needs = await buildLedgerNeeds(source, plan, nodes, ledgers);
   const down = nodes.toReversed().map(requireDown);
   // A node that waits for its lost database shows no sign, and writes as soon as that is back.
   const heldDown = down.map((each) => ({ ...each, isPartial: true }));
@@ -86,7 +80,7 @@ export async function buildDatabaseRecovery(
     ...listPositionConditions(plan, nodes),
   ];
   const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
-  const compare = buildCompareSteps(source, plan, file, nodes).map((step) => addLedgerNotes(step, needs));
+  const compare = addLedgerNotes(buildCompareSteps(source, plan, file, nodes), needs);
   const steps: Step[] = [
     ...kinds.flatMap((each) => each.check ?? []),
     ...buildPlanSteps(source, sets),
@@ -111,12 +105,7 @@ export async function buildDatabaseRecovery(
     ...guardSteps(ready, [...start, ...moving]),
     ...guardSteps(
       [...ready, ...nodes.map(requireAlive)],
-      [
-        ...kinds.flatMap((each) => each.backup ?? []),
-        ...backups.resume.filter(({ id }) => id === RESUME_STEP),
-        ...needs.flatMap(({ readiness }) => readiness),
-        ...backups.resume.filter(({ id }) => id !== RESUME_STEP),
-      ],
+      [...kinds.flatMap((each) => each.backup ?? []), ...addReadinessSteps(backups.resume, needs)],
     ),
   ];
   const { after, listSettled } = selectClosingItems(plan.after, nodes, steps);
@@ -149,21 +138,7 @@ export async function buildDatabaseRecovery(
     cleanUp,
     probedSets: nodes.flatMap((node) => (node.config?.probe === undefined ? [] : node.sets.map((set) => set.plan))),
     listSettled,
-    listFindings: async (run) => mergeFindings(await mapConcurrent(needs, (each) => each.listFindings(run))),
-  };
-}
-
-/** The comparison is the first look at the restored databases, and its notes are stored before anything changes them. */
-function addLedgerNotes(step: Step, needs: readonly LedgerNeeds[]): Step {
-  const { id, action } = step;
-  if (id !== 'compare' || typeof action !== 'function') return step;
-
-  return {
-    ...step,
-    action: async (run) => {
-      await action(run);
-      for (const each of needs) await each.noteRestored(run);
-    },
+    listFindings: combineFindings(needs),
   };
 }
 

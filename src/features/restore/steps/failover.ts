@@ -18,6 +18,7 @@ import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { describeWait } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
+import { addLedgerNotes, addReadinessSteps, buildLedgerNeeds, combineFindings } from './ledger-needs.ts';
 import { describeUnseenMediators } from './moving.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildPromotionSteps, type Standby } from './promotion.ts';
@@ -46,6 +47,8 @@ export async function buildFailoverRecovery(
   const backups = await buildBackupSteps(source, plan, names);
   const { verify, promote } = buildPromotionSteps(ctx, plan, standbys);
   const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
+  const needs = await buildLedgerNeeds(source, plan, nodes, ledgers);
+  const notices = needs.flatMap((each) => each.notices);
   const down = nodes.toReversed().map(requireDown);
   const heldDown = down.map((each) => ({ ...each, isPartial: true }));
   const ready = listPositionConditions(plan, nodes);
@@ -63,17 +66,21 @@ export async function buildFailoverRecovery(
       `Fail ${plan.network} over. A promotion cannot be undone, and commits then wait for no standby.`,
       ...moves.map((line) => `  ${line}`),
     ],
-    facts: [],
+    facts: notices.map(({ message }) => message),
+    notices,
     loses: ['the commits that a standby has not received'],
     steps: [
       verify,
       backups.pause,
       ...nodes.toReversed().map(buildStopStep),
       ...guardSteps(heldDown, [promote]),
-      ...guardSteps(down, [...buildCompareSteps(source, plan, file, nodes), endpoints]),
+      ...guardSteps(down, [...addLedgerNotes(buildCompareSteps(source, plan, file, nodes), needs), endpoints]),
       ...guardSteps([unused, ...ready], start),
       ...guardSteps(ready, moving),
-      ...guardSteps([unused, ...ready, ...nodes.map(requireAlive)], [buildSourcesStep(plan, moves), ...backups.resume]),
+      ...guardSteps(
+        [unused, ...ready, ...nodes.map(requireAlive)],
+        [buildSourcesStep(plan, moves), ...addReadinessSteps(backups.resume, needs)],
+      ),
     ],
     after: [
       ...(plan.waits ?? []).map(describeWait),
@@ -81,6 +88,7 @@ export async function buildFailoverRecovery(
       ...describeUnseenMediators(nodes),
       'Give each new primary a standby. An old server may come back only as one, after pg_rewind or pg_basebackup.',
     ],
+    listFindings: combineFindings(needs),
   };
 }
 

@@ -19,6 +19,17 @@ interface Database extends Ingestion {
 
 let databases: Record<string, Database>;
 
+/** The servers on which a database was created. */
+const created: string[] = [];
+
+// The login has no permission to write.
+await replaceExports('io/postgres/sessions/session', {
+  openSession: async () => ({ queryRows: async () => [], [Symbol.asyncDispose]: async () => {} }),
+});
+await replaceExports('io/postgres/servers/database-server', {
+  withDatabaseServer: ({ url }: { url: string }, _tools: unknown, work: (server: object) => unknown) =>
+    work({ queryOwnership: async () => undefined, create: async () => created.push(new URL(url).hostname) }),
+});
 await replaceExports('features/shared/databases/database-readers', {
   openDatabase: (_ctx: unknown, _node: unknown, component: string) => {
     const database = databases[component] ?? {};
@@ -106,7 +117,14 @@ async function restore({ ageHours = 1, facts = PRUNES, protocol = 'splice', ...s
   await needs.noteRestored(run);
 
   return {
-    app, participant, clock, warnings, needs, steps, run, record,
+    app,
+    participant,
+    clock,
+    warnings,
+    needs,
+    steps,
+    run,
+    record,
     check: async (id: string) => steps.find((step) => step.id === `${id}-bank`)?.check?.(run),
     listNotices: async (code: string) => (await needs.listFindings(run)).notices.filter((each) => each.code === code),
     getOutcome: () => assessOutcome([], record).outcome,
@@ -192,7 +210,7 @@ describe('the participant’s pruning window', () => {
     app.offset = 20;
     expect(await check('apps-caught-up')).toEqual(DONE);
     expect(await listNotices('PRUNING_SUSPENDED')).toMatchObject([
-      { message: expect.stringMatching(/have caught up.*put participantPruningSchedule back/) },
+      { message: expect.stringMatching(/have caught up.*put participantPruningSchedule back.*retention 172800s/) },
     ]);
   });
 
@@ -230,6 +248,15 @@ describe('the participant’s pruning window', () => {
     );
   });
 
+  test('with a login that cannot write, the suspension is left to a person', async () => {
+    const config = { components: { app: { postgres: {} }, participant: { postgres: {} } } };
+    const prepared = { node: config, databases: new Map([['participant', { url: 'postgres://monitor@db/ledger' }]]) };
+    const { needs, run } = await restore({ ...OLD, protocol: 'canton', node: { config, prepared } });
+
+    const [condition] = needs.beforeStart[0]?.requires ?? [];
+    expect([condition?.leavesToPerson, (await condition?.read(run))?.state]).toEqual([true, 'not-done']);
+  });
+
   test('the wait says so if the app has set the schedule again', async () => {
     const { check } = await restore(OLD);
     expect((await check('apps-caught-up'))?.detail).toContain('pruning.clear_schedule()');
@@ -245,6 +272,26 @@ test.each([
 ] as const)('the plan of a %s node with %j warns of repeated payments: %s', async (protocol, node, warns) => {
   const { needs } = await restore({ protocol, node });
   expect(needs.notices.some(({ code }) => code === 'DUPLICATE_PAYMENTS')).toBe(warns);
+});
+
+test.each([
+  ['splice', ['participant-pg']],
+  ['splice-sv', ['app-pg', 'participant-pg']],
+])('on Kubernetes, a %s node gets the charts’ database on %j', async (name, servers) => {
+  const roles = ['app', 'participant'];
+  const config = { components: Object.fromEntries(roles.map((role) => [role, { postgres: {} }])) };
+  const node = {
+    protocol: { name, positions: { read: readFakePosition } },
+    parts: roles.map((role) => ({ component: role, role })),
+    config,
+    prepared: { node: config, databases: new Map(roles.map((role) => [role, { url: `postgres://u@${role}-pg/db` }])) },
+    deployment: { kubernetes: {} },
+  };
+  const { needs, run } = await restore({ node });
+  created.length = 0;
+
+  for (const { action } of needs.databases) if (typeof action === 'function') await action(run);
+  expect(created).toEqual(servers);
 });
 
 describe('wallet users whom the restored participant lacks', () => {

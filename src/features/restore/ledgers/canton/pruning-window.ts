@@ -1,6 +1,7 @@
 import { queryWithFallback } from '../../../../core/errors.ts';
-import { listRestoredParts } from '../../../../core/restore/network-plan.ts';
+import { listRestoredParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Notice } from '../../../../core/restore/notices.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { readNotes } from '../../../../core/sets/notes.ts';
 import { StartReceipt } from '../../../../core/sets/receipts.ts';
@@ -30,6 +31,8 @@ export async function findPruningNotice(
   node: RecoveredNode,
   group: ParticipantApps,
 ): Promise<Notice | undefined> {
+  if (plan.format === 'ledgerhold/failover-plan/1') return undefined;
+
   const { component } = group.participant;
   const manifest =
     findSetOf(node, component)?.manifest ??
@@ -63,7 +66,7 @@ export async function findPruningNotice(
 /** In milliseconds since 1970. Undefined if neither the participant nor one of its apps goes back. */
 async function findOldestRestoredTime(
   vault: Vault,
-  plan: DatabasePlan,
+  plan: RestorePlan | NetworkPlan,
   node: RecoveredNode,
   { participant, apps }: ParticipantApps,
 ): Promise<number | undefined> {

@@ -12,6 +12,7 @@ import { findOffset, SCHEDULE_TABLE } from '../../../../protocols/canton/ingesti
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { warnOnFailure } from '../../records/entries.ts';
+import { requireStillDone } from '../../shared/conditions.ts';
 import { hasNoOffset, type NodeDatabase, type ParticipantApps, readIngestion, readPosition } from './apps.ts';
 import { formatSetSchedule, openScheduleTable } from './pruning-schedule.ts';
 
@@ -129,6 +130,8 @@ export function buildSuspendSteps(pruned: PrunedParticipant, checksOnly: boolean
         'the validator app sets the schedule again at each start, before it reads the ledger',
       ),
     ],
+    // A node that has run meanwhile has its schedule again.
+    requires: [requireStillDone(suspend, `the pruning of ${name} is suspended`, [suspend.id])],
     check: async (run) => ((await decide(run)) === null ? DONE : cannotTell()),
     isSkippable: true,
   };
@@ -266,7 +269,9 @@ async function describePruningTask(run: RunState, pruned: PrunedParticipant): Pr
   const hasSchedule = Boolean((await readIngestion(ctx, node, participant))?.schedule);
   if (hasSchedule && behind.length === 0) return undefined;
 
-  const resume = isSetByApp ? restoreSetting : setSchedule;
+  const { cron, maxDurationSeconds, retentionSeconds } = suspension.schedule;
+  const values = `cron "${cron}", maxDuration ${maxDurationSeconds}s and retention ${retentionSeconds}s`;
+  const resume = isSetByApp ? `${restoreSetting}. It had ${values}` : setSchedule;
   if (behind.length === 0)
     return `The pruning of ${id} is suspended, and its apps have caught up. To resume it, ${resume}.`;
 

@@ -26,7 +26,7 @@ import { listParticipantApps, readUsers, restoresParticipant } from './apps.ts';
 export const buildWalletNotice = ({ name }: RecoveredNode): Notice => ({
   code: 'WALLET_USERS_MUST_WAIT',
   node: name,
-  message: `Wallet users of ${name} who were onboarded after the backup will get 403. Tell them not to register again, which can give them another party: \`restore run\` ends with the call for each.`,
+  message: `Wallet users of ${name} who were onboarded after the restored state will get 403. Tell them not to register again, which can give them another party: \`restore run\` ends with the call for each.`,
 });
 
 /** The output of an execution may have 256 kB, and each user takes about 1.5 kB. */
@@ -85,7 +85,7 @@ function selectAffected(host: WalletHost, wallets: readonly UserParty[], users: 
 function describeBindings(host: WalletHost, bindings: readonly WalletBinding[], isCertain: boolean): Notice[] {
   if (bindings.length === 0) return [];
 
-  const state = isCertain ? 'get 403' : 'get 403 if they were onboarded after the backup';
+  const state = isCertain ? 'get 403' : 'get 403 if they were onboarded after the restored state';
   const mayRegister = bindings.filter((binding) => binding.mayRegister);
   const registration = `These get the same party also by registering with their own token: ${formatUsers(mayRegister)}. \`${formatRegistration(host)}\``;
   const messages = [

@@ -1,0 +1,47 @@
+import { mergeFindings } from '../../../core/restore/notices.ts';
+import { RESUME_STEP } from '../../../core/restore/run-record.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import type { DatabasePlan, LedgerNeeds, RestoreLedger } from '../contracts/ledger.ts';
+import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
+import type { RecoveredNode } from '../deployment/node.ts';
+
+// How a restore and a failover add what the nodes' ledgers need to their steps.
+
+export async function buildLedgerNeeds(
+  source: StepSource,
+  plan: DatabasePlan,
+  nodes: readonly RecoveredNode[],
+  ledgers: Readonly<Record<string, RestoreLedger>>,
+): Promise<LedgerNeeds[]> {
+  const build = async (node: RecoveredNode) =>
+    (await ledgers[node.protocol.name]?.buildNeeds?.(source, node, plan)) ?? [];
+  return (await mapConcurrent(nodes, build)).flat();
+}
+
+/** The comparison is the first look at the restored databases, and its notes are stored before anything changes them. */
+export function addLedgerNotes(compareSteps: readonly Step[], needs: readonly LedgerNeeds[]): Step[] {
+  return compareSteps.map((step): Step => {
+    const { id, action } = step;
+    if (id !== 'compare' || typeof action !== 'function') return step;
+
+    return {
+      ...step,
+      action: async (run) => {
+        await action(run);
+        for (const each of needs) await each.noteRestored(run);
+      },
+    };
+  });
+}
+
+/** Puts the waits for the apps after the resumption of backups, and before the closing backups. */
+export const addReadinessSteps = (backupSteps: readonly Step[], needs: readonly LedgerNeeds[]): Step[] => [
+  ...backupSteps.filter(({ id }) => id === RESUME_STEP),
+  ...needs.flatMap(({ readiness }) => readiness),
+  ...backupSteps.filter(({ id }) => id !== RESUME_STEP),
+];
+
+export const combineFindings =
+  (needs: readonly LedgerNeeds[]): NonNullable<Recovery['listFindings']> =>
+  async (run) =>
+    mergeFindings(await mapConcurrent(needs, (each) => each.listFindings(run)));
