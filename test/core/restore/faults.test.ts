@@ -66,6 +66,7 @@ test('reading a dump in both vaults does not speak for a snapshot in the same ba
     expect(judge(evidence, { seq: 1 }, new Date(5000), data)).toEqual({
       state: 'never',
       isImpossible: true,
+      lacksData: judge === judgeCopy ? true : undefined,
       text: expect.stringMatching(/^the volume snapshot of cometbft .*; the rest: .*verified \d s ago$/),
     });
     expect(judge(evidence, { seq: 1 }, new Date(5000), data.slice(0, 1)).state).toBe('good');

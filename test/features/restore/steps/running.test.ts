@@ -62,7 +62,7 @@ const node = {
 } as unknown as RecoveredNode;
 
 const WRITER = { text: 'canton', mayWrite: true, ours: false };
-const CONSOLE = { text: 'psql', mayWrite: true, ours: false };
+const CONSOLE = { text: 'psql', program: 'psql', mayWrite: true, ours: false };
 const READER = { text: 'exporter', mayWrite: false, ours: false };
 const OURS = { text: 'ledgerhold', mayWrite: false, ours: true };
 const IDLE = { app: [], participant: [] };
