@@ -412,7 +412,7 @@ test('RDS: a machine that cannot reach the databases says so first, and finishes
 
 test.each([
   ['dump', { text: 'exporter', mayWrite: false }, 'clients-bank'],
-  ['RDS', { text: 'psql', mayWrite: true }, 'rds-clients-bank'],
+  ['RDS', { text: 'psql', program: 'psql', mayWrite: true }, 'rds-clients-bank'],
 ])('%s: the client %j is reported before the node is stopped', async (route, client, id) => {
   world = await (route === 'RDS' ? RdsWorld : World).create();
   world.start('old');
