@@ -261,18 +261,21 @@ describeWithPostgres('a database restored from its dump', () => {
       expect(await databases.listClients('origin')).toEqual([
         {
           text: seen(String.raw`canton \(user postgres, from 127.0.0.1, ${since}, writing now`),
+          program: 'canton',
           mayWrite: true,
           ours: false,
           isWriting: true,
         },
         {
           text: seen(`${nameless} owner_of_none, from 127.0.0.1, ${since}`),
+          program: 'a program without a name',
           mayWrite: true,
           ours: false,
           isWriting: false,
         },
         {
           text: seen(`${nameless} monitor, from 127.0.0.1, ${since}, only reads`),
+          program: 'a program without a name',
           mayWrite: false,
           ours: false,
           isWriting: false,

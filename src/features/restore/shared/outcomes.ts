@@ -102,7 +102,13 @@ export const ReplacedInstanceClients = z.strictObject({
   instance: z.string(),
   database: z.string(),
   clients: z.array(
-    z.strictObject({ text: z.string(), mayWrite: z.boolean(), ours: z.boolean(), isWriting: z.boolean().optional() }),
+    z.strictObject({
+      text: z.string(),
+      program: z.string().optional(),
+      mayWrite: z.boolean(),
+      ours: z.boolean(),
+      isWriting: z.boolean().optional(),
+    }),
   ),
   unknown: z.string().optional(),
 });
