@@ -35,12 +35,15 @@ describeWithPostgres('backups from standbys with random lag, under causal load',
     await Promise.all([participant.end(), app.end()]);
   }
 
-  async function lagRandomly(standby: StandbyServer, longestMs: number): Promise<void> {
+  /** `isDue` ends each pause, after a further random time. */
+  async function lagRandomly(standby: StandbyServer, longestMs: number, isDue = 'SELECT'): Promise<void> {
     const client = await connectPostgres(standby.url('postgres'));
 
     while (!stopped.signal.aborted) {
       await client.query('SELECT pg_wal_replay_pause()');
+      while (!stopped.signal.aborted && (await client.query(isDue)).rowCount === 0) await sleep(100);
       await sleep(Math.random() * longestMs);
+
       await client.query('SELECT pg_wal_replay_resume()');
       await sleep(50);
     }
@@ -56,8 +59,10 @@ describeWithPostgres('backups from standbys with random lag, under causal load',
       participant: { dumpFrom: { url: toPlainUrl(ofParticipant), required: true } },
     });
 
-    // Only a source that lags more than its reader can break the order.
-    loops.push(runLedger(), lagRandomly(ofApp, LONGEST_LAG_MS / 10), lagRandomly(ofParticipant, LONGEST_LAG_MS));
+    // Only a source that lags more than its reader can break the order. So that one waits for the dump, however slow it is.
+    const isBeingDumped = "SELECT FROM pg_stat_activity WHERE application_name = 'ledgerhold'";
+    loops.push(runLedger(), lagRandomly(ofApp, LONGEST_LAG_MS / 10));
+    loops.push(lagRandomly(ofParticipant, LONGEST_LAG_MS, isBeingDumped));
   });
   afterAll(async () => {
     stopped.abort();
