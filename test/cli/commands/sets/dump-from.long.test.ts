@@ -53,8 +53,9 @@ describeWithPostgres('the commands, with `dumpFrom`', () => {
 
     await queryValue(site.primary.url('postgres'), 'DROP DATABASE participant');
     expect((await run('restore', 'plan', '--out', 'plan.json')).exit).toBe(0);
-    const { exit, json } = await run('restore', 'run', 'plan.json', '--fenced', '--stay', '0s');
-    expect([exit, json()['error']]).toEqual([0, undefined]);
+    const options = ['--fenced', '--stay', '0s', '--done', 'additions-node'];
+    const { stdout } = await run('restore', 'run', 'plan.json', ...options);
+    expect(stdout).toContain('"RECOVERED"');
 
     const facts = await site.readFacts();
     expect(Object.keys(facts).filter((name) => /dumpedFrom|standbyUnused/.test(name))).toEqual([]);
