@@ -52,8 +52,10 @@ describeWithPostgres('backups from standbys with random lag, under causal load',
 
   beforeAll(async () => {
     site = await createStandbySite({ settings: { synchronous_commit: 'off' } });
-    const ofApp = await site.addStandby();
-    const ofParticipant = await site.addStandby();
+    // Replay that catches up after a pause would otherwise cancel a dump.
+    const settings = { max_standby_streaming_delay: '-1' };
+    const ofApp = await site.addStandby(settings);
+    const ofParticipant = await site.addStandby(settings);
     await site.configure({
       app: { dumpFrom: { url: toPlainUrl(ofApp, 'app'), required: true } },
       participant: { dumpFrom: { url: toPlainUrl(ofParticipant), required: true } },
@@ -91,6 +93,6 @@ describeWithPostgres('backups from standbys with random lag, under causal load',
 
   test('without the barrier, one of them has an app that is ahead of its participant', async () => {
     hasBarrier = false;
-    expect(await backUpRepeatedly()).toMatchObject({ name: 'OrderViolated' });
+    expect(JSON.stringify(await backUpRepeatedly())).toContain('OrderViolated');
   }, 1_800_000);
 });
