@@ -1,4 +1,3 @@
-import { generateKeyPairSync, hash, type KeyObject } from 'node:crypto';
 import { expect, test } from '@jest/globals';
 import {
   buildInventoryNotes,
@@ -8,33 +7,19 @@ import {
 import { selectKeyChanges } from '../../../src/core/rotation/key-log.ts';
 import { buildKeyLog, listAnnouncedKeys } from '../../../src/protocols/canton/announced-keys.ts';
 import { queryInventory } from '../../../src/protocols/canton/inventory.ts';
-import { encodeMessage, wrapVersionedMessage } from '../../../src/protocols/canton/protobuf.ts';
+import { encodeKeyMapping, generatePublicKey } from '../../support/sets/key-mappings.ts';
 import { bytea, NAMESPACE } from '../../support/sets/participant-rows.ts';
 import { queryRows } from '../../support/sets/row-facts.ts';
 
-function toKey(publicKey: KeyObject) {
-  const der = publicKey.export({ type: 'spki', format: 'der' });
-  const isSigning = publicKey.asymmetricKeyType === 'ed25519';
-  const hashed = Buffer.concat([Buffer.from([0, 0, 0, 12]), isSigning ? der.subarray(-32) : der]);
-  const message = encodeMessage([isSigning ? 1 : 2, encodeMessage([2, 4n], [3, der])]);
-  return { fingerprint: `1220${hash('sha256', hashed)}`, message };
-}
-
-const SIGNING = toKey(generateKeyPairSync('ed25519').publicKey);
-const NEXT_SIGNING = toKey(generateKeyPairSync('ed25519').publicKey);
-const ENCRYPTION = toKey(generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey);
-
-function toTransaction(...keys: (typeof SIGNING)[]): Buffer {
-  const mapping = encodeMessage([1, Buffer.from('PAR::bank')], ...keys.map(({ message }) => [2, message] as const));
-  const transaction = wrapVersionedMessage(encodeMessage([1, 1n], [3, encodeMessage([4, mapping])]));
-  return wrapVersionedMessage(encodeMessage([1, transaction], [2, Buffer.from('signature')]));
-}
+const SIGNING = generatePublicKey('signing');
+const NEXT_SIGNING = generatePublicKey('signing');
+const ENCRYPTION = generatePublicKey('encryption');
 
 const HISTORY = [
-  toTransaction(SIGNING),
-  toTransaction(SIGNING, ENCRYPTION),
-  toTransaction(SIGNING, ENCRYPTION, NEXT_SIGNING),
-  toTransaction(ENCRYPTION, NEXT_SIGNING),
+  encodeKeyMapping(SIGNING),
+  encodeKeyMapping(SIGNING, ENCRYPTION),
+  encodeKeyMapping(SIGNING, ENCRYPTION, NEXT_SIGNING),
+  encodeKeyMapping(ENCRYPTION, NEXT_SIGNING),
 ];
 
 /** The synchronizer's store has all of the history, and the node's own its first `ownSerial` mappings. */

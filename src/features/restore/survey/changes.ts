@@ -10,6 +10,7 @@ import {
   getBackupInventory,
   isKnown,
 } from '../../../core/rotation/inventory.ts';
+import { selectKeyChanges } from '../../../core/rotation/key-log.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -63,7 +64,14 @@ export async function findChangesSinceBackup(
     const { keys, packages, keyChanges } = findChanges(saved, stored, ...earlier, live);
     const isComplete =
       !wasRestored && (role !== 'participant' || live.packages !== undefined) && isContinuationOf(saved, live);
-    const changes = { keys: [...keys], packages: [...packages], keyChanges, isComplete };
+    const keyLog = selectKeyChanges([stored.keyLog, live.keyLog], saved.keySerial ?? 0, keyChanges);
+    const changes = {
+      keys: [...keys],
+      packages: [...packages],
+      keyChanges,
+      ...(keyLog.length > 0 && { keyLog }),
+      isComplete,
+    };
     const remedy = keys.every((key) => stored.keys?.includes(key))
       ? `${formatSetId(node, newest.seq)} has ${keys.length === 1 ? 'it' : 'them'}`
       : `If its databases are intact, run \`ledgerhold backup --node ${node}\` first, and plan again`;
@@ -116,7 +124,9 @@ const isContinuationOf = (saved: CantonInventory, live: CantonInventory): boolea
 export function noteChanges(notes: RunNotes, plans: readonly RestorePlan[]): void {
   for (const { set, changes = {} } of plans) {
     const lacksAny = Object.values(changes).flatMap(describeChanges).length > 0;
-    if (lacksAny) notes.set(CHANGES_SINCE_BACKUP, set, changes);
+    // Release 0.10.0 ignores a note that has a `keyLog`.
+    const noted = Object.entries(changes).map(([component, { keyLog: _, ...others }]) => [component, others] as const);
+    if (lacksAny) notes.set(CHANGES_SINCE_BACKUP, set, Object.fromEntries(noted));
   }
 }
 
