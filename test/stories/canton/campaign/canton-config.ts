@@ -1,6 +1,4 @@
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
-
-/** A private synchronizer with one participant. It uses at most 30 ports of 127.0.0.1, from `firstPort` on. */
+/** A private synchronizer with two participants. It uses at most 30 ports of 127.0.0.1, from `firstPort` on. */
 export interface NetworkPlan {
   readonly name: string;
   /** The database that holds the orderer's tables. */
@@ -8,9 +6,14 @@ export interface NetworkPlan {
   readonly firstPort: number;
 }
 
-export const NODE_ROLES = ['sequencer', 'mediator', 'participant'] as const;
+export const PARTICIPANTS = ['participant', 'counterparty'] as const;
+export type Participant = (typeof PARTICIPANTS)[number];
+
+export const NODE_ROLES = ['sequencer', 'mediator', ...PARTICIPANTS] as const;
 export type NodeRole = (typeof NODE_ROLES)[number];
 export type Role = NodeRole | 'cantonbft';
+
+export const isParticipant = (role: Role): role is Participant => role === 'participant' || role === 'counterparty';
 
 /** 0 before the upgrade, and 1 for the successor. */
 export type Serial = 0 | 1;
@@ -20,30 +23,27 @@ type FormatLogin = (role: Role) => string;
 
 /** The name of a node, and of its database. A participant keeps both in an upgrade. */
 export const getNodeName = ({ name }: NetworkPlan, role: Role, serial: Serial): string =>
-  role === 'participant' ? `${name}_${role}` : `${name}_${role}_${serial}`;
+  isParticipant(role) ? `${name}_${role}` : `${name}_${role}_${serial}`;
 
 export function getPorts({ firstPort }: NetworkPlan, role: NodeRole, serial: Serial) {
-  const place = role === 'participant' ? 0 : 1 + 2 * serial + NODE_ROLES.indexOf(role);
+  const place = isParticipant(role) ? PARTICIPANTS.indexOf(role) : 2 + 2 * serial + NODE_ROLES.indexOf(role);
   const first = firstPort + 3 * place;
   return { api: first, admin: first + 1, health: first + 2 };
 }
 
-/** Every node of the networks, and of their successors, for one process. */
-export function formatLiveConfig(plans: readonly NetworkPlan[], server: ThrowawayPostgres): string {
-  const nodes = plans.flatMap((plan) => {
-    const formatLive = (role: NodeRole, serial: Serial) =>
-      formatNode(plan, role, serial, (each) => {
-        const database = getNodeName(plan, each, serial);
-        return `portNumber = ${server.port}, databaseName = ${database}, user = postgres, password = "${server.password}"`;
-      });
-    return [...NODE_ROLES.map((role) => formatLive(role, 0)), formatLive('sequencer', 1), formatLive('mediator', 1)];
-  });
+/** Every node of the network, and of its successor, for one process. */
+export function formatLiveConfig(plan: NetworkPlan, getServerPort: (role: Role) => number): string {
+  const formatLive = (role: NodeRole, serial: Serial) =>
+    formatNode(plan, role, serial, (each) => {
+      const database = getNodeName(plan, each, serial);
+      return `portNumber = ${getServerPort(each)}, databaseName = ${database}, user = postgres, password = ""`;
+    });
 
   return [
     'canton.features { enable-preview-commands = yes, enable-testing-commands = yes }',
-    // Otherwise one orderer that cannot start would end the nodes of all networks.
-    'canton.parameters.exit-on-fatal-failures = false',
-    ...nodes,
+    ...NODE_ROLES.map((role) => formatLive(role, 0)),
+    formatLive('sequencer', 1),
+    formatLive('mediator', 1),
   ].join('\n');
 }
 
@@ -64,7 +64,7 @@ function formatNode(plan: NetworkPlan, role: NodeRole, serial: Serial, formatLog
     `monitoring.http-health-server { address = "127.0.0.1", port = ${ports.health} }`,
   ];
 
-  if (role === 'participant')
+  if (isParticipant(role))
     settings.push(`ledger-api { address = "127.0.0.1", port = ${ports.api} }`, 'http-ledger-api.enabled = false');
   if (role === 'sequencer')
     settings.push(`public-api { address = "127.0.0.1", port = ${ports.api} }`, 'sequencer.type = BFT');
@@ -73,7 +73,7 @@ function formatNode(plan: NetworkPlan, role: NodeRole, serial: Serial, formatLog
   // A successor takes over the identity of its predecessor.
   if (serial === 1) settings.push('init { identity.type = manual, generate-topology-transactions-and-keys = false }');
 
-  return `canton.${role}s.${getNodeName(plan, role, serial)} {\n  ${settings.join('\n  ')}\n}`;
+  return `canton.${isParticipant(role) ? 'participant' : role}s.${getNodeName(plan, role, serial)} {\n  ${settings.join('\n  ')}\n}`;
 }
 
 function formatStorage(login: string): string {

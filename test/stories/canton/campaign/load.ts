@@ -1,15 +1,23 @@
+import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import type { SeededRandom } from '../../../support/seeded-random.ts';
 import type { Network } from './network.ts';
 import { readHeights } from './orderer-rows.ts';
 
-const PINGS_PER_PARTY = 4;
+const CONTRACTS_PER_PARTY = 4;
 
-/** A ping, and at random a new party beside it. */
-export async function sendPingOrParty(network: Network, random: SeededRandom): Promise<void> {
-  const addsParty = random.chance(1 / PINGS_PER_PARTY);
-  await Promise.all([network.ping(), addsParty ? network.addParty() : undefined]);
+/** Creates a contract, and at random archives it again. At random, adds a party beside that. */
+export async function sendRequests(network: Network, random: SeededRandom): Promise<void> {
+  const addsParty = random.chance(1 / CONTRACTS_PER_PARTY);
+  const archives = random.chance(3 / 4);
+
+  const useContract = async () => {
+    const label = randomUUID();
+    await network.createContract(label);
+    if (archives) await network.archiveContract(label);
+  };
+  await Promise.all([useContract(), addsParty ? network.addParty() : undefined]);
 }
 
 /** Makes blocks one by one until an epoch ends. The orderer stays there until its next idle block, for five seconds. */

@@ -1,117 +1,179 @@
-import type { ThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { HostedServer } from '../../../support/postgres/database-host.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
 import {
+  formatLiveConfig,
   getNodeName,
   getPorts,
+  isParticipant,
   type NetworkPlan,
   NODE_ROLES,
   type NodeRole,
+  PARTICIPANTS,
+  type Participant,
   type Role,
   type Serial,
 } from './canton-config.ts';
-import type { CantonConsole } from './console.ts';
+import { type CantonConsole, startConsole } from './console.ts';
 import { type OrdererRows, readOrdererRows } from './orderer-rows.ts';
 
-/** For a ping, or a new party. A working network needs a few seconds, also on a busy machine. */
+/** For a ping, a contract or a new party. A working network needs a few seconds, also on a busy machine. */
 const REQUEST_SECONDS = 90;
 
 /** Time for the successor's nodes to initialize, between the announcement and the upgrade. */
 const UPGRADE_NOTICE_SECONDS = 45;
 
-/** A running Canton network. After `upgrade`, the sequencer, the orderer and the mediator are the successor's. */
-export interface Network {
+/** A Canton network in one process. After `upgrade`, the sequencer, the orderer and the mediator are the successor's. */
+export interface Network extends AsyncDisposable {
   readonly plan: NetworkPlan;
   /** The roles that have a database. */
   readonly roles: readonly Role[];
+  /** The name of a role's node, and of its database. */
+  getName(role: Role): string;
+  getServer(role: Role): HostedServer;
+  /** Takes effect when the process starts again. */
+  replaceServers(replace: (server: HostedServer) => HostedServer): void;
   getDatabaseUrl(role: Role): string;
   getHealthUrl(role: NodeRole): string;
   /** A participant starts without connecting. Nodes that run are left alone. */
   start(roles: readonly NodeRole[]): Promise<void>;
-  stop(roles: readonly NodeRole[]): Promise<void>;
+  /** Ends all nodes at once, with `SIGKILL`. */
+  kill(): Promise<void>;
   connect(): Promise<void>;
-  dropDatabases(roles: readonly Role[]): Promise<void>;
+  /** From one participant to the other. */
   ping(): Promise<void>;
   addParty(): Promise<void>;
+  /** Creates a contract that both participants have. */
+  createContract(label: string): Promise<void>;
+  archiveContract(label: string): Promise<void>;
+  /** The labels of the active contracts, sorted. */
+  listContracts(participant: Participant): Promise<string[]>;
+  /** The synchronizer's parties as a participant knows them, sorted. */
+  listParties(participant: Participant): Promise<string[]>;
   /** Requests a time proof, which takes one block. */
   tick(): Promise<void>;
   readRows(): Promise<OrdererRows>;
-  /** A logical synchronizer upgrade. Resolves when the participant has moved, and the old nodes have stopped. */
+  /** A logical synchronizer upgrade. Resolves when the participants have moved, and the old nodes have stopped. */
   upgrade(): Promise<void>;
 }
 
-/** Creates the databases, bootstraps the synchronizer, and connects the participant. */
-export async function foundNetwork(
-  canton: CantonConsole,
-  server: ThrowawayPostgres,
-  plan: NetworkPlan,
-): Promise<Network> {
+export interface NetworkSetting {
+  /** The `bin/canton` of Canton 3.5. */
+  readonly program: string;
+  /** A new folder for the config and the log. */
+  readonly folder: string;
+  readonly getServer: (role: Role) => HostedServer;
+}
+
+/** Creates the databases, bootstraps the synchronizer, and connects the participants. */
+export async function foundNetwork(plan: NetworkPlan, setting: NetworkSetting): Promise<Network> {
+  await mkdir(setting.folder);
+  const { network, run } = openNetwork(plan, setting);
+  const sequencer = network.getName('sequencer');
+  const mediator = network.getName('mediator');
+
+  try {
+    for (const role of network.roles)
+      await network.getServer(role).sql('postgres', `CREATE DATABASE ${network.getName(role)}`);
+    await network.start(NODE_ROLES);
+    await run(`found ${sequencer} ${mediator}`);
+    for (const role of PARTICIPANTS) await run(`join ${network.getName(role)} ${sequencer}`);
+    for (const role of PARTICIPANTS) await run(`party ${network.getName(role)} ${role} ${REQUEST_SECONDS}`);
+    await network.ping();
+    return network;
+  } catch (error) {
+    await network.kill();
+    throw error;
+  }
+}
+
+function openNetwork(plan: NetworkPlan, { program, folder, getServer }: NetworkSetting) {
   const hasOwnOrderer = plan.ordererDatabase === 'own';
   const roles: readonly Role[] = hasOwnOrderer ? [...NODE_ROLES, 'cantonbft'] : NODE_ROLES;
+  let findServer = getServer;
+  let canton: CantonConsole | undefined;
   let serial: Serial = 0;
   let parties = 0;
 
   const getName = (role: Role, of: Serial = serial) => getNodeName(plan, role, of);
-  const getDatabaseUrl = (role: Role) => server.url(getName(role));
+  const getDatabaseUrl = (role: Role) => findServer(role).url(getName(role));
   const participant = getName('participant');
-  const run = async (command: string) => void (await canton.ask(command));
+  const counterparty = getName('counterparty');
+
+  const ask = async (command: string): Promise<string> => {
+    if (canton === undefined) throw new Error(`"${command}" found no process`);
+    return canton.ask(command);
+  };
+  const run = async (command: string) => void (await ask(command));
+  const list = async (command: string) => (await ask(command)).split(' ').toSorted();
 
   async function start(wanted: readonly NodeRole[], of: Serial = serial): Promise<void> {
+    if (canton === undefined) {
+      const configFile = join(folder, 'live.conf');
+      await writeFile(
+        configFile,
+        formatLiveConfig(plan, (role) => findServer(role).port),
+      );
+      canton = startConsole(program, configFile, folder);
+    }
     for (const role of NODE_ROLES) if (wanted.includes(role)) await run(`start ${getName(role, of)}`);
   }
 
-  async function stop(wanted: readonly NodeRole[]): Promise<void> {
-    for (const role of NODE_ROLES.toReversed()) if (wanted.includes(role)) await run(`stop ${getName(role)}`);
+  async function kill(): Promise<void> {
+    const killed = canton;
+    canton = undefined;
+    await killed?.kill();
   }
 
   async function upgrade(): Promise<void> {
     const replaced = ['sequencer', 'mediator'] as const;
-    for (const role of roles) if (role !== 'participant') await runSql(server, `CREATE DATABASE ${getName(role, 1)}`);
+    for (const role of roles)
+      if (!isParticipant(role)) await findServer(role).sql('postgres', `CREATE DATABASE ${getName(role, 1)}`);
     await start(replaced, 1);
     for (const role of replaced) await run(`identity ${getName(role, 0)} ${getName(role, 1)}`);
 
     const successors = replaced.map((role) => getName(role, 1)).join(' ');
     await run(`announce ${getName('sequencer', 0)} ${successors} ${UPGRADE_NOTICE_SECONDS}`);
-    const hasMoved = async () => (await canton.ask(`serials ${participant}`)) === '1' || undefined;
-    await pollUntilDefined(hasMoved, `the upgrade of ${participant}`, 1000);
+    for (const name of [participant, counterparty]) {
+      const hasMoved = async () => (await ask(`serials ${name}`)) === '1' || undefined;
+      await pollUntilDefined(hasMoved, `the upgrade of ${name}`, 1000);
+    }
 
-    await stop(replaced);
+    for (const role of replaced.toReversed()) await run(`stop ${getName(role)}`);
     serial = 1;
   }
 
-  for (const role of roles) await runSql(server, `CREATE DATABASE ${getName(role)}`);
-  await start(NODE_ROLES);
-  await run(`found ${getName('sequencer')} ${getName('mediator')}`);
-  await run(`join ${participant} ${getName('sequencer')}`);
-
-  return {
+  const network: Network = {
     plan,
     roles,
+    getName,
+    getServer: (role) => findServer(role),
+    replaceServers(replace) {
+      const findEarlier = findServer;
+      findServer = (role) => replace(findEarlier(role));
+    },
     getDatabaseUrl,
     getHealthUrl: (role) => `http://127.0.0.1:${getPorts(plan, role, serial).health}/health`,
     start,
-    stop,
-    connect: () => run(`reconnect ${participant}`),
-    async dropDatabases(lost) {
-      for (const role of lost) await runSql(server, `DROP DATABASE ${getName(role)} WITH (FORCE)`);
+    kill,
+    async connect() {
+      for (const name of [participant, counterparty]) await run(`reconnect ${name}`);
     },
-    ping: () => run(`ping ${participant} ${REQUEST_SECONDS}`),
+    ping: () => run(`ping ${participant} ${counterparty} ${REQUEST_SECONDS}`),
     addParty() {
       parties += 1;
       return run(`party ${participant} party-${parties} ${REQUEST_SECONDS}`);
     },
+    createContract: (label) => run(`create ${participant} ${counterparty} ${label}`),
+    archiveContract: (label) => run(`archive ${participant} ${label}`),
+    listContracts: (role) => list(`contracts ${getName(role)} ${role}`),
+    listParties: (role) => list(`parties ${getName(role)}`),
     tick: () => run(`tick ${participant}`),
     readRows: () =>
       readOrdererRows(getDatabaseUrl('sequencer'), hasOwnOrderer ? getDatabaseUrl('cantonbft') : undefined),
     upgrade,
+    [Symbol.asyncDispose]: kill,
   };
-}
-
-async function runSql(server: ThrowawayPostgres, sql: string): Promise<void> {
-  const client = await connectPostgres(server.url('postgres'));
-  try {
-    await client.query(sql);
-  } finally {
-    await client.end();
-  }
+  return { network, run };
 }

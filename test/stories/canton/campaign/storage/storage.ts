@@ -1,0 +1,59 @@
+import type { CliResult } from '../../../../support/cli/cli.ts';
+import type { DatabaseHost, HostedServer } from '../../../../support/postgres/database-host.ts';
+import type { Operator } from '../../../../support/restore/recover.ts';
+import type { Role } from '../canton-config.ts';
+import type { Network } from '../network.ts';
+
+export const NODE = 'site';
+
+/** The moments of a round, in order. A marker is created just before each. */
+export const MOMENTS = ['backup', 'time', 'loss'] as const;
+export type Moment = (typeof MOMENTS)[number];
+
+/** The states that a round can return to. */
+export interface Target {
+  /** `<node>/<seq>`. */
+  readonly set: string;
+  /** A whole second after the backup. */
+  readonly time: string;
+}
+
+/** What a person has during a recovery. */
+export interface Workplace {
+  readonly folder: string;
+  /** Runs a command that must succeed, and returns its stdout. */
+  run(args: readonly string[]): Promise<string>;
+  tryRun(args: readonly string[]): Promise<CliResult>;
+  /** Runs `restore run` to its end. `operator`: the steps of the storage. */
+  recover(args: readonly string[], operator?: Operator): Promise<void>;
+  /** Starts and connects the nodes, as the last step of a recovery by hand. */
+  startNodes(): Promise<void>;
+  /** Adds a fact to the round's report. */
+  note(fact: string): void;
+}
+
+/** A kind of backup, for some of a network's databases. */
+export interface Storage {
+  /** The last moment whose marker a recovery brings back, if the synchronizer goes back. */
+  readonly restores: Moment;
+  /** The database's part of Ledgerhold's config, as it is now. */
+  toComponent(role: Role): object;
+  /** Called under load, after the last marker. */
+  prepareLoss?(): Promise<void>;
+  /** Called when the nodes are dead. */
+  lose(): Promise<void>;
+  recover(target: Target, workplace: Workplace): Promise<void>;
+}
+
+export interface StorageSetting {
+  readonly host: DatabaseHost;
+  readonly network: Network;
+  /** Those of Ledgerhold's node. */
+  readonly roles: readonly Role[];
+}
+
+export type CreateStorage = (setting: StorageSetting) => Promise<Storage>;
+
+export const listServers = ({ network, roles }: StorageSetting): HostedServer[] => [
+  ...new Set(roles.map((role) => network.getServer(role))),
+];
