@@ -30,10 +30,8 @@ export async function resolveStandbyConnection<Password>(
     const lacksPassword = passwords.own === undefined && parseUrlLogin(own.url).password === undefined;
     const source = lacksPassword && passwords.ofPrimary !== undefined ? await resolve(passwords.ofPrimary) : own;
 
-    const hasOwnRoot = source.sslRootCert !== undefined || /[?&]sslrootcert=/.test(source.url);
-    const sslRootCert = hasOwnRoot ? undefined : primary.sslRootCert;
     const url = setUrlDatabase(source.url, inherited.database);
-    const connection = parseConnection({ ...source, url, ...(sslRootCert !== undefined && { sslRootCert }) });
+    const connection = parseConnection(inheritTls({ ...source, url }, inherited));
 
     // Without a `password` key, the primary's password is in its address.
     const sharesLogin = lacksPassword && passwords.ofPrimary === undefined && connection.user === inherited.user;
@@ -47,4 +45,18 @@ export async function resolveStandbyConnection<Password>(
     if (!(error instanceof LedgerholdError)) throw error;
     throw new StandbyUnusable(`the standby has no usable address: ${error.message}`, error.remedy, { cause: error });
   }
+}
+
+/** The standby gets the primary's password and data, so by default its connection is protected as well. */
+function inheritTls(standby: PostgresSource, { sslMode, sslRootCert }: Connection): PostgresSource {
+  const isTlsRequired = sslMode === 'require' || sslMode.startsWith('verify');
+  const hasOwnMode = /[?&]sslmode=/.test(standby.url);
+  const hasOwnRoot = standby.sslRootCert !== undefined || /[?&]sslrootcert=/.test(standby.url);
+
+  const parameters: string[] = [];
+  if (!hasOwnMode && isTlsRequired) parameters.push(`sslmode=${sslMode}`);
+  if (!hasOwnRoot && sslRootCert !== undefined) parameters.push(`sslrootcert=${encodeURIComponent(sslRootCert)}`);
+  if (parameters.length === 0) return standby;
+
+  return { ...standby, url: `${standby.url}${standby.url.includes('?') ? '&' : '?'}${parameters.join('&')}` };
 }

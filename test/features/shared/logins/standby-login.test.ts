@@ -28,6 +28,17 @@ test.each(['', '/other'])('the standby’s database is the primary’s, also if 
   });
 });
 
+test.each([
+  ['sslmode=require', 'require', undefined],
+  ['sslmode=verify-ca&sslrootcert=/ca.pem', 'verify-ca', '/ca.pem'],
+  ['sslmode=verify-full&sslrootcert=/ca.pem', 'verify-full', '/ca.pem'],
+  ['sslmode=disable', 'prefer', undefined],
+])('a standby is protected at least as well as a primary with %s', async (query, sslMode, sslRootCert) => {
+  const standby = await resolve({ url: 'postgres://backup@db-2' }, { url: `${PRIMARY.url}?${query}` });
+
+  expect(standby).toMatchObject({ sslMode, sslRootCert });
+});
+
 test('certificates and tools are inherited unless the standby has its own, and `via` never is', async () => {
   const clientCertificate = { cert: '/client.pem', key: '/key.pem' };
   const primary = { ...PRIMARY, sslRootCert: '/ca.pem', clientCertificate, tools: '/bin', via: 'docker exec -i db' };
