@@ -26,7 +26,7 @@ export function formatProblems<S extends Symptom>(problems: readonly Problem<S>[
     const sentence = describeProblem(problem, (names) => formatNodeNames(names, nodes));
     const lines = [`${getLabel(main).padEnd(STATE_WIDTH)}  ${render(sentence)}${formatLevel(main)}`];
 
-    const details = isVerbose ? others.map((other) => `${render(other.message)}${formatLevel(other)}`) : [];
+    const details = isVerbose ? others.map((other) => render(describeOther(other, main))) : [];
     if (preventedChecks.length > 0) details.push(`Not checked: ${preventedChecks.join(', ')}.`);
 
     // Neighbors with the same advice share it.
@@ -38,11 +38,17 @@ export function formatProblems<S extends Symptom>(problems: readonly Problem<S>[
   });
 }
 
+function describeOther(other: Symptom, main: Symptom): string {
+  const hasOwnRemedy = other.remedy !== undefined && other.remedy !== main.remedy;
+  return `${other.message}${formatLevel(other)}${hasOwnRemedy ? ` → ${other.remedy}` : ''}`;
+}
+
 function listAdvice({ main, others }: Problem): string[] {
   const advice: string[] = [];
 
-  // A common cause has one remedy. The same problem on several nodes has one for each.
-  const isRemedyPerNode = main.cause === undefined && others.some((other) => other.remedy !== main.remedy);
+  const isRemedyPerNode = others.some(
+    ({ problem, subject, remedy }) => problem === main.problem && subject !== main.subject && remedy !== main.remedy,
+  );
   if (main.remedy !== undefined)
     advice.push(isRemedyPerNode ? `${main.remedy} Do the same for the others.` : main.remedy);
 

@@ -63,15 +63,17 @@ export function groupSymptoms<S extends Symptom>(symptoms: readonly S[]): Proble
     if (main === undefined) return [];
 
     const names = group.flatMap(({ nodes, subject }) => (nodes.length === 0 ? subject : nodes));
-    const preventedChecks = group.flatMap(({ preventedCheck }) => preventedCheck ?? []);
+    // Without a cause, the message itself says what was left out.
+    const preventedChecks = main.cause === undefined ? [] : group.flatMap(({ preventedCheck }) => preventedCheck ?? []);
     return { main, others, names: [...new Set(names)], preventedChecks: [...new Set(preventedChecks)] };
   });
 }
 
 /** The symptom with the lowest rank explains its cause best, and has the most complete remedy. */
 function rankAsExplanation({ preventedCheck, problem }: Symptom): number {
-  if (preventedCheck === undefined) return problem === 'FILE_DAMAGED' ? 0 : 1;
-  return problem === 'DATABASE_UNREAD' ? 3 : 2;
+  if (problem === 'FILE_DAMAGED') return 0;
+  if (problem === 'NOT_RESTORABLE' || problem === 'DATABASE_UNREAD') return 3;
+  return preventedCheck === undefined ? 1 : 2;
 }
 
 /** These problems are the same on every node that has them, although each message names its own node. */

@@ -89,7 +89,7 @@ function listRecoveryWarnings(recovery: Recovery, facts: Facts): string[] {
   const warnings: string[] = [];
   if (isRetired || (!isScheduled && !lacksConfig(facts))) warnings.push('SCHEDULE_OFF');
   if (isScheduled && nextRunAt === undefined && !isInMaintenance) warnings.push('NO_SCHEDULER');
-  if (isOverLossLimit(recovery)) warnings.push('LOSS_OVER_LIMIT');
+  if (recovery.restorable === 'yes' && isOverLossLimit(recovery)) warnings.push('LOSS_OVER_LIMIT');
   if (lacksEvidence || copied?.state === 'bad') warnings.push('UNCONFIRMED');
   return warnings;
 }

@@ -8,6 +8,7 @@ import {
   type CheckInfo,
   type CheckResult,
   type CheckRun,
+  isOpenFill,
   type Need,
   toFailFinding,
 } from '../../core/checks/results.ts';
@@ -87,7 +88,11 @@ export function createAssessor(
     const fill = await withTimeLimit(FILL_TIMEOUT_SECONDS, ctx.signal, reads.readOpenFill).catch(
       ignoreError(LedgerholdError),
     );
-    if (fill === undefined) return toAssessment(await runChecks(reads));
+    if (fill === undefined) {
+      const run = await runChecks(reads);
+      // A slow vault shows its fill only now.
+      if (!run.results.some(({ findings }) => findings.some(isOpenFill))) return toAssessment(run);
+    }
 
     const { checkDuringFill } = await import('./open-fill.ts');
     const runOn = (filled?: Context) =>

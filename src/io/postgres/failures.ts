@@ -32,6 +32,8 @@ interface FailureRule {
   readonly requiresPattern?: true;
   readonly error: new (message: string, remedy: string, options?: ErrorOptions) => CaptureFailed;
   readonly remedy: string | ((connection: Connection) => string);
+  /** What else has the same failure: every database of the server, or every one with this login. Default: nothing. */
+  readonly affects?: 'server' | 'login';
 }
 
 const NO_FREE_CONNECTION = /too many (?:clients|connections)|connection slots/;
@@ -56,11 +58,13 @@ const FAILURES: readonly FailureRule[] = [
   {
     pattern: /cannot connect to the docker daemon|permission denied .*docker.*daemon|docker\.sock/i,
     error: DatabaseUnavailable,
+    affects: 'server',
     remedy: 'Start Docker, or allow this user to use it (group docker), then run again.',
   },
   {
     pattern: /no such container|container \S+ is not running|service "\S+" is not running|pods "\S+" not found/i,
     error: DatabaseUnavailable,
+    affects: 'server',
     remedy:
       'Start the container in `via`. If the node must stay stopped, start only PostgreSQL: `ledgerhold restore plan` prints how.',
   },
@@ -68,6 +72,7 @@ const FAILURES: readonly FailureRule[] = [
     codes: /^NO_PASSWORD$/,
     pattern: /no password supplied/,
     error: WrongPassword,
+    affects: 'login',
     remedy: 'Write the password into the URL, or name it as `password`. PGPASSWORD and ~/.pgpass are not read.',
   },
   {
@@ -97,6 +102,7 @@ const FAILURES: readonly FailureRule[] = [
     codes: /^28P01$/,
     pattern: /password authentication failed/,
     error: WrongPassword,
+    affects: 'login',
     remedy: 'Correct the user or the password in the URL, or the secret that `password` names.',
   },
   {
@@ -202,6 +208,7 @@ const FAILURES: readonly FailureRule[] = [
     pattern:
       /could not connect|connection to server .* failed|could not translate|too many (?:clients|connections)|connection slots|database system is|timeout|connection terminated|server closed the connection|terminating connection|SSL|certificate|recovery/i,
     error: DatabaseUnavailable,
+    affects: 'server',
     remedy: 'Check that the server runs, can be reached from here and has a free connection, then run again.',
   },
 ];
@@ -222,7 +229,9 @@ export function createClassifiedPostgresError(
   const { error: Named, remedy } = failure ?? { error: PostgresToolFailed, remedy: 'Correct what the message says.' };
   const advice = typeof remedy === 'string' ? remedy : remedy(connection);
   const error = new Named(`database ${where}: ${maskArguments(message, via)}`, advice, options);
-  return Named === DatabaseUnavailable ? Object.assign(error, { source: server }) : error;
+  if (failure?.affects === undefined) return error;
+
+  return Object.assign(error, { source: failure.affects === 'server' ? server : `${connection.user}@${server}` });
 }
 
 /** Creates the error for a PostgreSQL program that failed or was killed. */

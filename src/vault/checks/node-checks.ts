@@ -103,7 +103,8 @@ export const restorableCheck: VaultCheck = {
         return [{ ...toOtherSourceFinding(name, text), alarm: 'RPO_EXCEEDED', endsWithBackup: true }];
       if (isWithinLimit && rejections.every(({ cause }) => cause === 'unverified') && rejection !== undefined)
         return [toWarnFinding('NOT_RESTORABLE', text, remedy)];
-      return [toProblem('NOT_RESTORABLE', text)];
+      const isDamaged = node.kind === 'sets' && rejection?.cause === 'damaged';
+      return [{ ...toProblem('NOT_RESTORABLE', text), ...(isDamaged && { cause: getDamageCause(newest.id) }) }];
     }
     const loss = getLossSeconds(usable, now);
     const lost = loss === undefined ? 'an unknown time' : formatSeconds(loss);

@@ -153,7 +153,12 @@ describe('with real checks', () => {
       nodes: [{ state: 'fail', reasons: expect.arrayContaining(['BACKUP_DAMAGED']) }],
     });
     for (const each of assessment.findings) expect(each).toMatchObject({ code: expect.any(String), nodes: ['toy-1'] });
-    expect(listProblems(assessment).filter(({ main }) => main.alarm === 'SET_DAMAGED')).toHaveLength(1);
+    expect(listProblems(assessment).filter(({ main }) => main.state === 'fail')).toMatchObject([
+      {
+        main: { problem: 'BACKUP_DAMAGED' },
+        others: expect.arrayContaining([expect.objectContaining({ problem: 'NOT_RESTORABLE' })]),
+      },
+    ]);
   });
 
   test('a disabled node without backups is a warning', async () => {

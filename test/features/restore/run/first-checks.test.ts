@@ -26,6 +26,7 @@ const target = { server: '127.0.0.1:1', database: 'p' };
 const server = {
   queryLogGrowth: async () => 11,
   listDatabases: async () => [],
+  listMissingLocales: async () => [],
   queryOwnership: async () => ({ asOwner: seen.asOwner, owner: 'other', user: 'u' }),
 };
 const HOST = {
