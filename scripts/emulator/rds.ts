@@ -47,13 +47,18 @@ export async function setRdsTiming(
   await rename(`${file}.new`, file);
 }
 
+/** The port on loopback of the instance that has this endpoint now. Undefined if none has it. */
+export async function resolveEndpoint({ home }: Pick<Emulator, 'home'>, host: string): Promise<number | undefined> {
+  const routes: Record<string, { loopbackPort: number }> = JSON.parse(await readFile(join(home, ROUTES), 'utf8'));
+  return routes[host]?.loopbackPort;
+}
+
 /** Connects to an instance's endpoint as a node inside the VPC does. */
 export async function connectInsideVpc(
   { home }: Pick<Emulator, 'home'>,
   { host, ...login }: Readonly<Record<'host' | 'user' | 'password' | 'database', string>>,
 ): Promise<Client> {
-  const routes: Record<string, { loopbackPort: number }> = JSON.parse(await readFile(join(home, ROUTES), 'utf8'));
-  const port = routes[host]?.loopbackPort;
+  const port = await resolveEndpoint({ home }, host);
   if (port === undefined) throw new Error(`no instance has the endpoint ${host}`);
   const ssl = { ca: await readFile(join(home, 'ca-cert.pem')), servername: host };
   // If an idle connection breaks, the next query reports it.

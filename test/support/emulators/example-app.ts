@@ -36,14 +36,20 @@ export class ExampleApp {
    * @param nodeProps The same for its node.
    */
   static async deploy(ministack: Ministack, props = '', nodeProps = ''): Promise<ExampleApp> {
-    const example = new ExampleApp(ministack);
-    example.source = await readFile(EXAMPLE_FILE, 'utf8');
-    await example.bootstrap(ministack);
+    const example = await ExampleApp.prepare(ministack);
     if (props !== '') example.edit("network: 'acme',", `$& ${props},`);
     if (nodeProps !== '') example.edit("name: 'canton-1',", `$& ${nodeProps},`);
     await example.deploy();
     example.node = await createToyCanton((component, database) => example.connect(component, database));
     await example.node.start();
+    return example;
+  }
+
+  /** The unedited example in a prepared account. Nothing is deployed, and it has no toy node. */
+  static async prepare(ministack: Ministack): Promise<ExampleApp> {
+    const example = new ExampleApp(ministack);
+    example.source = await readFile(EXAMPLE_FILE, 'utf8');
+    await example.bootstrap(ministack);
     return example;
   }
 
@@ -120,11 +126,15 @@ export class ExampleApp {
 
   /** Connects as the node does: inside the VPC, with the endpoint and the password in the stack's secret. */
   async connect(component: Component, database: string = component) {
+    return connectInsideVpc(this.#emulator, { ...(await this.readLogin(component)), database });
+  }
+
+  async readLogin(component: Component): Promise<Record<'host' | 'user' | 'password', string>> {
     const SecretId = await this.findResource('SecretsManager::Secret', new RegExp(component, 'i'));
     const secrets = new SecretsManagerClient(this.ministack.connection);
     const { SecretString = '' } = await secrets.send(new GetSecretValueCommand({ SecretId }));
     const { host, username: user, password } = JSON.parse(SecretString);
-    return connectInsideVpc(this.#emulator, { host, user, password, database });
+    return { host, user, password };
   }
 
   /** The physical id of a resource of the stack. `type` is without `AWS::`. */

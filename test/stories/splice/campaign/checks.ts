@@ -1,0 +1,44 @@
+import { expect } from '@jest/globals';
+import { pollUntilDefined } from '../../../support/processes.ts';
+import { queryInstance } from '../../campaign/rds/instances.ts';
+import type { Site } from './site.ts';
+import { readHoldings } from './super-validator.ts';
+import { readBalance } from './wallet-api.ts';
+
+const POLL_MS = 1000;
+
+export async function readLedgerEnd({ example }: Site): Promise<bigint> {
+  const sql = 'SELECT coalesce(ledger_end, 0) AS end FROM participant.lapi_parameters';
+  const [row] = await queryInstance<{ end: string }>(example, 'participant', sql);
+  return BigInt(row?.end ?? 0);
+}
+
+/** The offset of the store that has read furthest. */
+export async function readAppOffset({ example }: Site): Promise<bigint> {
+  const sql = 'SELECT max(last_ingested_offset) AS hex FROM validator.store_last_ingested_offsets';
+  const [row] = await queryInstance<{ hex: string | null }>(example, 'app', sql);
+  return BigInt(`0x${row?.hex ?? 0}`);
+}
+
+/** Rewards change the operator's balance, and Scan lags a little, so the two are compared until they agree. */
+export async function expectBalancesOfScan({ users }: Site): Promise<void> {
+  let wallets: Record<string, number> = {};
+  let scan: Record<string, number> = {};
+  const compare = async () => {
+    const holdings = await readHoldings([...new Set(users.map(({ party }) => party))]);
+    scan = Object.fromEntries(users.map(({ name, party }) => [name, holdings.get(party) ?? 0]));
+    wallets = Object.fromEntries(await Promise.all(users.map(async ({ name }) => [name, await readBalance(name)])));
+    return users.every(({ name }) => wallets[name] === scan[name]) || undefined;
+  };
+
+  await pollUntilDefined(compare, 'equal balances', POLL_MS).catch((cause: unknown) => {
+    throw new Error(`the wallets show ${JSON.stringify(wallets)}, and Scan ${JSON.stringify(scan)}`, { cause });
+  });
+}
+
+/** How many coins the payee has received beyond one for each id. Rejects if an id was not paid. */
+export async function countSecondPayments({ client }: Site): Promise<number> {
+  const surplus = (await readBalance(client.payee.name)) - client.count;
+  expect(surplus).toBeGreaterThanOrEqual(0);
+  return surplus;
+}

@@ -1,0 +1,36 @@
+import { NodeName } from '../../../../src/core/names.ts';
+import type { ExampleApp } from '../../../support/emulators/example-app.ts';
+import type { Component } from '../../../support/emulators/toy-canton.ts';
+import { startForwarder } from '../../campaign/rds/forwarder.ts';
+import { queryInstance } from '../../campaign/rds/instances.ts';
+import { type Database, VALIDATOR_URL } from './config.ts';
+
+export const NODE = NodeName.parse('validator-1');
+
+/** A Lambda may call a private address, such as loopback, only for a node with a VPC. The emulator ignores its ids. */
+const EMULATED_VPC = { id: 'vpc-00000000', subnets: ['subnet-00000000'], securityGroups: ['sg-00000000'] };
+
+/** Edits the example app into one for a Splice validator with the recovery workflow, and deploys it. */
+export async function deployValidatorStack(example: ExampleApp, tokenUrl: string): Promise<void> {
+  const login = `url: '${VALIDATOR_URL}', tokenUrl: '${tokenUrl}', clientId: 'backup'`;
+  const secret = "new Secret(stack, 'Client', { generateSecretString: { excludePunctuation: true } })";
+  example.edit('import { Topic }', "import { Secret } from 'aws-cdk-lib/aws-secretsmanager';\n$&");
+  example.edit("network: 'acme',", '$& recoveryWorkflow: true,');
+  example.edit("name: 'canton-1',", `name: '${NODE}', settings: { vpc: ${JSON.stringify(EMULATED_VPC)} },`);
+  example.edit("protocol: 'canton',", `protocol: 'splice', identities: { ${login}, clientSecret: ${secret} },`);
+  example.edit('{ participant, app }', "{ participant, 'validator-app': app }");
+  await example.deploy();
+}
+
+/** Creates a component's empty database, and a port through which a node reaches it. */
+export async function createDatabase(
+  example: ExampleApp,
+  component: Component,
+  stack: AsyncDisposableStack,
+): Promise<Database> {
+  await queryInstance(example, component, `CREATE DATABASE ${component}`, 'postgres');
+
+  const { host, user, password } = await example.readLogin(component);
+  const { port } = stack.use(await startForwarder(example.ministack, host));
+  return { port, name: component, user, password };
+}

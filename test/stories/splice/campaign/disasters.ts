@@ -1,0 +1,98 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from '@jest/globals';
+import type { Component } from '../../../support/emulators/toy-canton.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
+import type { SeededRandom } from '../../../support/seeded-random.ts';
+import { backUpAtRandomMoment } from '../../campaign/moments.ts';
+import { deleteInstance, queryInstance, waitUntilLogged } from '../../campaign/rds/instances.ts';
+import type { Backup } from '../../campaign/rounds.ts';
+import { backUp, backUpUnderPayments } from './backups.ts';
+import { onboardAgain } from './onboard-again.ts';
+import { restoreDatabases } from './restore.ts';
+import { dropTables, expectToSurvive } from './rounds.ts';
+import type { Site } from './site.ts';
+
+export const BOTH: readonly Component[] = ['participant', 'app'];
+
+/** Splice's example has 48 hours. */
+const PRUNING_SECONDS = 60;
+
+const restoreBackup = (site: Site, { set }: Backup) => restoreDatabases(site, { set: set.replace(/^.*\//, '') });
+
+export async function loseTables(site: Site, random: SeededRandom, components: readonly Component[]): Promise<void> {
+  const backup = await backUpUnderPayments(site, random);
+  await expectToSurvive(site, backup, {
+    name: `tables of ${components.join(' and ')}`,
+    destroy: () => dropTables(site, ...components),
+    recover: () => restoreBackup(site, backup),
+  });
+}
+
+export async function loseInstances(site: Site, random: SeededRandom): Promise<void> {
+  const backup = await backUpUnderPayments(site, random);
+  await expectToSurvive(site, backup, {
+    name: 'both instances',
+    destroy: async () => void (await Promise.all(BOTH.map((component) => deleteInstance(site.example, component)))),
+    recover: () => restoreBackup(site, backup),
+  });
+}
+
+export async function goBackInTime(site: Site, random: SeededRandom): Promise<void> {
+  const backup = await backUpUnderPayments(site, random);
+  const at = await backUpAtRandomMoment(
+    async () => new Date(),
+    () => site.client.payAtRandom(random),
+    random,
+  );
+
+  await expectToSurvive(site, backup, {
+    name: 'point in time',
+    destroy: () => dropTables(site, ...BOTH),
+    async recover() {
+      for (const component of BOTH) await waitUntilLogged(site.example, component, at);
+      return restoreDatabases(site, { at: at.toISOString() });
+    },
+  });
+}
+
+async function readPrunedOffset({ example }: Site): Promise<bigint> {
+  const sql = 'SELECT coalesce(participant_pruned_up_to_inclusive, 0) AS pruned FROM participant.lapi_parameters';
+  const [row] = await queryInstance<{ pruned: string }>(example, 'participant', sql);
+  return BigInt(row?.pruned ?? 0);
+}
+
+/** The participant prunes for real, and the backup is restored when it is older than the window. */
+export async function restoreAfterPruningWindow(site: Site, random: SeededRandom): Promise<void> {
+  await site.validator.restartApp({ pruningSeconds: PRUNING_SECONDS, deduplicationSeconds: PRUNING_SECONDS - 1 });
+  const backup = await backUpUnderPayments(site, random);
+  const windowPassed = sleep(PRUNING_SECONDS * 1000);
+
+  const { steps, notices = [] } = await expectToSurvive(site, backup, {
+    name: 'after the pruning window',
+    outlastsDeduplication: true,
+    destroy: () => dropTables(site, ...BOTH),
+    recover: () => windowPassed.then(() => restoreBackup(site, backup)),
+  });
+  expect(steps).toContainEqual(expect.stringMatching(/^suspend-pruning-/));
+  expect(notices.map(({ code }) => code)).toEqual(
+    expect.arrayContaining(['PRUNING_WINDOW_PASSED', 'PRUNING_SUSPENDED']),
+  );
+
+  const prunedBefore = await readPrunedOffset(site);
+  await site.validator.restartApp({ pruningSeconds: PRUNING_SECONDS });
+  await pollUntilDefined(async () => (await readPrunedOffset(site)) > prunedBefore || undefined, 'the pruning', 1000);
+  await site.client.pay('transfer');
+}
+
+/** No snapshot is used, so the validator gets a new participant. No earlier backup can be restored afterwards. */
+export async function loseAllButIdentities(site: Site, random: SeededRandom): Promise<void> {
+  await expectToSurvive(site, await backUpUnderPayments(site, random), {
+    name: 'all but the identities',
+    destroy: () => dropTables(site, ...BOTH),
+    recover: () => onboardAgain(site),
+  });
+
+  expect(await backUp(site, '--reason', 'config-change')).toMatchObject({ verdict: 'proven' });
+  await site.validator.restartApp({ identitiesFile: undefined });
+  await site.client.pay('transfer');
+}

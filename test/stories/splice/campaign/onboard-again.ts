@@ -1,0 +1,36 @@
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { expect } from '@jest/globals';
+import { RecoverJson } from '../../../../src/protocols/splice/disaster/json.ts';
+import { parseParticipantId } from '../../../../src/protocols/splice/disaster/participant-ids.ts';
+import { NODE } from './deployment.ts';
+import type { Recovered } from './restore.ts';
+import type { Site } from './site.ts';
+
+async function readStoredIdentities({ example }: Site): Promise<string> {
+  const secrets = new SecretsManagerClient(example.ministack.connection);
+  const request = new GetSecretValueCommand({ SecretId: `ledgerhold/acme/${NODE}/identities` });
+  const { SecretString = '' } = await secrets.send(request);
+  return gunzipSync(Buffer.from(JSON.parse(SecretString).gzip, 'base64')).toString();
+}
+
+/** Follows `splice recover`, up to the step that deals with the wallet users. The databases must be empty. */
+export async function onboardAgain(site: Site): Promise<Recovered> {
+  const { example, validator } = site;
+  const file = join(example.ministack.home, 'identities.json');
+  await rm(file, { force: true });
+  const printed = await example.runOnCall('splice', 'recover', '--node', NODE, '--identity', 'kms', '--to', file);
+  if (printed.ok !== true) throw new Error(`\`splice recover\` has failed: ${JSON.stringify(printed)}`);
+  const { participant, partyHint, wallets, notices } = RecoverJson.parse(printed);
+  expect(await readFile(file, 'utf8')).toBe(await readStoredIdentities(site));
+
+  // These are the settings that the printed options of `start.sh` make.
+  const participantName = parseParticipantId(participant).name;
+  validator.settings = { onboardingSecret: '', participantName, partyHint, identitiesFile: file };
+  await validator.start();
+
+  const mayPayTwice = notices.some(({ code }) => code === 'DUPLICATE_PAYMENTS');
+  return { steps: [], ledgerEnd: 0n, wallets, notices, mayPayTwice };
+}
