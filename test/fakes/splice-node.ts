@@ -118,7 +118,9 @@ export class FakeSpliceNode {
   }
 
   async #findPrimaryParty(user: string): Promise<string | undefined> {
-    const { rows } = await this.#engine.databases.participant.query('SELECT * FROM lapi_users WHERE user_id = $1', [user]);
+    const { rows } = await this.#engine.databases.participant.query('SELECT * FROM lapi_users WHERE user_id = $1', [
+      user,
+    ]);
     return (rows[0] as { primary_party: string } | undefined)?.primary_party;
   }
 
