@@ -70,8 +70,12 @@ function summarizeNetwork(plan: NetworkPlan, now: Date): string[] {
 }
 
 /** An upper bound, because the node may have stopped earlier, and may get a part again from its network. */
-function describeAmountLost({ source, plan, sets }: Recovering, now: Date): string {
-  const parts = listRestoredParts(plan);
+export function describeAmountLost({ source, plan, sets }: Recovering, now: Date): string {
+  // Identities have no transaction log, so they always come from a backup, but no change of the ledger is in them.
+  const restored = listRestoredParts(plan);
+  const withData = restored.filter(({ role }) => role !== 'identities');
+  const parts = withData.length === 0 ? restored : withData;
+
   const points = parts.flatMap(({ choice }) => (choice.kind === 'time' ? Date.parse(choice.at) : []));
   const backups = sets
     .filter((set) => parts.some(({ choice }) => choice.kind === 'set' && choice.set === set.plan.set))
