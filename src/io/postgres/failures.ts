@@ -49,6 +49,15 @@ export const isServerFullError = (error: unknown): boolean =>
 export const isDatabaseRefused = (error: unknown): error is CaptureFailed =>
   error instanceof NoSuchDatabase || (error instanceof LoginRefused && /\bCONNECT\b|pg_hba\.conf/.test(error.message));
 
+/** PostgreSQL's answer for a database whose `DROP DATABASE` has begun. `psql` shows no SQLSTATE for a failed login. */
+const OBJECT_NOT_IN_PREREQUISITE_STATE = '55000';
+const INVALID_DATABASE = /cannot connect to invalid database/;
+
+export const isDatabaseDropped = (error: Error): boolean =>
+  error instanceof NoSuchDatabase ||
+  getSqlState(error) === OBJECT_NOT_IN_PREREQUISITE_STATE ||
+  INVALID_DATABASE.test(error.message);
+
 export const formatLiftTempFileLimit = (user: string): string =>
   `ALTER ROLE ${quoteIdentifier(user)} SET temp_file_limit = -1;`;
 
