@@ -55,8 +55,13 @@ describe('recorded results of commands', () => {
     expect((await site.cli('status')).stdout).toMatch(/^warn +users: .*restore never tested/m);
     await site.run('restore', 'test');
     const lines = (await site.cli('status')).stdout.trimEnd().split('\n');
-    expect(lines.slice(0, 2)).toEqual(['users can be restored.', expect.stringMatching(/yes, from users\/1; .* lost/)]);
-    expect(lines.length).toBeLessThanOrEqual(5);
+    expect(lines.slice(0, 4)).toEqual([
+      'users can be restored, with 1 warning.',
+      expect.stringMatching(/^warn +users: no scheduler/),
+      expect.stringContaining('→'),
+      expect.stringMatching(/yes, from users\/1; .* lost/),
+    ]);
+    expect(lines.length).toBeLessThanOrEqual(6);
     const { stdout } = await site.cli('doctor');
     expect(stdout).toMatch(/^Healthy: .*\d+ checks passed/);
     expect(stdout).not.toMatch(/^ok /m);
