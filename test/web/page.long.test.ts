@@ -112,8 +112,9 @@ describeWithChromium('the console’s page', (getBrowser) => {
 
     await panel('Nodes').waitFor();
     expect(await page.locator('.summary.warn').allInnerTexts()).toEqual([
-      expect.stringMatching(/no scheduler is seen for \d+ nodes/),
+      expect.stringMatching(/can be restored, with \d+ warnings?/),
     ]);
+    expect(await page.locator('.problems').innerText()).toMatch(/No scheduler seems to be running/);
     expect(view.answers.join()).not.toContain('"points"');
 
     await panel('Nodes').getByRole('link', { name: 'small-1' }).click();
