@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { beforeEach, expect, test } from '@jest/globals';
+import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
 import { LedgerholdError } from '../../../src/core/errors.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../../src/core/sets/accepted-loss.ts';
 import { toRecordedSchedule } from '../../../src/core/time/recorded-schedule.ts';
@@ -94,6 +95,6 @@ test('a preview keeps a retired node’s backup, and names the command that remo
   const ctx = await site.load([OTHER_NODE], { more: 'retention: { keepLast: 1 }' });
   const reasons = await explainKeptSets(ctx, await takeNodeInventory(ctx, 'toy-1'));
 
-  expect(reasons.get('toy-1/1')).toEqual([expect.stringContaining('prune --node toy-1')]);
+  expect(reasons.get('toy-1/1')?.map(describeKeepReason)).toEqual([expect.stringContaining('prune --node toy-1')]);
   expect((await pruneBackups(ctx, { node: 'toy-1' })).nodes).toMatchObject([{ expired: ['toy-1/1'] }]);
 });
