@@ -45,8 +45,9 @@ export async function restoreDatabases(site: Site, source: Pick<WorkflowInput, '
   }
   const { plan, result } = await recoverByWorkflow(example, { node: NODE, ...source }, perform);
 
-  const { outcome, unchecked, wallets, notices = [] } = result;
-  expect({ outcome, unchecked }).toEqual({ outcome: 'observed', unchecked: [] });
+  // The product cannot read the app's settings, so only a person can confirm that step.
+  const { unchecked = [], wallets, notices = [] } = result;
+  expect(unchecked.map(({ id }) => id)).toEqual(steps.filter((step) => step === `pruning-setting-${NODE}`));
   expect(plan.notices).toContainEqual(expect.objectContaining({ code: 'DUPLICATE_PAYMENTS' }));
   if (ledgerEnd === undefined) throw new Error('the recovery has not asked for the validator’s start');
 

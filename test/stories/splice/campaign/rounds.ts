@@ -22,7 +22,8 @@ export interface Disaster {
 /** A client repeats the requests whose answers it has lost. */
 const REPEATED_REQUESTS = 4;
 
-const SCHEMAS = { participant: 'participant', app: 'validator' } as const;
+/** Canton keeps its views in `debug`. */
+const SCHEMAS = { participant: 'participant, debug', app: 'validator' } as const;
 
 /** Leaves the database empty. */
 export async function dropTables({ example }: Site, ...components: readonly Component[]): Promise<void> {
