@@ -5,7 +5,6 @@ import {
   type CheckInfo,
   type CheckResult,
   type CheckRun,
-  createFirstOccurrenceFilter,
   formatCause,
   getAlarm,
   NEEDS,
@@ -60,10 +59,8 @@ export function toAssessment(run: CheckRun): Assessment {
     isUnchecked(result.check, found) ? 'unchecked' : 'checked',
   );
 
-  const findings = checked
+  const findings = omitRepeatedProblems(checked)
     .map((problem) => toHealthFinding(problem, setup))
-    // An unreachable vault fails every check in the same way.
-    .filter(createFirstOccurrenceFilter(({ subject, code, message }) => `${subject} ${code} ${message}`))
     .sort((a, b) => rankFinding(a) - rankFinding(b));
   const notChecked = [...unchecked.map((problem) => toNotChecked(problem, setup)), ...skipped.map(toNotTried)];
 
@@ -76,6 +73,19 @@ export function toAssessment(run: CheckRun): Assessment {
     notChecked,
   };
   return { checkedAt: now.toISOString(), ...judgeNetwork(facts), ...facts };
+}
+
+/** Leaves out a repeated error, as of a vault that fails every check, and what an earlier check has reported. */
+function omitRepeatedProblems(problems: readonly CheckProblem[]): CheckProblem[] {
+  const reporters = new Map<string, CheckResult>();
+
+  return problems.filter(({ result, subject, found }) => {
+    const key = `${subject} ${found.occurrence ?? found.problem} ${found.text}`;
+    const reporter = reporters.get(key);
+    if (reporter === undefined) reporters.set(key, result);
+
+    return reporter === undefined || (reporter === result && found.thrown === undefined);
+  });
 }
 
 const listNodeNames = ({ recovery, retired = [] }: CheckRun): string[] => [
