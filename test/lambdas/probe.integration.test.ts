@@ -415,7 +415,7 @@ describe('a snapshot backup with a probe', () => {
       expect(formatSetBackup(backup as never, createAdviceRenderer()).join('\n')).toMatch(
         `not checked  participant: ${error.message}`,
       );
-      expect(await check()).toMatchObject([{ level: 'ok' }, { level: 'warn', code: 'PROBE_FAILED' }]);
+      expect(await check()).toMatchObject([{ level: 'ok' }, { level: 'warn', problem: 'PROBE_FAILED' }]);
     },
   );
 
