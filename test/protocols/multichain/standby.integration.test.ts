@@ -120,7 +120,7 @@ nodes:
     late.answer('pause', 'mining');
     await config(`, standby: { rpc: '${late.origin}', ${auth} }`);
     const text = `the standby of master ${how}, and master at 40`;
-    expect((await cli('doctor')).stdout).toMatch(new RegExp(`^fail +MultiChain standby +${text}`, 'm'));
+    expect((await cli('doctor')).stdout).toMatch(new RegExp(`^fail +MultiChain standby +master: ${text}`, 'm'));
     expect(await sync()).toMatchObject({
       code: 'STANDBY_OUT_OF_STEP',
       error: {
