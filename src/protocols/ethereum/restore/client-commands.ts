@@ -1,6 +1,6 @@
 import type { FileCompression } from '../../../core/chain/chain.ts';
 import type { Client } from '../clients.ts';
-import { splitOptions } from './client-options.ts';
+import { splitOptions } from './command-line.ts';
 
 /** Where a client and its files are. Paths are written as they appear in a command. */
 export interface ClientPaths {

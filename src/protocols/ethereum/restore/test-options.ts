@@ -7,8 +7,8 @@ import {
   findVariableOption,
   listConfigEntries,
   parseConfigFile,
-  splitOptions,
 } from './client-options.ts';
+import { splitOptions } from './command-line.ts';
 import {
   findConfigKeyUse,
   findJavaOptionUse,

@@ -9,7 +9,7 @@ import { type SupervisedProgram, startSupervisedProgram } from '../../../../io/p
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { importWithAgent, type RunImport } from '../../../../protocols/ethereum/restore/besu-agent.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { splitOptions } from '../../../../protocols/ethereum/restore/client-options.ts';
+import { splitOptions } from '../../../../protocols/ethereum/restore/command-line.ts';
 import { skipCompaction } from '../../../../protocols/ethereum/restore/geth-import.ts';
 import type { BaseContext } from '../../../shared/context.ts';
 import { ClientFailed, ClientMissing, ImportRefused } from './errors.ts';
