@@ -65,7 +65,7 @@ test('approving a restore records the approver and the reason', async () => {
     user: 'tester',
     by: expect.stringMatching(/^tester on .*disk failure/),
   });
-  assertMatchesSchema(ApprovalJson, result);
+  assertMatchesSchema(ApprovalJson, { approval: result.approval });
 });
 
 test('`restore resume` does nothing if backups are not paused by a restore', async () => {

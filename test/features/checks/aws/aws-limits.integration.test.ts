@@ -30,6 +30,7 @@ describe('the check of Lambda’s concurrency', () => {
     expect(await check(1, 200, allow(10))).toEqual([
       {
         level: 'warn',
+        problem: 'LAMBDA_QUOTA_LOW',
         text: expect.stringMatching(/can run 10 .* may need 11/),
         remedy: expect.stringContaining('--quota-code L-B99A9384 --desired-value 1100 --region eu-central-1'),
       },
@@ -52,6 +53,7 @@ describe('the check of Lambda’s concurrency', () => {
       {
         level: 'warn',
         isSkipped: true,
+        problem: 'LAMBDA_QUOTA_UNREAD',
         text: expect.stringMatching(/^not checked: the account’s/),
         remedy: expect.stringContaining('lambda:GetAccountSettings'),
       },
