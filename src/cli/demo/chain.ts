@@ -19,7 +19,7 @@ const HEIGHTS = { first: 100, second: 150 };
 
 /** Runs the chain part of the demo. Resolves to its JSON, or to null after a note if anvil is not installed. */
 export async function runChainBackupDemo(
-  { chain, chainBackups: { cli, vault, geth } }: DemoSetup,
+  { chain, cli, geth }: DemoSetup,
   runStep: RunDemoStep,
   addRow: AddRow,
 ): Promise<object | null> {
@@ -44,7 +44,7 @@ export async function runChainBackupDemo(
     runChainBackupForSlot('demo-2'),
   );
   const members = await runCatchUpDemo(cli, runStep);
-  const verifyFlags = { vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
+  const verifyFlags = { vault: DEMO_FILES.vault, publicKey: [DEMO_FILES.publicKey], identity: DEMO_FILES.identity };
   const verify = await runStep('verify --deep: every position, every block', 0, () =>
     runVerify(cli, { ...verifyFlags, all: true, deep: true }, []),
   );

@@ -64,7 +64,7 @@ async function runDemoParts(setup: DemoSetup, addRow: AddRow): Promise<object> {
   cli.note('');
   cli.note(`— history: the backups of the last ${HISTORY_DAYS} days`);
   const history = await runPastDays(setup);
-  addRow(summary.formatHistoryRow(history.days, history.backups));
+  addRow(summary.formatHistoryRow(history.days));
   await show('plan: the order, and the reason', 0, () => runBackupPlanCommand(cli, { node: VALIDATOR_NODE }, parts));
   const request = { node: VALIDATOR_NODE, reason: 'manual' } as const;
   const backup = await show('backup: dump the databases in that order, encrypt, sign', 0, () =>

@@ -1,4 +1,3 @@
-import type { CliContext } from '../command.ts';
 import { runDeliver } from '../commands/members/deliver.ts';
 import { runBackupCommand } from '../commands/sets/backup.ts';
 import { registerFirstMembers } from './members.ts';
@@ -14,10 +13,10 @@ const DAYS_BETWEEN_BACKUPS = { postgres: 1, pglite: HISTORY_DAYS };
 /** Fills the vault with the past week: it runs the real commands once a day, on a clock that is set back. */
 export async function runPastDays(setup: DemoSetup): Promise<{ days: number; backups: number }> {
   const { network, chain, dumper } = setup;
-  const chainCli = silenceProgress(setup.chainBackups.cli);
+  const cli = silenceProgress(setup.cli);
   const overrides = dumper === undefined ? {} : { dumper };
   const totals = { days: HISTORY_DAYS, backups: 0 };
-  const backUp = async (cli: CliContext, node: string) => {
+  const backUp = async (node: string) => {
     await runQuietStep(`history: backup of ${node}`, 0, () =>
       runBackupCommand(cli, { node, reason: 'schedule' }, overrides),
     );
@@ -28,15 +27,15 @@ export async function runPastDays(setup: DemoSetup): Promise<{ days: number; bac
     if ((day - 1) % DAYS_BETWEEN_BACKUPS[network.engine.kind] !== 0) return;
     await network.load.waitForOffset(network.load.ingested + 2n);
     offsets.push(network.load.ingested);
-    await backUp(silenceProgress(setup.cli), VALIDATOR_NODE);
+    await backUp(VALIDATOR_NODE);
     await pruneParticipant(network, offsets.at(-2) ?? offsets[0] ?? 0n);
   };
   const runChainDay = async (day: number) => {
     if (chain === undefined) return;
     await chain.grow(day * BLOCKS_PER_DAY);
-    await backUp(chainCli, CHAIN_NODE);
-    if (day === 1) await registerFirstMembers(chainCli, runQuietStep);
-    await runQuietStep('history: deliver', 0, () => runDeliver(chainCli, {}));
+    await backUp(CHAIN_NODE);
+    if (day === 1) await registerFirstMembers(cli, runQuietStep);
+    await runQuietStep('history: deliver', 0, () => runDeliver(cli, {}));
   };
   for (let day = 1; day <= HISTORY_DAYS; day += 1) {
     setup.setDaysAgo(HISTORY_DAYS + 1 - day);

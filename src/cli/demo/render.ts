@@ -2,7 +2,7 @@ import { formatTable } from '../../features/shared/format.ts';
 import { ANVIL_PACKAGE } from './network/anvil.ts';
 import { CHAIN_NODE } from './network/config.ts';
 import { type DemoDamage, listViolations } from './results.ts';
-import { type DemoSetup, UNTESTED_CHAIN_FILES } from './setup.ts';
+import { DEMO_FILES, type DemoSetup } from './setup.ts';
 
 export function formatDemoSetup({ network: { engine, who, oauth, endpoint }, chain }: DemoSetup): string[] {
   const databases =
@@ -38,7 +38,7 @@ export const formatChainDrillSkipped = (): string[] => [
   '',
   '— restore test of the chain',
   '  not shown: there is no geth 1.14 or later on PATH. Every block is verified, but not executed again. With geth:',
-  `    npx ledgerhold restore test --node ${CHAIN_NODE} --config ${UNTESTED_CHAIN_FILES.config} --binary GETH`,
+  `    npx ledgerhold restore test --node ${CHAIN_NODE} --config ${DEMO_FILES.config} --binary GETH`,
 ];
 
 export const formatRestoreSkipped = (): string[] => [

@@ -48,7 +48,7 @@ export async function runRestoreDemo(
   const [apply] = RecoveryRunJson.parse(first.data).applied;
   const offsets = { lost: String(lost), restored: String(restored), reached: String(network.load.ingested) };
   for (const line of formatOffsetsAfterRestart(offsets)) cli.note(line);
-  addRow(formatRow('restore', `tables dropped; restored to offset ${restored}, and running again`));
+  addRow(formatRow('restore', 'the node lost its tables, was restored, and runs again'));
   for (const step of steps) addRow(`  ${step}`);
   return { damage, plan: plan.data, apply, offsets };
 }

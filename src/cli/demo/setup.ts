@@ -1,5 +1,5 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { getMemberPrefix } from '../../core/names.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Dumper } from '../../features/backup/capture/database-capture.ts';
@@ -17,7 +17,6 @@ import {
   DEMO_NETWORK,
   GENESIS_FILE,
   PARTICIPANT_URL_VARIABLE,
-  renderChainOnlyConfig,
   renderDemoConfig,
   SECRET_VARIABLE,
 } from './network/config.ts';
@@ -40,12 +39,6 @@ export const DEMO_FILES = {
   identity: `${DEMO_FOLDER}/identity.txt`,
 } as const;
 
-/** A chain that cannot be tested has its own vault, because a report on an untested node is never met. */
-export const UNTESTED_CHAIN_FILES = {
-  config: `${DEMO_FOLDER}/chain.yaml`,
-  vault: `${DEMO_FOLDER}/chain-vault`,
-} as const;
-
 export const getMemberFolder = (member: string): string => `${DEMO_FOLDER}/members/${member}`;
 
 /** The folder of a member's files: a vault of its own. */
@@ -59,8 +52,8 @@ export interface DemoSetup {
   readonly chain?: DemoChain;
   /** The context for commands, with the demo's config and secrets. */
   readonly cli: CliContext;
-  /** The context and the vault of the chain's commands, and geth if it is installed. */
-  readonly chainBackups: { readonly cli: CliContext; readonly vault: string; readonly geth: string | undefined };
+  /** For the chain's restore test. Undefined if it is not installed. */
+  readonly geth: string | undefined;
   /** Used if there is no `pg_dump`. */
   readonly dumper?: Dumper;
   /** Sets back the clock of the nodes and of `cli`. It starts `HISTORY_DAYS` ago. */
@@ -80,7 +73,6 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
   const folder = join(cli.cwd, DEMO_FOLDER);
   const recipient = await resetDemoFolderWithNewKeys(cli, folder);
   const geth = await findCancunCapableGeth(cli);
-  const chainFiles = geth === undefined ? UNTESTED_CHAIN_FILES : DEMO_FILES;
   const engine = withoutPostgres ? await startPgliteEngine() : await startAvailablePostgres(cli);
   let daysAgo = HISTORY_DAYS;
   const clock = { now: () => new Date(cli.clock.now().getTime() - daysAgo * DAY_MS) };
@@ -97,13 +89,8 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
     const binary = findAnvilBinary(import.meta.url);
     if (binary !== undefined)
       chain = await startDemoChain({ binary, genesis: join(folder, GENESIS_FILE), signal: cli.signal });
-    const config = renderDemoConfig(network, recipient, geth === undefined ? undefined : chain);
+    const config = renderDemoConfig(network, recipient, chain);
     await writeFile(join(cli.cwd, DEMO_FILES.config), config + RETENTION_LINE);
-    if (chain !== undefined && geth === undefined)
-      await writeFile(
-        join(cli.cwd, chainFiles.config),
-        renderChainOnlyConfig(recipient, basename(chainFiles.vault), chain),
-      );
   } catch (error) {
     await stop();
     throw error;
@@ -114,8 +101,8 @@ export async function startDemo(cli: CliContext, withoutPostgres: boolean): Prom
     setDaysAgo: (days) => {
       daysAgo = days;
     },
-    cli: withDemoConfig({ ...cli, clock }, network, DEMO_FILES.config),
-    chainBackups: { cli: withDemoConfig({ ...cli, clock }, network, chainFiles.config), vault: chainFiles.vault, geth },
+    cli: withDemoConfig({ ...cli, clock }, network),
+    geth,
     ...(chain && { chain }),
     ...(engine.kind === 'pglite' ? { dumper: createPgliteDumper(engine, network) } : {}),
   };
@@ -132,9 +119,9 @@ async function resetDemoFolderWithNewKeys({ cwd }: CliContext, folder: string): 
   return recipient;
 }
 
-const withDemoConfig = (cli: CliContext, network: DemoNetwork, config: string): CliContext => ({
+const withDemoConfig = (cli: CliContext, network: DemoNetwork): CliContext => ({
   ...cli,
-  flags: { ...cli.flags, config },
+  flags: { ...cli.flags, config: DEMO_FILES.config },
   env: { ...cli.env, ...buildSecretVariables(network) },
 });
 

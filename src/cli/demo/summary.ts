@@ -1,6 +1,5 @@
 import type { LedgerHistory } from '../../core/history/json.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
-import { formatCount } from '../../core/text/format-count.ts';
 import { formatMilliseconds } from '../../features/shared/format.ts';
 import type { CommandResult } from '../command.ts';
 import type { PasteFormat } from './pasted-command.ts';
@@ -10,21 +9,20 @@ import { DEMO_FILES } from './setup.ts';
 /** One row of the summary. It must fit into 80 columns. */
 export const formatRow = (label: string, text: string): string => `  ${label.padEnd(15)}${text}`;
 
-export const formatHistoryRow = (days: number, backups: number): string =>
-  formatRow('history', `${formatCount(backups, 'backup')} of the last ${days} days, made with the clock set back`);
+export const formatHistoryRow = (days: number): string =>
+  formatRow('history', `simulated ${days} days of scheduled backups`);
 
 export function formatBackupRow({ data }: CommandResult): string {
   const { set, bytes } = data as { set: string; bytes: number };
-  return formatRow('backup', `${set}, ${formatBytes(bytes)}: in order, encrypted, signed`);
+  return formatRow('backup', `today’s is ${set} (${formatBytes(bytes)}): in order, encrypted, signed`);
 }
 
 export const formatVerifyRow = (): string => formatRow('verify', 'every byte verified, with only the public key');
 
 export function formatRangesRow({ data }: CommandResult): string {
-  const { status, components } = data as LedgerHistory;
-  const { after, to } = components[0]?.stretches[0]?.backups.at(-1) ?? {};
-  const held = status === 'connected' ? `backups have 1 to ${to}, no gap` : 'the backups have a gap';
-  return formatRow('pruning', `offsets up to ${after} are pruned; ${held}`);
+  const { status } = data as LedgerHistory;
+  const extent = status === 'connected' ? 'all of them' : 'only some';
+  return formatRow('pruning', `the node has deleted old events; the backups hold ${extent}`);
 }
 
 export const formatDamageRow = (label: string, { repair }: DemoDamage): string =>
@@ -44,7 +42,7 @@ export function formatChainRows({ data }: CommandResult, isTested: boolean, memb
       '',
       isTested
         ? 'geth imported them, and reached the same state'
-        : 'no restore test: it needs geth. Its config is chain.yaml',
+        : 'no restore test: it needs geth, so the console shows a warning',
     ),
     formatRow('members', `${members} verified their own copies; one was away, one joined late`),
   ];

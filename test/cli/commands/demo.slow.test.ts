@@ -102,9 +102,13 @@ const hasPostgres = () =>
     return waitForResult(start(['verify', '--deep', '--identity', `${at}/identity.txt`, '--json', ...trust]));
   };
 
-  async function expectGreenConsoleAndMetReport(schedules: Record<string, number>): Promise<void> {
+  async function openDemoConsole() {
     const ctx = await loadTestContext({ cwd: join(folder, '.ledgerhold/demo') });
-    const service = await openVaultConsole(ctx, { allowActions: false, offline: true });
+    return openVaultConsole(ctx, { allowActions: false, offline: true });
+  }
+
+  async function expectGreenConsoleAndMetReport(schedules: Record<string, number>): Promise<void> {
+    const service = await openDemoConsole();
     expect((await service.readView('overview', {})).data).toMatchObject({
       assessment: { findings: [] },
       schedules,
@@ -158,7 +162,7 @@ const hasPostgres = () =>
     },
   );
 
-  testInLongRun('the demo ends green without geth, and keeps the untested chain in its own vault', async () => {
+  testInLongRun('without geth, the console shows the chain, and warns that it is untested', async () => {
     const PATH = (process.env['PATH'] ?? '')
       .split(':')
       .filter((each) => !existsSync(join(each, 'geth')))
@@ -166,8 +170,12 @@ const hasPostgres = () =>
     const env = { ...process.env, TMPDIR: folder, PATH, LEDGERHOLD_CACHE: folder };
     const { stderr } = await run(process.execPath, [PROGRAM, 'demo'], { cwd: folder, env });
     expect(stderr).toContain('no restore test: it needs geth');
-    expect(await readdir(join(folder, '.ledgerhold/demo/chain-vault/chain'))).toEqual(['consortium']);
-    if (await hasPostgres()) await expectGreenConsoleAndMetReport({ 'validator-1': 86_400 });
+
+    const service = await openDemoConsole();
+    expect((await service.readView('overview', {})).data).toMatchObject({
+      assessment: { findings: [{ severity: 'warn', nodes: ['consortium'] }] },
+      schedules: { 'validator-1': 86_400, consortium: 86_400 },
+    });
   });
 
   test('the demo skips the steps that need PostgreSQL or anvil if they are not installed', async () => {

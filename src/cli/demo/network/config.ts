@@ -20,7 +20,7 @@ export function renderDemoConfig(
   recipient: string,
   chain?: DemoChain,
 ) {
-  return `${renderHead(recipient, 'vault')}
+  return `${renderHead(recipient)}
   # A toy Splice validator.
   - name: ${VALIDATOR_NODE}
     protocol: splice
@@ -38,15 +38,11 @@ export function renderDemoConfig(
 ${chain === undefined ? '' : renderChainConfig(chain)}`;
 }
 
-export const renderChainOnlyConfig = (recipient: string, vault: string, chain: DemoChain): string =>
-  `${renderHead(recipient, vault)}\n${renderChainConfig(chain)}`;
-
 const renderHead = (
   recipient: string,
-  vault: string,
 ): string => `# What \`ledgerhold demo\` backs up, all of it on this machine. Replaced by the next start.
 network: ${DEMO_NETWORK}
-vault: { folder: ./${vault} }
+vault: { folder: ./vault }
 encryption: { recipients: [${recipient}] }
 signing: { keyFile: ./signing-key.pem }
 nodes:`;
