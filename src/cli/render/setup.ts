@@ -237,7 +237,7 @@ export const formatPostgresInstall = ({ installed, hasServerWithoutIcu }: Postgr
 ];
 
 export function formatWorkingConfig(
-  { file, found, keepElsewhere, page, unit, missingPostgres, steps = [] }: WorkingConfig,
+  { file, network, found, keepElsewhere, page, unit, missingPostgres, steps = [] }: WorkingConfig,
   { formatCommand }: BaseContext,
 ): string[] {
   const nodes = found.map(({ node, title, parts }) => `${node}, a ${title} (${parts.join(', ')})`);
@@ -245,6 +245,7 @@ export function formatWorkingConfig(
   const install = formatCommand(['postgres', 'install', ...missingPostgres.map(String)]);
   return [
     `Wrote ${basename(file)} for ${nodes.join('; ')}.`,
+    `The network is named ${network}. To rename it, edit \`network\` before the first backup.`,
     `Keep these away from this machine: ${[...keepElsewhere, basename(page)].join(', ')}.${loss}`,
     ...(missingPostgres.length === 0 ? [] : [`First install PostgreSQL’s programs: ${install}`]),
     ...steps,

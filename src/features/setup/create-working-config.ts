@@ -36,6 +36,8 @@ import { NewConfigJson } from './json.ts';
 import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
 
 export const WorkingConfigJson = NewConfigJson.extend({
+  /** The network's name in the config. */
+  network: z.string().optional(),
   found: z.array(z.object({ node: z.string(), title: z.string(), parts: z.array(z.string()) })),
   /** The systemd unit. Null if a file had its name. */
   unit: z.string().nullable(),
@@ -81,7 +83,8 @@ export async function createWorkingConfig(
     const remedy = 'To go on with them, run `ledgerhold init --vault URL --public-key FILE`. Or name an empty vault.';
     throw new FileExists(`the vault ${opened.url} has backups already`, remedy);
   }
-  const template = formatConfig(request.network ?? discovery.network, vault, discovery);
+  const network = request.network ?? discovery.network;
+  const template = formatConfig(network, vault, discovery);
   const files = await omitPresentFiles(discovery.files, path);
 
   // systemd does not start a service whose writable folder is missing.
@@ -104,6 +107,7 @@ export async function createWorkingConfig(
   }
   return {
     ...toNewConfigJson(written),
+    network,
     found: [...discovery.found],
     unit: await writeServiceUnit(ctx, file, listVaultFolders({ vault }, path), discovery.sockets),
     missingPostgres: await offerMissingPostgres(ctx, discovery.postgresVersions),

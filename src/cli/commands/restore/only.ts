@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { NodeName } from '../../../core/names.ts';
 import { ExtractJson, extractComponent } from '../../../features/restore/kinds/file/extract.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import { type ComponentSource } from '../../../features/restore/survey/open-component.ts';
@@ -37,7 +38,18 @@ export function defineExtractComponentCommand(command: Command, act: HandlerFact
     .action(act<ExtractComponentFlags>(runExtractComponent));
 }
 
-async function runExtractComponent(cli: CliContext, flags: ExtractComponentFlags): Promise<CommandResult> {
+async function runExtractComponent(
+  cli: CliContext,
+  flags: ExtractComponentFlags,
+  [argument]: readonly string[],
+): Promise<CommandResult> {
+  if (argument !== undefined) {
+    throw new UsageError(
+      `restore has no subcommand "${argument}"`,
+      `To recover a node, run \`ledgerhold restore run --node ${NodeName.safeParse(argument).data ?? 'NAME'}\`. \`ledgerhold restore --help\` lists the other subcommands.`,
+    );
+  }
+
   const { only: component, to, set, node, lookOnly = false } = flags;
   assertSetBelongsToNode(node, set);
   if (component === undefined || to === undefined) {

@@ -84,6 +84,8 @@ export function arrangeOptions(restore: Command): void {
         Map.groupBy(visible, (item) => (item instanceof Option && GROUPS[findGroup(item)]?.[0]) || getHeading(item)),
     });
     if (command.name() === 'run') shortenHelp(command, COMMON_RUN_OPTIONS);
+    // Most readers look for a subcommand, which lists its own options.
+    if (command === restore) shortenHelp(command, []);
   }
 }
 

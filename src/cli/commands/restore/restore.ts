@@ -80,6 +80,8 @@ export function define(command: Command, unchecked: HandlerFactory): void {
     .argument('<database...>', 'their names')
     .action(act(runRemoveLeftoverDatabases));
   arrangeOptions(command);
+  // For the remedy of `restore NODE`. Last, because a subcommand inherits the setting when it is created.
+  command.allowExcessArguments();
 }
 
 type ApproveFlags = VaultAccess & { readonly because?: string };

@@ -74,8 +74,8 @@ export async function discoverCanton(
     const parts = group.map((each) => `database ${each.name}`);
     found.push({ node: name, title: `${isSplice ? 'Splice' : 'Canton'} ${kind}`, parts });
   }
-  const [, hint = 'canton', namespace = ''] = databases.find(({ identity }) => identity)?.identity?.split('::') ?? [];
-  const words = `${hint.slice(0, 30)} ${namespace.slice(4, 12)}`.toLowerCase().match(/[a-z0-9]+/g) ?? ['canton'];
+  const [, , namespace = ''] = databases.find(({ identity }) => identity)?.identity?.split('::') ?? [];
+  const words = `canton network ${namespace.slice(4, 12)}`.toLowerCase().match(/[a-z0-9]+/g) ?? [];
   const postgresVersions = [...new Set(databases.map(({ major }) => major))];
   const hosts = request.via === undefined ? databases.map(({ url }) => parseConnection({ url }).host) : [];
   const sockets = hosts.filter((host) => host.startsWith('/'));

@@ -47,3 +47,18 @@ test('the help of `restore run` describes the common options in 45 lines, and na
   const all = listOptions((await restore('run --help --verbose')).stdout);
   expect([...all].filter((option) => option !== '--stack' && !listOptions(stdout).has(option))).toEqual([]);
 });
+
+test('the help of `restore` starts with its subcommands, and describes its own options with --verbose', async () => {
+  const short = await restore('--help');
+  const full = await restore('--help --verbose');
+
+  expect(short.stdout).toMatch(/^Usage: .*\n\n.*\n\nCommands:\n {2}run /);
+  expect(short.stdout).toContain('--only --to');
+  expect(full.stdout).toContain('--only <component>');
+});
+
+test('a node’s name in place of a subcommand points to `restore run`', async () => {
+  const { stderr } = await restore('validator-1');
+
+  expect(stderr).toContain('ledgerhold restore run --node validator-1');
+});
