@@ -101,7 +101,9 @@ export interface Protocol extends ProtocolOrdering {
     /** Manual steps for the operator after a restore. */
     readonly after: readonly string[];
     /** By item of `after`: the role that it concerns, and the step that makes it needless in a run. */
-    readonly scopes?: Readonly<Record<string, { readonly role?: string; readonly settledBy?: 'catch-up' | 'moving' }>>;
+    readonly scopes?: Readonly<
+      Record<string, { readonly role?: string; readonly settledBy?: 'catch-up' | 'moving' | 'reads' }>
+    >;
     /** Conditions that a restored component must meet before it is fully operational. */
     readonly waits?: readonly Wait[];
     /** By role: one sentence on how to recover such a component if no set can restore it. Cheapest repair first. */

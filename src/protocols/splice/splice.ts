@@ -58,7 +58,12 @@ export const splice: Protocol = {
       'the rewards of the rounds that close while the validator is down or catching up',
     ],
     after: [AFTER_UPGRADE, ...canton.restore.after.map((item) => (item === REDO_SETTINGS ? ONBOARD_USERS : item))],
-    scopes: { ...canton.restore.scopes, [AFTER_UPGRADE]: { settledBy: 'moving' } },
+    scopes: {
+      ...canton.restore.scopes,
+      [AFTER_UPGRADE]: { settledBy: 'moving' },
+      // A run that waits for the app then names the affected users itself.
+      [ONBOARD_USERS]: { role: 'participant', settledBy: 'reads' },
+    },
     findHealthProblem,
     waits: deduplicationWaits,
     outsideReader: OUTSIDE_READER,

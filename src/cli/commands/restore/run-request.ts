@@ -72,7 +72,7 @@ export function buildRunRequest(call: RunCall, vault: RecoveryVault): RunRequest
     maySetAside: createSetAsideQuestion(ask, flags.setAside),
     openProgress: (components) => openRestoreProgress(cli, components),
     onPlan: () => assessBeforeRestore(ctx, choice).then(() => assertNewestSignerKnown(ctx, choice)),
-    onStep: (event) => print(formatStepEvent(event, cli.flags.verbose === true, cli.renderAdvice)),
+    onStep: (event) => print(formatStepEvent(event, cli.renderAdvice)),
     askDone:
       ask && (async () => /^y(es)?$/i.test(await ask('      Is this done, or is there nothing to do? (yes/no) '))),
     confirm: async (recovery, isContinued) => {

@@ -144,7 +144,7 @@ function reportRun(cli: CliContext, result: RunResult): CommandResult {
   const isFinished = status === 'RECOVERED';
   const code = isUndo && isFinished ? 'UNDONE' : status;
 
-  const hidesDirections = pending?.step.isConditional === true && cli.flags.verbose !== true;
-  const text = formatRunResult(data, hidesDirections, cli.renderAdvice, isUndo);
+  const isStepConditional = pending?.step.isConditional === true;
+  const text = formatRunResult(data, isStepConditional, cli.renderAdvice, isUndo);
   return { code, data, schema: RecoveryRunJson, exit: isFinished ? 0 : 3, text };
 }

@@ -1,7 +1,7 @@
 import { describeEnd, UNCHECKED_TITLE } from '../../../core/restore/outcome.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
 import { isPausingBackups } from '../../../core/restore/run-record.ts';
-import type { CheckedStep } from '../../../core/restore/steps.ts';
+import type { CheckedStep, ListedStep } from '../../../core/restore/steps.ts';
 import { isByHand, toListedStep } from '../../../core/restore/steps.ts';
 import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
 import type { StepEvent } from '../../../features/restore/loop/loop.ts';
@@ -10,7 +10,7 @@ import { formatStepTitle } from '../../../features/restore/shared/wording.ts';
 import type { BaseContext } from '../../../features/shared/context.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
 import type { RenderAdvice } from '../../command.ts';
-import { formatBulletSectionIfAny, formatDirections } from './steps.ts';
+import { formatBulletSectionIfAny, formatDirections, formatTasks } from './steps.ts';
 
 /** What a person reads before the first change: the route, and every command from the config that will run. */
 export const formatRecoveryPreview = (
@@ -37,12 +37,15 @@ export const formatRecoveryPreview = (
 
 const OUTCOMES = { ran: '', seen: '', earlier: 'done earlier', confirmed: 'confirmed', skipped: 'skipped' };
 
-/** In place of the directions of a conditional step. */
-const ASK_FOR_DIRECTIONS = [
-  '  If any were added, do not start the node yet. For instructions, run this again with --verbose.',
+/** Before the directions of a conditional step, which would otherwise read as if they were always needed. */
+const CONDITION = '  If none were added, there is nothing to do. Otherwise, do the following before the usual start:';
+
+const formatStepDirections = (step: Pick<ListedStep, 'directions'>, isConditional: boolean, render: RenderAdvice) => [
+  ...(isConditional ? [CONDITION] : []),
+  ...formatDirections(step, render),
 ];
 
-export function formatStepEvent(event: StepEvent, isVerbose: boolean, render: RenderAdvice): string[] {
+export function formatStepEvent(event: StepEvent, render: RenderAdvice): string[] {
   const { step } = event;
   const title = `${event.number}/${event.of} ${step.title}`;
   if (event.type === 'acting') return [`  → ${title}`];
@@ -50,7 +53,7 @@ export function formatStepEvent(event: StepEvent, isVerbose: boolean, render: Re
     const note = OUTCOMES[event.how] || (event.milliseconds < 1000 ? '' : formatMilliseconds(event.milliseconds));
     return [`  ${event.how === 'skipped' ? '-' : '✓'} ${title}${note && ` (${note})`}`];
   }
-  const directions = event.isConditional && !isVerbose ? ASK_FOR_DIRECTIONS : formatDirections(step, render);
+  const directions = formatStepDirections(step, event.isConditional, render);
   const isNew = event.isFirst && (step.by === 'person' || step.by === 'wait');
   return [
     ...(isNew
@@ -65,7 +68,7 @@ export function formatStepEvent(event: StepEvent, isVerbose: boolean, render: Re
 
 export function formatRunResult(
   { nodes, steps, step, recoveryMilliseconds, unchecked, lost, after }: ReturnType<typeof toRecoveryRunJson>,
-  hidesDirections: boolean,
+  isStepConditional: boolean,
   render: RenderAdvice,
   isUndo = false,
 ): string[] {
@@ -84,7 +87,7 @@ export function formatRunResult(
         UNCHECKED_TITLE,
         unchecked.map(({ title }) => title),
       ),
-      ...formatBulletSectionIfAny('Afterwards:', after.map(render)),
+      ...formatTasks(after.map(render)),
     ];
   }
   // A condition is not among the steps.
@@ -92,7 +95,7 @@ export function formatRunResult(
   return [
     `The recovery of ${names} waits${at < 0 ? '' : ` at step ${at + 1} of ${steps.length}`}: ${step.title}`,
     ...(step.detail ? [`  ${render(step.detail)}`] : []),
-    ...(step.by === 'ledgerhold' ? [] : hidesDirections ? ASK_FOR_DIRECTIONS : formatDirections(step, render)),
+    ...(step.by === 'ledgerhold' ? [] : formatStepDirections(step, isStepConditional, render)),
     '',
     describeContinuation(step, render),
   ];

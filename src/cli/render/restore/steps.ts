@@ -7,6 +7,10 @@ import type { RenderAdvice } from '../../command.ts';
 export const formatBulletSectionIfAny = (title: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  - ${line}`)];
 
+/** What a person must do after a recovery, in order. */
+export const formatTasks = (tasks: readonly string[]): string[] =>
+  tasks.length === 0 ? [] : ['', 'Afterwards:', ...tasks.map((task, at) => `  ${at + 1}. ${task}`)];
+
 /** A command to paste, below its purpose. A direction without a command is one comment. */
 const formatPastable = ({ run, why }: Command): string[] =>
   run.startsWith('#')

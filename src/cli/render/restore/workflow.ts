@@ -1,7 +1,7 @@
 import type { WorkflowResult } from '../../../features/restore/run/workflow/client.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatChecks } from './dry-run.ts';
-import { formatBulletSectionIfAny } from './steps.ts';
+import { formatBulletSectionIfAny, formatTasks } from './steps.ts';
 
 /** What a person reads before the first change. */
 export const formatWorkflowPlan = (
@@ -16,10 +16,11 @@ export const formatWorkflowPlan = (
 
 export function formatWorkflowResult(result: WorkflowResult, render: RenderAdvice): string[] {
   const { message, instructions, next } = result;
+  const items = instructions.map(render);
   const lines = [
     ...formatWorkflowPlan(result, render),
     render(message),
-    ...instructions.map((line) => `  ${render(line)}`),
+    ...(result.status === 'RECOVERED' ? formatTasks(items) : items.map((item) => `  ${item}`)),
   ];
   if (next === undefined) return lines;
   const done = next.done === undefined ? '' : ` --done ${next.done.join(' ')}`;

@@ -38,9 +38,12 @@ export function summarizeRecovery(
     summary: [...summary, ...(isNoted ? [] : caution)],
     loses: [amount, ...plan.loses],
     overview: [summary[0], `It loses ${amount}.`, ...caution].join(' '),
-    cleanUp: [...new Set(kept)].map((name) => `No stack has ${name}. Delete it when you no longer need it.`),
+    cleanUp: kept.length === 0 ? [] : [adviseDeletion([...new Set(kept)])],
   };
 }
+
+const adviseDeletion = (oldDatabases: readonly string[]): string =>
+  `When you no longer need the old databases, delete them in RDS, because no stack manages them: ${oldDatabases.join(', ')}.`;
 
 export function summarizeNode({ plan, recoveryPoint }: PlannedSet, now: Date): string[] {
   const at = findLatestRestorePoint(plan);

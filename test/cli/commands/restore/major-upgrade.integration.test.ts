@@ -66,7 +66,7 @@ describe.each([
     const result = await stack.run(...BACKUP);
     expect([result, listGroups(stack)]).toMatchObject([RECOVERED, ['default']]);
     expect(JSON.stringify(result)).toContain('Before you deploy its stack again');
-    expect(JSON.stringify(result)).not.toContain('needs no change');
+    expect(JSON.stringify(result)).not.toContain('do not revert');
   });
 
   test('a time before it gets the old groups, also if the newest backup has the new ones', async () => {

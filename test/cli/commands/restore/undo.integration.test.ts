@@ -16,7 +16,7 @@ describe('a recovery in RDS with a probe', () => {
     const report = await follow(world, { lost: ['bank'] });
     expect(report).toMatchObject({ status: 'RECOVERED', outcome: 'observed', unchecked: [], lost: [] });
     expect(report?.instructions.join('\n')).toMatch(
-      /TRUNCATE .* not counted[^]*Delete it when[^]*-new-\w+ is an outdated copy/,
+      /TRUNCATE .* not counted[^]*delete them in RDS[^]*-new-\w+ is an outdated copy/,
     );
     expect([countRestores(world), world.live]).toEqual([2, expect.arrayContaining([...world.old])]);
 

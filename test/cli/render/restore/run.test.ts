@@ -13,7 +13,7 @@ test('the preview of a run prints each line of a command on its own', () => {
   expect(lines.slice(2)).toEqual(['       cd /srv/node', '       ./stop.sh', '']);
 });
 
-test('a question shows its procedure only with --verbose', () => {
+test('a conditional step shows its procedure, and when it applies', () => {
   const directions = [{ run: '# upload each DAR', why: '' }];
   const step = {
     id: 'additions-bank',
@@ -30,9 +30,8 @@ test('a question shows its procedure only with --verbose', () => {
     isConditional: true,
     detail: undefined,
   } as const;
-  expect(formatStepEvent({ ...event, isConditional: false }, false, createAdviceRenderer()).join()).toContain(
-    'each DAR',
-  );
-  expect(formatStepEvent(event, false, createAdviceRenderer()).join()).toMatch(/^(?!.*each DAR).*--verbose/);
-  expect(formatStepEvent(event, true, createAdviceRenderer()).join()).toContain('each DAR');
+  const print = (isConditional: boolean) => formatStepEvent({ ...event, isConditional }, createAdviceRenderer()).join();
+
+  expect(print(true)).toMatch(/If none were added.*each DAR/);
+  expect(print(false)).toMatch(/^(?!.*If none were added).*each DAR/);
 });

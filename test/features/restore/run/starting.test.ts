@@ -160,6 +160,13 @@ test('a Splice recovery says once how to wait, and once what to redo', () => {
   ]);
 });
 
+test('a Splice recovery that names the locked-out users gives no general advice about them', () => {
+  const items = listClosingItems(splice, { bank: 'participant' }, ['moving-bank', 'reads-bank']);
+
+  expect(items).toHaveLength(3);
+  expect(items.join()).not.toContain('Onboard the users');
+});
+
 test('advice for participants is left out for a sequencer, alone or beside a participant that has waited', () => {
   expect(listClosingItems(canton, { sync: 'sequencer' }, ['moving-sync'])).toEqual([expect.stringMatching(/^Never/)]);
   const steps = ['moving-sync', 'moving-bank', 'catch-up-bank'];

@@ -110,8 +110,8 @@ function buildStepsOfNode(node: RecoveredNode, recovering: Recovering): KindStep
   return { ready, switch: [...(renames.switch ?? []), ...retain, endpoints], backup: [sources] };
 }
 
-const AFTER_SWAP =
-  'The CDK app needs no change. Do not revert a change that has replaced a database: CloudFormation would replace it again.';
+const AFTER_REPLACEMENT =
+  'If a change to the CDK app has replaced a database, do not revert that change: CloudFormation would replace the restored database too.';
 
 async function describeRdsRecovery(
   { ctx, vault }: StepSource,
@@ -125,7 +125,10 @@ async function describeRdsRecovery(
       if (target.kind !== 'rds') continue;
       summary.push(`  ${component}: ${describeTarget(target)}`, ...notes.map((note) => `    ${note}`));
       if (target.replaces === undefined) continue;
-      after.add(changesVersion ? AFTER_VERSION_CHANGE : AFTER_SWAP);
+
+      const hasStackAnotherDatabase = target.replaces.id !== target.snapshot.source;
+      if (changesVersion) after.add(AFTER_VERSION_CHANGE);
+      else if (hasStackAnotherDatabase) after.add(AFTER_REPLACEMENT);
     }
     if (listRdsTargets(plan).length > 0 && (await readOpenReplacements(vault, plan.node)).length > 0)
       after.add(
