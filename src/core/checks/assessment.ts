@@ -10,9 +10,8 @@ import {
   NEEDS,
   type ProblemFinding,
   replaceRefusedAdvice,
-  WORST_SEVERITY_FIRST,
 } from './results.ts';
-import { judgeNetwork } from './verdict.ts';
+import { judgeNetwork, WORST_STATE_FIRST } from './verdict.ts';
 
 /** A finding other than `ok`, with what it shares with the other findings of its check. */
 export interface CheckProblem {
@@ -101,7 +100,7 @@ export const isUnchecked = ({ needs }: CheckInfo, { level, alarm, error, isSkipp
   isSkipped ?? (needs !== 'vault' && (error !== undefined || (level === 'unknown' && alarm === undefined)));
 
 const rankFinding = ({ severity, level }: HealthFinding): number =>
-  WORST_SEVERITY_FIRST.length * Level.options.indexOf(level) + WORST_SEVERITY_FIRST.indexOf(severity);
+  WORST_STATE_FIRST.length * Level.options.indexOf(level) + WORST_STATE_FIRST.indexOf(severity);
 
 export function toHealthFinding({ result, found, subject, nodes, cause }: CheckProblem, setup: Setup): HealthFinding {
   const { level, problem, text, occurrence, remedy, error, waits } = found;

@@ -202,8 +202,6 @@ export function isAlarmWaiting(findings: readonly HealthFinding[], alarm: string
   return own.length > 0 && own.every(({ waits }) => waits !== undefined);
 }
 
-export const WORST_SEVERITY_FIRST: readonly Severity[] = ['fail', 'unknown', 'warn', 'ok'];
-
 /** Everything that one pass over the checks yields. */
 export interface CheckRun {
   readonly now: Date;

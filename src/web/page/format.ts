@@ -1,12 +1,8 @@
-import { formatSeconds } from '../../core/time/format-seconds.ts';
+import { formatAge, formatSeconds } from '../../core/time/format-seconds.ts';
 
 /** Like `formatSeconds`, with tenths below ten seconds: `1.4 s`. */
 export const formatDuration = (seconds: number): string =>
   seconds >= 0.9995 && seconds < 10 ? `${Number(seconds.toFixed(1))} s` : formatSeconds(seconds);
-
-/** Like `formatDuration`, but seconds count only in the first minute, so that the page stays still. */
-export const formatAge = (seconds: number): string =>
-  formatDuration(seconds < 60 ? Math.floor(seconds) : Math.floor(seconds / 60) * 60);
 
 export function formatRelativeTime(instant: string, now: number): string {
   const seconds = (now - Date.parse(instant)) / 1000;

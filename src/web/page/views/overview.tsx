@@ -3,6 +3,7 @@ import { type NodeVerdict, type Recovery } from '../../../core/checks/findings.t
 import { listProblems } from '../../../core/checks/problems.ts';
 import { isUrgent, listNodesWithReason, listPausedNodes } from '../../../core/checks/verdict.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
+import { formatAge } from '../../../core/time/format-seconds.ts';
 import type { ConsoleStateJson, NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Icon } from '../components/icon.tsx';
@@ -21,7 +22,7 @@ import {
   TextNote,
   TimeNote,
 } from '../components/text.tsx';
-import { formatAge, formatNumber } from '../format.ts';
+import { formatNumber } from '../format.ts';
 import { linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
 import { describeNodeState, describeVerdict, STATE_LABELS } from '../verdict.ts';
