@@ -26,7 +26,7 @@ export type PageSource = Pick<LoadedConfig, 'configFile' | 'path'> & {
 /** Where the chart mounts the signing key. */
 export const POD_KEY_FILE = '/run/secrets/ledgerhold/signing-key.pem';
 
-/** Begins the last part of the page, which older pages lack. */
+/** Begins the last parts of the page, which older pages lack. A change below it does not make a stored page outdated. */
 export const REHEARSAL_HEADING = 'REHEARSE';
 
 /** What a person needs on a new machine. It has no secret. */
@@ -85,7 +85,21 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
       ? ['   For databases in RDS, this starts the deployment’s own test, which records its result.']
       : []),
     '',
+    ...formatStandardTools({ isKmsOnly: kms !== undefined && recipients.length === 0 }),
   ].join('\n');
+}
+
+function formatStandardTools({ isKmsOnly }: { readonly isKmsOnly: boolean }): string[] {
+  return [
+    'WITHOUT LEDGERHOLD',
+    '',
+    'Standard tools, such as openssl, age, zstd and pg_restore, can also verify and restore the backups.',
+    'The commands are in spec/formats/vault-v1.md in Ledgerhold’s source. Keep a copy of that file with this page.',
+    ...(isKmsOnly
+      ? ['age cannot open files that only KMS has encrypted. For those, follow spec/formats/kms-envelope-v1.md.']
+      : []),
+    '',
+  ];
 }
 
 function formatWorkflowRecovery({ aws, network, nodes }: PageSource['config']): string[] {
