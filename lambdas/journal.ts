@@ -1,4 +1,5 @@
 import { Logger } from '@aws-lambda-powertools/logger';
+import { findDenial } from '../src/core/aws/denial.ts';
 import { LedgerholdError } from '../src/core/errors.ts';
 import type { Journal } from '../src/core/ports.ts';
 
@@ -13,7 +14,9 @@ export function createPowertoolsJournal(): Journal {
 }
 
 /** Omits the message and stack of third-party errors, because a parser's message may quote secret data. */
-function toErrorLogFields(error: unknown): Readonly<Record<string, string>> {
-  if (error instanceof LedgerholdError) return { name: error.name, message: error.message, remedy: error.remedy };
-  return { name: error instanceof Error ? error.name : typeof error };
+function toErrorLogFields(error: unknown): object {
+  if (!(error instanceof LedgerholdError)) return { name: error instanceof Error ? error.name : typeof error };
+
+  const denial = findDenial(error);
+  return { name: error.name, message: error.message, remedy: error.remedy, ...(denial && { denial }) };
 }

@@ -1,4 +1,6 @@
-import { defineError } from '../src/core/errors.ts';
+import { findDenial } from '../src/core/aws/denial.ts';
+import { appendRemedy } from '../src/core/aws/executions.ts';
+import { defineError, LedgerholdError } from '../src/core/errors.ts';
 import type { Journal, LogFields } from '../src/core/ports.ts';
 import {
   type AnyStep,
@@ -26,7 +28,7 @@ const RESERVE_SECONDS = 5;
 
 /**
  * Creates the Lambda handler for a step. Reads the environment and creates the ports once, at cold start. Validates
- * each input and output against the contract. Errors are rethrown unchanged, because retry rules match their names.
+ * each input and output against the contract. Errors keep their names, because retry rules match them.
  * Logs the start and end of each call with identifiers only, never payload data.
  */
 export function serve<S extends AnyStep, Ports>(
@@ -49,9 +51,15 @@ export function serve<S extends AnyStep, Ports>(
       return output;
     } catch (error) {
       journal.failure('failed', logFields, error);
-      throw error;
+      throw withRemedyIfDenied(error);
     }
   };
+}
+
+/** The remedy for a denial depends on the policy, so the manual's remedy for the error's name may be wrong. */
+function withRemedyIfDenied(error: unknown): unknown {
+  if (!(error instanceof LedgerholdError) || findDenial(error) === undefined) return error;
+  return Object.assign(new Error(appendRemedy(error.message, error.remedy)), { name: error.name });
 }
 
 function readStepEnvironment<S extends AnyStep>(step: S, environment: NodeJS.ProcessEnv): EnvOf<S> {

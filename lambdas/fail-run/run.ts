@@ -1,4 +1,4 @@
-import { parseCauseMessage } from '../../src/core/aws/executions.ts';
+import { parseCause } from '../../src/core/aws/executions.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { endLeaseIfHeld, type LeasePorts } from '../../src/vault/records/leases.ts';
 import type { failRun } from './contract.ts';
@@ -7,8 +7,7 @@ export async function run(
   { run, fence, failure: { Error: name, Cause: cause } }: InputOf<typeof failRun>,
   ports: LeasePorts,
 ): Promise<OutputOf<typeof failRun>> {
-  const message =
-    cause === undefined ? `${name}, without a cause: a step that timed out gives none` : parseCauseMessage(cause);
-  await endLeaseIfHeld(ports, { node: run.node, slot: run.slot, fence }, 'failed', { name, message });
-  return { error: name, message };
+  const error = { name, ...parseCause(cause) };
+  await endLeaseIfHeld(ports, { node: run.node, slot: run.slot, fence }, 'failed', error);
+  return { error: name, message: error.message };
 }

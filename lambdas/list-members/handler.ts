@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { GetAccountSettingsCommand, LambdaClient } from '@aws-sdk/client-lambda';
+import { fetchLambdaConcurrency } from '../../src/aws/account/lambda-concurrency.ts';
 import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
 import { parseMemberIdFromExecutionArn } from '../../src/core/aws/deployed-names.ts';
 import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
@@ -13,7 +13,6 @@ import { run } from './run.ts';
 export const handler = serve(listMembers, run, (env, journal) => {
   const machine = createLambdaExecutionsClient(env.MEMBER_MACHINE);
   const { off } = readBundledListFile(import.meta.dirname, DisabledMemberList);
-  const lambda = new LambdaClient();
   return {
     ...createVaultPorts(env),
     journal,
@@ -21,8 +20,13 @@ export const handler = serve(listMembers, run, (env, journal) => {
     network: env.NETWORK,
     isOff: ({ member }) => off.includes(member),
     serves: ({ destination }) => isAwsBucketDestination(destination),
-    fetchConcurrencyLimit: async () =>
-      (await lambda.send(new GetAccountSettingsCommand({}))).AccountLimit?.UnreservedConcurrentExecutions ?? Infinity,
+    fetchConcurrencyLimit: async () => {
+      const concurrency = await fetchLambdaConcurrency();
+      if (typeof concurrency !== 'string') return concurrency.unreserved;
+
+      journal.note('concurrency not checked', { reason: concurrency });
+      return Infinity;
+    },
     wait: (milliseconds) => setTimeout(milliseconds),
     listBusyMembers: async () => new Set((await machine.listRunning()).map(parseMemberIdFromExecutionArn)),
   };

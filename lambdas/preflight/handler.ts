@@ -5,12 +5,13 @@ import { serve } from '../serve.ts';
 import { preflight, SnapshotsByNode } from './contract.ts';
 import { run } from './run.ts';
 
-export const handler = serve(preflight, run, ({ SNAPSHOTS }) => {
+export const handler = serve(preflight, run, ({ SNAPSHOTS }, journal) => {
   const sources = new Map(Object.entries(SnapshotsByNode.parse(JSON.parse(SNAPSHOTS))));
   const rds = createWorkflowRdsClient();
   return {
     getSources: (node) => sources.get(node) ?? [],
     inspectSource: (kind, id) => requireUsableSource(kind, id, { rds }),
     fetchQuotas: () => fetchSnapshotQuotas(rds),
+    journal,
   };
 });

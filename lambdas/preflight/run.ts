@@ -1,4 +1,6 @@
 import { ignoreError } from '../../src/core/errors.ts';
+import type { Journal } from '../../src/core/ports.ts';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { assertSnapshotQuotaAvailable, type SnapshotQuotas } from '../../src/core/snapshots/quota.ts';
 import { DatabaseBusy } from '../../src/core/snapshots/rds.ts';
 import { type RdsAddress, type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
@@ -9,12 +11,14 @@ export interface PreflightPorts {
   readonly getSources: (node: string) => readonly RdsAddress[];
   /** Rejects with `DatabaseBusy`, `SourceUnusable` or `UnknownStatus` if no useful snapshot is possible now. */
   readonly inspectSource: (kind: SnapshotKind, id: string) => Promise<unknown>;
+  /** Rejects with `SnapshotsUnavailable`. */
   readonly fetchQuotas: () => Promise<SnapshotQuotas>;
+  readonly journal?: Journal;
 }
 
 export async function run(
   { run: { node } }: InputOf<typeof preflight>,
-  { getSources, inspectSource, fetchQuotas }: PreflightPorts,
+  { getSources, inspectSource, fetchQuotas, journal }: PreflightPorts,
 ): Promise<OutputOf<typeof preflight>> {
   const sources = getSources(node).map(toRdsRef);
   if (sources.length === 0) return { snapshots: 0 };
@@ -22,10 +26,18 @@ export async function run(
   // A busy database does not fail the preflight: `start-capture` waits for it.
   for (const { kind, id } of sources) await inspectSource(kind, id).catch(ignoreError(DatabaseBusy));
   const countSourcesOfKind = (wantedKind: SnapshotKind) => sources.filter(({ kind }) => kind === wantedKind).length;
+
+  // Without the quota, the run finds out from RDS whether its snapshots fit.
+  const quotas = await fetchQuotas().catch((error: unknown) => {
+    if (!(error instanceof SnapshotsUnavailable)) throw error;
+    journal?.failure('quota not checked', { node }, error);
+  });
+  if (quotas === undefined) return { snapshots: sources.length };
+
   assertSnapshotQuotaAvailable(
     node,
     { instance: countSourcesOfKind('instance'), cluster: countSourcesOfKind('cluster') },
-    await fetchQuotas(),
+    quotas,
   );
   return { snapshots: sources.length };
 }

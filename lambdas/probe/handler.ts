@@ -1,4 +1,5 @@
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { buildClientOptions } from '../../src/aws/clients/request-handler.ts';
 import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
@@ -11,7 +12,7 @@ import { probe } from './contract.ts';
 import { type ProbePorts, run } from './run.ts';
 
 export const handler = serve(probe, run, (env): ProbePorts => {
-  const secrets = new SecretsManagerClient(buildClientOptions());
+  const secrets = createAwsClient(SecretsManagerClient, buildClientOptions());
   return {
     deployed: ProbedNode.parse(JSON.parse(env.PROBED_NODE)),
     caFile: env.RDS_CA_FILE,

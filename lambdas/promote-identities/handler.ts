@@ -1,4 +1,5 @@
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { promoteSecretVersion } from '../../src/aws/sets/secrets-store.ts';
 import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
@@ -6,6 +7,6 @@ import { promoteIdentities } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(promoteIdentities, run, (env) => {
-  const client = new SecretsManagerClient();
+  const client = createAwsClient(SecretsManagerClient);
   return { ...createVaultPorts(env), promote: (version) => promoteSecretVersion(client, version) };
 });

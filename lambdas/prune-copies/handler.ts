@@ -1,4 +1,6 @@
-import { GetRoleCommand, IAMClient } from '@aws-sdk/client-iam';
+import { IAMClient } from '@aws-sdk/client-iam';
+import { fetchRoleCreationDate } from '../../src/aws/account/roles.ts';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { createS3Janitor } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { createCopyStore } from '../../src/aws/snapshots/copy-store.ts';
@@ -9,15 +11,14 @@ import { CopyRetention, pruneCopies } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(pruneCopies, run, (env, journal) => {
-  const iam = new IAMClient();
+  const iam = createAwsClient(IAMClient);
   return {
     ...createVersionedVaultPorts(env),
     network: env.NETWORK,
     janitor: createS3Janitor(buildVaultOptions(env)),
     copies: createCopyStore(createRdsClient(), env.NETWORK),
     policy: CopyRetention.parse(JSON.parse(env.RETENTION)),
-    fetchChosenAt: async () =>
-      (await iam.send(new GetRoleCommand({ RoleName: env.OWN_ROLE }))).Role?.CreateDate ?? new Date(),
+    fetchChosenAt: async () => (await fetchRoleCreationDate(iam, env.OWN_ROLE)) ?? new Date(),
     journal,
   };
 });

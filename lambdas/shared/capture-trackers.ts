@@ -1,4 +1,5 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { type CaptureTrackers, combineCaptureTrackers } from '../../src/aws/sets/deployed-captures.ts';
 import { createDumpTracker } from '../../src/aws/sets/dump-tracker.ts';
 import { createFinishedCaptureTracker } from '../../src/aws/sets/lambda-captures.ts';
@@ -17,6 +18,6 @@ export const createCaptureTrackers = (deps: Pick<RdsDeps, 'rds' | 'vault' | 'clo
 export function createTrackingPorts(env: Parameters<typeof createVaultPorts>[0]) {
   const ports = createVaultPorts(env);
   const trackers = createCaptureTrackers({ ...ports, rds: createWorkflowRdsClient() });
-  const dump = createDumpTracker({ ...ports, ecs: new ECSClient() });
+  const dump = createDumpTracker({ ...ports, ecs: createAwsClient(ECSClient) });
   return { ...ports, captures: combineCaptureTrackers({ ...trackers, dump }) };
 }

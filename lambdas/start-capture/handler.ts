@@ -1,6 +1,7 @@
 import { ECSClient } from '@aws-sdk/client-ecs';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { openProbe } from '../../src/aws/deployment/probe.ts';
 import { createDeployedEncryption } from '../../src/aws/kms/kms-age.ts';
 import { createCaptureDispatcher } from '../../src/aws/sets/deployed-captures.ts';
@@ -27,9 +28,9 @@ export const handler = serve(startCapture, run, (env): StartCapturePorts => {
   const ports = createVaultPorts(env);
   const sources = CaptureSources.parse(JSON.parse(env.CAPTURES));
   const placements = DumpPlacements.parse(JSON.parse(env.DUMP_PLACES));
-  const kms = new KMSClient();
-  const ecs = new ECSClient();
-  const secrets = new SecretsManagerClient();
+  const kms = createAwsClient(KMSClient);
+  const ecs = createAwsClient(ECSClient);
+  const secrets = createAwsClient(SecretsManagerClient);
   const { tags, recipients, probed, sharedServers, tokenSecrets } = readBundledSettings(import.meta.dirname);
   const findProbe = ({ network, node }: CaptureOrder) =>
     probed.some((each) => each.node === node)

@@ -16,6 +16,7 @@ import {
 } from '../../src/core/sets/extra-backup.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { isUnanswered } from '../../src/core/sets/unanswered.ts';
+import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { isQuotaTight } from '../../src/core/snapshots/quota.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
@@ -116,8 +117,17 @@ async function hasRoomForAttempt(
   node: string,
   cause: BackupNeed['cause'],
   { failed }: BackupAttempts,
-  { vault, fetchQuotaPercent }: StartMissingBackupsPorts,
+  ports: StartMissingBackupsPorts,
 ): Promise<boolean> {
+  const { vault, journal } = ports;
+  // A quota that cannot be read prevents no backup: the number of attempts is limited anyway.
+  const fetchQuotaPercent = () =>
+    ports.fetchQuotaPercent().catch((error: unknown) => {
+      if (!(error instanceof SnapshotsUnavailable)) throw error;
+      journal.failure('quota not checked', { node }, error);
+      return 0;
+    });
+
   const files = failed === undefined ? [] : await Array.fromAsync(vault.list(getSlotRunsPrefix(node, failed.slot)));
   // Retention then removes the failed attempt's snapshots within an hour.
   if (files.some(({ key }) => RDS.ownsId(key))) return !isQuotaTight(await fetchQuotaPercent());

@@ -1,5 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { createKeyInspector, describeKey, findKeyUnusableReason } from '../../src/aws/kms/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms/kms-signer.ts';
 import { fetchSecretVersionOrFault } from '../../src/aws/secrets/secret-states.ts';
@@ -22,9 +23,9 @@ import { run } from './run.ts';
 const LIMITS = { requestHandler: { connectionTimeout: 5_000, requestTimeout: 20_000, throwOnRequestTimeout: true } };
 
 export const handler = serve(watchdog, run, (env, journal) => {
-  const kms = new KMSClient(LIMITS);
+  const kms = createAwsClient(KMSClient, LIMITS);
   const rds = createRdsClient();
-  const secrets = new SecretsManagerClient(LIMITS);
+  const secrets = createAwsClient(SecretsManagerClient, LIMITS);
   const [, , , region = '', account = ''] = env.BUCKET_KEY.split(':');
   const ports = createVersionedVaultPorts(env);
   const vault = withRequestLimit(ports.vault);

@@ -10,6 +10,7 @@ import type { LockPolicy } from '../core/storage/object-lock.ts';
 import type { Vault } from '../core/vault.ts';
 import { buildClientOptionsFor } from './clients/arn-client.ts';
 import { createStsClient } from './clients/assumed-role.ts';
+import { createAwsClient } from './clients/create-client.ts';
 import { withRenewedCredentials } from './clients/renew-credentials.ts';
 import { createProxyAwareRequestHandler } from './clients/request-handler.ts';
 import { createKeyInspector } from './kms/key-states.ts';
@@ -40,10 +41,16 @@ export const openS3Vault = (address: BucketAddress): Vault => createS3Vault(crea
 
 /** Creates a signer for the KMS key with this ARN or alias. Makes no request until something is signed. */
 export const openKmsSigner = (keyArnOrAlias: string): Signer =>
-  createKmsSigner(withRenewedCredentials(new KMSClient(buildClientOptionsFor(keyArnOrAlias))), keyArnOrAlias);
+  createKmsSigner(
+    withRenewedCredentials(createAwsClient(KMSClient, buildClientOptionsFor(keyArnOrAlias))),
+    keyArnOrAlias,
+  );
 
 export const openKmsEncryption = (keyArnOrAlias: string): Encryption =>
-  createKmsEncryption(withRenewedCredentials(new KMSClient(buildClientOptionsFor(keyArnOrAlias))), keyArnOrAlias);
+  createKmsEncryption(
+    withRenewedCredentials(createAwsClient(KMSClient, buildClientOptionsFor(keyArnOrAlias))),
+    keyArnOrAlias,
+  );
 
 /** Inspects KMS keys in any Region. Requests have timeouts, in milliseconds, because `serve` waits for them. */
 export const openKeyInspector = (): ((key: string) => Promise<KmsKeyStatus>) =>

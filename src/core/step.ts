@@ -78,9 +78,14 @@ function parseContractValue(schema: z.ZodType, value: unknown, errorPrefix: stri
 /**
  * A Lambda in a VPC becomes inactive after 14 days without a call. The next call fails, and so does each one until AWS has
  * connected it again, which can take minutes: https://docs.aws.amazon.com/lambda/latest/dg/configuration-vpc.html
- * These are the errors of such calls. The function has not run, so the call can be repeated.
+ * Lambda also prepares the code of any idle function again. These are the errors of such calls. The function has not run,
+ * so the call can be repeated.
  */
-export const LAMBDA_INACTIVE_ERRORS: readonly string[] = ['ResourceNotReadyException', 'ResourceConflictException'];
+export const LAMBDA_INACTIVE_ERRORS: readonly string[] = [
+  'ResourceNotReadyException',
+  'ResourceConflictException',
+  'CodeArtifactUserPendingException',
+];
 
 /** The errors that a caller waits out. Throttling can outlast the SDK's own retries, which take under a second. */
 export const LAMBDA_PASSING_ERRORS: readonly string[] = [...LAMBDA_INACTIVE_ERRORS, 'TooManyRequestsException'];

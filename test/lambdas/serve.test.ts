@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import * as z from 'zod';
 import { serve } from '../../lambdas/serve.ts';
+import { parseCause } from '../../src/core/aws/executions.ts';
 import { defineStep } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 import { markPushback } from '../../src/io/async/pushback.ts';
@@ -37,6 +38,24 @@ const lines = () =>
     });
 
 describe('a step’s Lambda handler', () => {
+  test('after a denial, the log has its facts, and the workflow also gets the remedy', async () => {
+    const denial = { action: 's3:PutObject', policy: 'permissions boundary', isExplicit: true, requestId: '1' };
+    const denied = Object.assign(new VaultUnavailable('it is denied', 'Change the boundary.'), { denial });
+    const handler = serve(
+      double,
+      () => Promise.reject(denied),
+      () => ({}),
+      { FACTOR: '2', PREFIX: '' },
+    );
+
+    const thrown = await handler({ n: 1 }).catch((error: Error) => error);
+
+    expect(lines().at(-1)).toMatchObject({ failure: { message: 'it is denied', denial } });
+    expect(thrown).toMatchObject({ name: 'VaultUnavailable' });
+    const cause = JSON.stringify({ errorMessage: Object(thrown).message });
+    expect(parseCause(cause)).toEqual({ message: 'it is denied', remedy: 'Change the boundary.' });
+  });
+
   test('a Lambda handler builds its dependencies from the environment once, and reuses them', async () => {
     let made = 0;
     const handler = serve(

@@ -3,8 +3,9 @@ import { KMSClient } from '@aws-sdk/client-kms';
 import { GetObjectLockConfigurationCommand, HeadObjectCommand } from '@aws-sdk/client-s3';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { SFNClient } from '@aws-sdk/client-sfn';
-import { defineError } from '../../core/errors.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
+import { getAwsErrorCode, translateAwsError } from '../clients/translate-error.ts';
 import { hasBackupStateMachine } from '../deployment/executions.ts';
 import { describeKey } from '../kms/key-states.ts';
 import { KmsKeyUnusable } from '../kms/kms-errors.ts';
@@ -12,9 +13,7 @@ import { createS3BucketContext } from '../s3/bucket.ts';
 import { createS3Client } from '../s3/client.ts';
 import { callS3IgnoringError } from '../s3/errors.ts';
 import { findSecret } from '../secrets/secret-states.ts';
-
-/** IAM returned an error, so it is unknown whether the role exists. */
-export const RoleUnknown = defineError('RoleUnknown', 'external');
+import { buildRoleRules } from './roles.ts';
 
 /** Implements `AccountNames` of `src/features/doctor/deploy/names.ts` with AWS calls. Creates its own clients. */
 export function createResourceExistenceChecks(
@@ -22,18 +21,17 @@ export function createResourceExistenceChecks(
   connection: Pick<IAMClientConfig, 'endpoint' | 'credentials'> = {},
 ) {
   const options = { ...buildClientOptions(region), ...connection };
-  const iam = new IAMClient(options);
-  const kms = new KMSClient(options);
-  const secrets = new SecretsManagerClient(options);
+  const iam = createAwsClient(IAMClient, options);
+  const kms = createAwsClient(KMSClient, options);
+  const secrets = createAwsClient(SecretsManagerClient, options);
   return {
     hasRole: async (RoleName: string): Promise<boolean> => {
       try {
         await iam.send(new GetRoleCommand({ RoleName }));
         return true;
       } catch (error) {
-        const { name } = error as Error;
-        if (name === 'NoSuchEntityException') return false;
-        throw new RoleUnknown(`IAM does not say whether the role ${RoleName} exists: ${name}`, 'Run again.');
+        if (getAwsErrorCode(error) === 'NoSuchEntityException') return false;
+        throw translateAwsError(error, buildRoleRules(RoleName));
       }
     },
     hasKey: async (KeyId: string): Promise<boolean> => {
@@ -45,7 +43,7 @@ export function createResourceExistenceChecks(
         throw error;
       }
     },
-    hasBackupMachine: (network: string) => hasBackupStateMachine(new SFNClient(options), network),
+    hasBackupMachine: (network: string) => hasBackupStateMachine(createAwsClient(SFNClient, options), network),
     secret: async (SecretId: string) => {
       const found = await findSecret(secrets, SecretId);
       if (found === undefined) return 'none';

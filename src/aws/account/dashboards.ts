@@ -1,6 +1,8 @@
 import { CloudWatchClient, type CloudWatchClientConfig, GetDashboardCommand } from '@aws-sdk/client-cloudwatch';
 import { defineError } from '../../core/errors.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
+import { translateAwsError } from '../clients/translate-error.ts';
 
 /** CloudWatch returned an error, so it is unknown whether the dashboard exists. */
 export const DashboardUnknown = defineError('DashboardUnknown', 'external');
@@ -10,7 +12,7 @@ export function createDashboardExistsCheck(
   region?: string,
   connection: Pick<CloudWatchClientConfig, 'endpoint' | 'credentials'> = {},
 ): (name: string) => Promise<boolean> {
-  const cloudWatch = new CloudWatchClient({ ...buildClientOptions(region), ...connection });
+  const cloudWatch = createAwsClient(CloudWatchClient, { ...buildClientOptions(region), ...connection });
   return async (DashboardName) => {
     try {
       await cloudWatch.send(new GetDashboardCommand({ DashboardName }));
@@ -19,8 +21,11 @@ export function createDashboardExistsCheck(
       const { name } = error as Error;
       // The same error has two names: its query-protocol code and its shape name in the SDK's model.
       if (name === 'ResourceNotFound' || name === 'DashboardNotFoundError') return false;
-      const message = `CloudWatch does not say whether the dashboard ${DashboardName} exists: ${name}`;
-      throw new DashboardUnknown(message, 'Run again.');
+
+      const message = `CloudWatch does not say whether the dashboard ${DashboardName} exists`;
+      throw translateAwsError(error, {
+        toError: ({ reason }) => new DashboardUnknown(`${message}: ${reason}`, 'Run again.'),
+      });
     }
   };
 }

@@ -1,5 +1,7 @@
 import { GetAccountSettingsCommand, LambdaClient } from '@aws-sdk/client-lambda';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
+import { readAwsFailure } from '../clients/translate-error.ts';
 
 /** How many Lambda invocations an account may run at once in a Region. */
 export interface LambdaConcurrency {
@@ -9,8 +11,8 @@ export interface LambdaConcurrency {
 }
 
 /** Resolves to the reason if Lambda does not tell, and never rejects. */
-export async function fetchLambdaConcurrency(region: string): Promise<LambdaConcurrency | string> {
-  const client = new LambdaClient(buildClientOptions(region, { socketTimeout: 10_000 }));
+export async function fetchLambdaConcurrency(region?: string): Promise<LambdaConcurrency | string> {
+  const client = createAwsClient(LambdaClient, buildClientOptions(region, { socketTimeout: 10_000 }));
   try {
     const { AccountLimit: limits } = await client.send(new GetAccountSettingsCommand({}));
     const unreserved = limits?.UnreservedConcurrentExecutions ?? limits?.ConcurrentExecutions;
@@ -18,8 +20,7 @@ export async function fetchLambdaConcurrency(region: string): Promise<LambdaConc
 
     return { quota: limits?.ConcurrentExecutions ?? unreserved, unreserved };
   } catch (error) {
-    const { name, message } = error as Error;
-    return `${name}: ${message}`;
+    return readAwsFailure(error as Error).reason;
   } finally {
     client.destroy();
   }

@@ -1,6 +1,7 @@
 import { GetRoleCommand, IAMClient, SimulatePrincipalPolicyCommand } from '@aws-sdk/client-iam';
 import { GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
 import { getErrorMessage } from '../../core/errors.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 
 export interface Permission {
@@ -24,7 +25,7 @@ export async function simulatePermissions(
   region: string,
   needed: readonly Permission[],
 ): Promise<SimulatedPermissions | string> {
-  const iam = new IAMClient(buildClientOptions(region));
+  const iam = createAwsClient(IAMClient, buildClientOptions(region));
   try {
     const principal = await findPrincipal(iam, region);
     const denied: Permission[] = [];
@@ -60,7 +61,9 @@ export async function simulatePermissions(
 
 /** The ARN of a session lacks the path of its role. */
 async function findPrincipal(iam: IAMClient, region: string): Promise<string> {
-  const { Arn = '' } = await new STSClient(buildClientOptions(region)).send(new GetCallerIdentityCommand({}));
+  const { Arn = '' } = await createAwsClient(STSClient, buildClientOptions(region)).send(
+    new GetCallerIdentityCommand({}),
+  );
   const RoleName = /:assumed-role\/([^/]+)/.exec(Arn)?.[1];
   if (RoleName === undefined && !Arn.includes(':user/')) throw new Error('the caller is neither a role nor a user');
   return RoleName === undefined ? Arn : ((await iam.send(new GetRoleCommand({ RoleName }))).Role?.Arn ?? Arn);

@@ -7,6 +7,7 @@ import { getKeyAlias } from '../../core/aws/deployed-names.ts';
 import { KEY_ARN } from '../../core/aws/partitions.ts';
 import { defineError } from '../../core/errors.ts';
 import { createStsClient } from '../clients/assumed-role.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { hasBackupStateMachine } from '../deployment/executions.ts';
 import { findKeyUnusableReason, tryResolveKeyAliasToArn } from '../kms/key-states.ts';
@@ -56,7 +57,11 @@ export interface RetainedClients extends KmsSecretsSfnClients {
 
 export function createKmsSecretsSfnClients(region: string): KmsSecretsSfnClients {
   const options = buildClientOptions(region);
-  return { kms: new KMSClient(options), secrets: new SecretsManagerClient(options), sfn: new SFNClient(options) };
+  return {
+    kms: createAwsClient(KMSClient, options),
+    secrets: createAwsClient(SecretsManagerClient, options),
+    sfn: createAwsClient(SFNClient, options),
+  };
 }
 
 /**

@@ -8,7 +8,9 @@ import {
 import { AlreadyExistsException, CreateAliasCommand, type KMSClient } from '@aws-sdk/client-kms';
 import { getNewVaultAlias } from '../../core/aws/deployed-names.ts';
 import { defineError, ignoreError } from '../../core/errors.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
+import { translateAwsError } from '../clients/translate-error.ts';
 import { callKms } from '../kms/kms-errors.ts';
 
 export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'external');
@@ -18,7 +20,7 @@ export const SecondStackNotDeleted = defineError('SecondStackNotDeleted', 'exter
  * and all copies stay. Resolves to the stack's name, or to undefined if there is none. Rejects with `SecondStackNotDeleted`.
  */
 export async function deleteSecondVaultStack(region: string, bucket: string, signal: AbortSignal) {
-  const client = new CloudFormationClient(buildClientOptions(region));
+  const client = createAwsClient(CloudFormationClient, buildClientOptions(region));
   try {
     const pages = await Array.fromAsync(paginateDescribeStacks({ client }, {}));
     const stack = pages
@@ -36,9 +38,11 @@ export async function deleteSecondVaultStack(region: string, bucket: string, sig
     return StackName;
   } catch (cause) {
     signal.throwIfAborted();
-    const message = `the stack of ${bucket} in ${region} is not deleted: ${(cause as Error).message.slice(0, 300)}`;
     const remedy = 'Look at its events in CloudFormation, and run this again as an administrator of that account.';
-    throw new SecondStackNotDeleted(message, remedy, { cause });
+    throw translateAwsError(cause, {
+      toError: ({ reason }) =>
+        new SecondStackNotDeleted(`the stack of ${bucket} in ${region} is not deleted: ${reason}`, remedy),
+    });
   } finally {
     client.destroy();
   }

@@ -1,7 +1,9 @@
 import { AssumeRoleCommand, type AssumeRoleCommandOutput, STSClient } from '@aws-sdk/client-sts';
 import { SecondAccountRefused } from '../../core/copies/copies.ts';
 import { RdsUnavailable } from '../../core/snapshots/rds.ts';
+import { createAwsClient } from './create-client.ts';
 import { buildClientOptions } from './request-handler.ts';
+import { callAws, type ErrorRules } from './translate-error.ts';
 
 /** A credentials provider for an SDK client. The client calls it again before the credentials expire. */
 export type Credentials = () => Promise<{
@@ -13,7 +15,7 @@ export type Credentials = () => Promise<{
 
 /** `region` selects the STS endpoint. Default: the Region that the SDK resolves. */
 export const createStsClient = (region?: string): STSClient =>
-  new STSClient({ maxAttempts: 3, ...buildClientOptions(region, { socketTimeout: 20_000 }) });
+  createAwsClient(STSClient, { maxAttempts: 3, ...buildClientOptions(region, { socketTimeout: 20_000 }) });
 
 /**
  * Provides credentials for a role in the second account. They are valid for one hour, the maximum with role chaining.
@@ -23,9 +25,7 @@ export const createAssumedRoleProvider =
   (sts: STSClient, roleArn: string, sessionName: string): Credentials =>
   async () => {
     const command = new AssumeRoleCommand({ RoleArn: roleArn, RoleSessionName: sessionName, DurationSeconds: 3600 });
-    const response = await sts.send(command).catch((error: unknown) => {
-      throw translateAssumeRoleError(roleArn, error);
-    });
+    const response = await callAws(buildAssumeRoleRules(roleArn), () => sts.send(command));
     const stsCredentials = extractCredentials(response);
     if (stsCredentials === undefined)
       throw new RdsUnavailable('the role of the second account', 'STS gave incomplete credentials');
@@ -44,14 +44,12 @@ export function extractCredentials({ Credentials: stsCredentials }: AssumeRoleCo
   };
 }
 
-function translateAssumeRoleError(roleArn: string, error: unknown): unknown {
-  if (!(error instanceof Error)) return error;
-  if (!error.name.startsWith('AccessDenied')) {
-    return new RdsUnavailable('the role of the second account', error.name, { cause: error });
-  }
-  return new SecondAccountRefused(
-    `the second account does not let us assume ${roleArn}`,
-    'Deploy Ledgerhold-<network>-Second in the second account: it makes the role, and names who may assume it.',
-    { cause: error },
-  );
-}
+const buildAssumeRoleRules = (roleArn: string): ErrorRules => ({
+  toError: ({ denial, reason }) =>
+    denial === undefined
+      ? new RdsUnavailable('the role of the second account', reason)
+      : new SecondAccountRefused(
+          `the second account does not let us assume ${roleArn}: ${reason}`,
+          'Deploy Ledgerhold-<network>-Second in the second account: it makes the role, and names who may assume it.',
+        ),
+});

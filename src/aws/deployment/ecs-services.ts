@@ -14,6 +14,7 @@ import {
   UpdateServiceCommand,
 } from '@aws-sdk/client-ecs';
 import { ECS_STOP_TAG, type EcsServices } from '../../core/restore/deployments.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 
@@ -57,8 +58,8 @@ function parseStopTag(value: string): EcsService['beforeStop'] {
 
 export function openEcsCluster({ cluster, region }: EcsServices): EcsCluster {
   const options = { ...REREAD_PROFILES, ...buildClientOptions(region) };
-  const ecs = withRenewedCredentials(new ECSClient(options));
-  const autoscaling = withRenewedCredentials(new ApplicationAutoScalingClient(options));
+  const ecs = withRenewedCredentials(createAwsClient(ECSClient, options));
+  const autoscaling = withRenewedCredentials(createAwsClient(ApplicationAutoScalingClient, options));
 
   const find: EcsCluster['find'] = async (service) => {
     const answer = await ecs.send(new DescribeServicesCommand({ cluster, services: [service], include: ['TAGS'] }));

@@ -24,7 +24,9 @@ import {
   StepFunctionsUnavailable,
 } from '../../core/aws/executions.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
+import { type AwsFailure, callAws } from '../clients/translate-error.ts';
 
 /** Step Functions normally answers in less than a second. */
 const TIMEOUTS = { socketTimeout: 30_000 };
@@ -44,18 +46,20 @@ export const createDeploymentExecutionsClient = (
   settings: SFNClientConfig = {},
 ): Executions =>
   createExecutionsClient(
-    new SFNClient({ maxAttempts: 5, ...buildClientOptions(deployment.region, TIMEOUTS), ...settings }),
+    createAwsClient(SFNClient, { maxAttempts: 5, ...buildClientOptions(deployment.region, TIMEOUTS), ...settings }),
     buildStateMachineArn(deployment, stateMachineName),
   );
 
 /** Opens a state machine's executions from a Lambda step, with the Lambda's Region and short timeouts. */
 export const createLambdaExecutionsClient = (stateMachineArn: string, settings: SFNClientConfig = {}): Executions =>
-  createExecutionsClient(new SFNClient({ ...STEP_LIMITS, ...settings }), stateMachineArn);
+  createExecutionsClient(createAwsClient(SFNClient, { ...STEP_LIMITS, ...settings }), stateMachineArn);
 
 /** For a Lambda step. An update of the state machine keeps this date. */
 export async function fetchMachineCreationDate(stateMachineArn: string): Promise<Date> {
   const command = new DescribeStateMachineCommand({ stateMachineArn });
-  const { creationDate } = await callStepFunctions(stateMachineArn, () => new SFNClient(STEP_LIMITS).send(command));
+  const { creationDate } = await callStepFunctions(stateMachineArn, () =>
+    createAwsClient(SFNClient, STEP_LIMITS).send(command),
+  );
   return creationDate ?? new Date();
 }
 
@@ -170,7 +174,6 @@ function ignoreMissingExecution(error: unknown): undefined {
 
 /** Errors that a retry cannot fix. */
 const PERMANENT_ERRORS = [
-  'AccessDeniedException',
   'ExecutionNotRedrivable',
   'InvalidArn',
   'InvalidName',
@@ -184,27 +187,23 @@ const PERMANENT_ERRORS = [
   'ExpiredTokenException',
 ];
 
-async function callStepFunctions<Output>(machine: string, send: () => Promise<Output>): Promise<Output> {
-  try {
-    return await send();
-  } catch (error) {
-    if (!(error instanceof Error) || error instanceof StepFunctionsUnavailable) throw error;
-    if (error.name === 'StateMachineDoesNotExist') {
-      const remedy = 'Deploy it with `cdk deploy`, or correct `aws.account` and `aws.region`.';
-      throw new NotDeployed(`there is no state machine ${machine}`, remedy, { cause: error });
-    }
-    if (error.name === 'ExecutionAlreadyExists') {
-      const message = `${machine} already had an execution of that name`;
-      throw new ExecutionNameTaken(message, 'Start it with another name.', { cause: error });
-    }
-    if (PERMANENT_ERRORS.includes(error.name)) {
-      const remedy =
-        'Check the credentials and that they may use this state machine; docs/deploy.md lists the permissions.';
-      throw new StepFunctionsRefused(`Step Functions refuses ${machine}: ${error.name}`, remedy, { cause: error });
-    }
-    const message = `Step Functions gave no answer for ${machine}: ${error.name}`;
-    throw new StepFunctionsUnavailable(message, 'Try again; a run that has already started continues.', {
-      cause: error,
-    });
+const callStepFunctions = <Output>(machine: string, send: () => Promise<Output>): Promise<Output> =>
+  callAws({ permanentCodes: PERMANENT_ERRORS, toError: (failure) => toStepFunctionsError(machine, failure) }, send);
+
+function toStepFunctionsError(machine: string, { code, isTransient, reason }: AwsFailure) {
+  if (code === 'StateMachineDoesNotExist') {
+    const remedy = 'Deploy it with `cdk deploy`, or correct `aws.account` and `aws.region`.';
+    return new NotDeployed(`there is no state machine ${machine}`, remedy);
   }
+  if (code === 'ExecutionAlreadyExists')
+    return new ExecutionNameTaken(`${machine} already had an execution of that name`, 'Start it with another name.');
+
+  if (isTransient) {
+    const message = `Step Functions gave no answer for ${machine}: ${reason}`;
+    return new StepFunctionsUnavailable(message, 'Try again; a run that has already started continues.');
+  }
+
+  const remedy =
+    'Check the credentials and that they may use this state machine; docs/deploy.md lists the permissions.';
+  return new StepFunctionsRefused(`Step Functions refuses ${machine}: ${reason}`, remedy);
 }

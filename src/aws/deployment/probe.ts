@@ -22,7 +22,9 @@ import {
   TableLocked,
   WrongPassword,
 } from '../../io/postgres/errors.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
+import { getAwsErrorCode, translateAwsError } from '../clients/translate-error.ts';
 
 export interface ProbeOptions {
   readonly network: string;
@@ -65,7 +67,7 @@ const Clients = ANSWERS.clients.transform((clients) =>
 /** Asks the probe of a node, with the SDK's default credentials. */
 export function openProbe(
   { network, node, region, timeoutSeconds = 240 }: ProbeOptions,
-  lambda: LambdaClient = new LambdaClient(buildClientOptions(region)),
+  lambda: LambdaClient = createAwsClient(LambdaClient, buildClientOptions(region)),
 ): Probe {
   const name = getProbeName(network, node, sha256);
   const ask = async <T>(request: object, Answer: z.ZodType<T>): Promise<T> =>
@@ -96,12 +98,14 @@ async function invokeProbe(lambda: LambdaClient, name: string, request: object, 
       const { Payload } = await lambda.send(new InvokeCommand(input), { abortSignal });
       return tryParseJson(Buffer.from(Payload ?? []).toString('utf8'));
     } catch (cause) {
-      const { name: code, message } = cause as Error;
       if (abortSignal.aborted)
         throw new ProbeUnavailable(`the probe ${name} did not answer in ${seconds} s`, DEFAULT_REMEDY, { cause });
-      const remedy = REMEDIES[code] ?? DEFAULT_REMEDY;
-      if (!LAMBDA_PASSING_ERRORS.includes(code))
-        throw new ProbeUnavailable(`the probe ${name} cannot be invoked: ${code}: ${message}`, remedy, { cause });
+      if (!LAMBDA_PASSING_ERRORS.includes(getAwsErrorCode(cause))) {
+        throw translateAwsError(cause, {
+          toError: ({ code, reason }) =>
+            new ProbeUnavailable(`the probe ${name} cannot be invoked: ${reason}`, REMEDIES[code] ?? DEFAULT_REMEDY),
+        });
+      }
     }
     // An abort ends the pause, and fails the next call.
     await sleep(WAKE_UP_PAUSE_MS, undefined, { signal: abortSignal }).catch(() => undefined);

@@ -1,7 +1,9 @@
 import { CloudFormationClient, DescribeStacksCommand, GetTemplateCommand } from '@aws-sdk/client-cloudformation';
 import { CONFIG_OUTPUT, isTokenSecretName } from '../../core/aws/deployed-names.ts';
 import { defineError } from '../../core/errors.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
+import { callAws, type ErrorRules, translateAwsError } from '../clients/translate-error.ts';
 
 /** There is no such stack, or it has not exactly one config. */
 export const NoStackConfig = defineError('NoStackConfig', 'usage');
@@ -18,20 +20,24 @@ export interface StackConfig {
 }
 
 const createClient = (name: string) =>
-  new CloudFormationClient(buildClientOptions(/^arn:[\w-]+:cloudformation:([\w-]+):/.exec(name)?.[1]));
+  createAwsClient(CloudFormationClient, buildClientOptions(/^arn:[\w-]+:cloudformation:([\w-]+):/.exec(name)?.[1]));
 
 /** Reads the config that a stack has published, by its name or ARN. Rejects with `NoStackConfig` or `StackUnreadable`. */
 export async function readStackConfig(name: string): Promise<StackConfig> {
   const client = createClient(name);
-  const { Stacks: [stack] = [] } = await client
-    .send(new DescribeStacksCommand({ StackName: name }))
-    .catch((cause: Error) => {
-      const where = 'Check AWS_PROFILE and AWS_REGION, or give the stack’s ARN.';
-      if (cause.name === 'ValidationError') throw new NoStackConfig(`there is no stack ${name}`, where, { cause });
-      const remedy = `${where} You need cloudformation:DescribeStacks. If the stack is lost, run \`ledgerhold init --vault URL\`.`;
-      throw new StackUnreadable(`the stack ${name} cannot be read: ${cause.message}`, remedy, { cause });
-    })
-    .finally(() => client.destroy());
+  const where = 'Check AWS_PROFILE and AWS_REGION, or give the stack’s ARN.';
+  const rules: ErrorRules = {
+    toError: ({ code, reason }) =>
+      code === 'ValidationError'
+        ? new NoStackConfig(`there is no stack ${name}`, where)
+        : new StackUnreadable(
+            `the stack ${name} cannot be read: ${reason}`,
+            `${where} You need cloudformation:DescribeStacks. If the stack is lost, run \`ledgerhold init --vault URL\`.`,
+          ),
+  };
+  const describe = () => client.send(new DescribeStacksCommand({ StackName: name }));
+  const { Stacks: [stack] = [] } = await callAws(rules, describe).finally(() => client.destroy());
+
   const [only, another] = (stack?.Outputs ?? []).filter(({ OutputKey }) => OutputKey?.includes(CONFIG_OUTPUT));
   if (another !== undefined) {
     const remedy = `Save one of its outputs ${CONFIG_OUTPUT} as a file, and name that with --config.`;
@@ -47,14 +53,16 @@ export async function readStackConfig(name: string): Promise<StackConfig> {
 
 /** The values of a stack's outputs whose keys contain `key`. Rejects with `StackUnreadable`. */
 export async function readStackOutputs(name: string, region: string, key: string): Promise<string[]> {
-  const client = new CloudFormationClient(buildClientOptions(region));
+  const client = createAwsClient(CloudFormationClient, buildClientOptions(region));
   try {
     const { Stacks: [stack] = [] } = await client.send(new DescribeStacksCommand({ StackName: name }));
     const outputs = (stack?.Outputs ?? []).filter(({ OutputKey }) => OutputKey?.includes(key));
     return outputs.flatMap(({ OutputValue }) => OutputValue ?? []);
   } catch (cause) {
     const remedy = 'You need cloudformation:DescribeStacks.';
-    throw new StackUnreadable(`the stack ${name} cannot be read: ${String(cause)}`, remedy, { cause });
+    throw translateAwsError(cause, {
+      toError: ({ reason }) => new StackUnreadable(`the stack ${name} cannot be read: ${reason}`, remedy),
+    });
   } finally {
     client.destroy();
   }
@@ -75,11 +83,10 @@ export async function listDeletableResources(name: string): Promise<string[]> {
       },
     );
   } catch (cause) {
-    throw new StackUnreadable(
-      `the template of ${name} cannot be read: ${String(cause)}`,
-      'You need cloudformation:GetTemplate.',
-      { cause },
-    );
+    const remedy = 'You need cloudformation:GetTemplate.';
+    throw translateAwsError(cause, {
+      toError: ({ reason }) => new StackUnreadable(`the template of ${name} cannot be read: ${reason}`, remedy),
+    });
   } finally {
     client.destroy();
   }

@@ -1,6 +1,7 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { BackupKeyGone } from '../../core/drills/ports.ts';
 import type { ByteFilter } from '../../core/ports.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { createDeployedDecryption } from '../kms/kms-age.ts';
 import { createKmsUnwrapper } from '../kms/kms-envelope.ts';
 import { KmsKeyUnusable } from '../kms/kms-errors.ts';
@@ -9,7 +10,7 @@ import { KmsKeyUnusable } from '../kms/kms-errors.ts';
 const KEY_GONE_ERRORS = ['DisabledException', 'KMSInvalidStateException', 'NotFoundException'];
 
 /** Decrypts files written by a backup on AWS. Rejects with `BackupKeyGone` if the key is disabled or deleted. */
-export function createDrillKmsDecryption(client: KMSClient = new KMSClient()): ByteFilter {
+export function createDrillKmsDecryption(client: KMSClient = createAwsClient(KMSClient)): ByteFilter {
   const unwrap = createKmsUnwrapper(client);
   return createDeployedDecryption((header) =>
     unwrap(header).catch((error: unknown) => {

@@ -8,6 +8,7 @@ import { type CopyQueryRequest, CopyQueryResult } from '../../core/drills/readin
 import { type FoundCopy, isBusyOrReady, type RdsTarget } from '../../core/restore/rds.ts';
 import { ANSWERING_STATUSES } from '../../core/snapshots/rds.ts';
 import { LAMBDA_PASSING_ERRORS } from '../../core/step.ts';
+import { translateAwsError } from '../clients/translate-error.ts';
 import { createSnapshotRestorer } from '../snapshots/restores.ts';
 
 interface ReaderLambda {
@@ -105,7 +106,14 @@ async function invokeReaderLambda(
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       if (!LAMBDA_PASSING_ERRORS.includes(error.name) || calls === MAX_WAKE_UP_CALLS)
-        throw new CopyUnreadable(request.host, `the step drill-read gave no answer: ${error.name}`, { cause: error });
+        throw translateAwsError(error, {
+          // What a parser says of the response may quote a database's rows.
+          toError: ({ code, status, reason }) =>
+            new CopyUnreadable(
+              request.host,
+              `the step drill-read gave no answer: ${status === undefined ? code : reason}`,
+            ),
+        });
     }
     await (deps.pause ?? sleep)(PAUSE_MS);
   }

@@ -3,6 +3,7 @@ import { type KmsKeyStatus, KmsUnavailable } from '../../core/aws/kms.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { parseArnRegion } from '../clients/arn-client.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 /** Rejects with `KmsKeyUnusable` or `KmsUnavailable`. */
@@ -45,8 +46,8 @@ const AWS_KEY_PATTERN = /^(?:arn:[^:]+:kms:|alias\/|mrk-|[0-9a-f]{8}-)/;
  * Caches one client per Region.
  */
 export function createKeyInspector(options: KMSClientConfig = {}): (key: string) => Promise<KmsKeyStatus> {
-  const getClient = memoize(
-    (region?: string) => new KMSClient({ ...options, ...(region !== undefined && { region }) }),
+  const getClient = memoize((region?: string) =>
+    createAwsClient(KMSClient, { ...options, ...(region !== undefined && { region }) }),
   );
   return async (keyIdOrArn) => {
     if (!AWS_KEY_PATTERN.test(keyIdOrArn)) return { unseen: 'it is not in AWS KMS' };

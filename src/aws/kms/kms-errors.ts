@@ -1,10 +1,9 @@
-import { KMSServiceException } from '@aws-sdk/client-kms';
 import { KmsUnavailable } from '../../core/aws/kms.ts';
 import { LedgerholdError } from '../../core/errors.ts';
+import { callAws } from '../clients/translate-error.ts';
 
 /** Errors that a retry cannot fix: the key or the permissions must change first. */
 const PERMANENT_ERRORS = [
-  'AccessDeniedException',
   'DisabledException',
   'IncorrectKeyException',
   'InvalidArnException',
@@ -16,28 +15,27 @@ const PERMANENT_ERRORS = [
 ];
 
 /** Calls KMS, and throws `KmsKeyUnusable` or `KmsUnavailable` if that fails. */
-export async function callKms<Output>(keyId: string, call: () => Promise<Output>): Promise<Output> {
-  try {
-    return await call();
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    if (PERMANENT_ERRORS.includes(error.name)) throw new KmsKeyUnusable(keyId, error.name, { cause: error });
-    // Any other error may be transient.
-    const status = error instanceof KMSServiceException ? error.$metadata.httpStatusCode : undefined;
-    throw new KmsUnavailable(keyId, status === undefined ? error.name : `${error.name}, ${status}`, { cause: error });
-  }
-}
+export const callKms = <Output>(keyId: string, call: () => Promise<Output>): Promise<Output> =>
+  callAws(
+    {
+      permanentCodes: PERMANENT_ERRORS,
+      // The error about a response that cannot be parsed quotes it, and so may quote a data key.
+      mayQuoteSecrets: true,
+      toError: ({ code, isTransient, reason }) =>
+        isTransient ? new KmsUnavailable(keyId, reason) : new KmsKeyUnusable(keyId, code, reason),
+    },
+    call,
+  );
 
 export class KmsKeyUnusable extends LedgerholdError {
   override readonly name = 'KmsKeyUnusable';
   readonly kind = 'usage';
   /** The name of the KMS error, or our own reason. */
   readonly reason: string;
-  constructor(keyId: string, reason: string, options?: ErrorOptions) {
+  constructor(keyId: string, reason: string, explanation: string = reason) {
     super(
-      `the KMS key ${keyId} cannot be used: ${reason}`,
+      `the KMS key ${keyId} cannot be used: ${explanation}`,
       'Check that the key exists in this account and Region, is enabled, and that its policy allows this role.',
-      options,
     );
     this.reason = reason;
   }

@@ -2,6 +2,7 @@ import { createHash, createPublicKey } from 'node:crypto';
 import { GetPublicKeyCommand, KMSClient, SignCommand } from '@aws-sdk/client-kms';
 import type { Signer } from '../../core/ports.ts';
 import { computeKeyFingerprint } from '../../io/crypto/signatures.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { callKms, KmsKeyUnusable } from './kms-errors.ts';
 
 /**
@@ -21,7 +22,7 @@ export function createKmsSigner(client: KMSClient, keyId: string): Signer {
   };
 }
 
-export const createLambdaSigner = (keyId: string): Signer => createKmsSigner(new KMSClient(), keyId);
+export const createLambdaSigner = (keyId: string): Signer => createKmsSigner(createAwsClient(KMSClient), keyId);
 
 async function signDigest(client: KMSClient, keyId: string, digest: Uint8Array): Promise<Uint8Array> {
   const command = new SignCommand({

@@ -3,6 +3,7 @@ import { AssumeRoleCommand, type STSClient } from '@aws-sdk/client-sts';
 import { buildViaServicePattern, parseArnPartition } from '../../core/aws/partitions.ts';
 import { DeliveryRoleUnusable } from '../../core/members/delivery.ts';
 import { type Credentials, extractCredentials } from '../clients/assumed-role.ts';
+import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 import { createMemberS3Client } from '../s3/client.ts';
 import { CANARY_PREFIX, getKeyOutsidePrefix } from './check.ts';
 import type { BucketInfo } from './faults.ts';
@@ -87,13 +88,8 @@ export const createSessionCredentials =
       DurationSeconds: 3600,
       Policy: JSON.stringify(buildSessionPolicy(session)),
     });
-    const response = await sts.send(command).catch((error: unknown) => {
-      throw createRoleUnusableError(
-        roleArn,
-        error instanceof Error ? `${error.message} (${error.name})` : String(error),
-        error,
-      );
-    });
+    const rules: ErrorRules = { toError: ({ reason }) => createRoleUnusableError(roleArn, reason) };
+    const response = await callAws(rules, () => sts.send(command));
     const credentials = extractCredentials(response);
     if (credentials === undefined) throw createRoleUnusableError(roleArn, 'STS gave incomplete credentials');
     return credentials;
@@ -107,9 +103,8 @@ export const createDeliveryClient = (sts: STSClient, session: DeliverySession, r
 const buildSessionName = (memberPrefix: string): string =>
   `ledgerhold-${memberPrefix.split('/').at(-2) ?? 'delivery'}`.slice(0, 64);
 
-const createRoleUnusableError = (roleArn: string, why: string, cause?: unknown): DeliveryRoleUnusable =>
+const createRoleUnusableError = (roleArn: string, why: string): DeliveryRoleUnusable =>
   new DeliveryRoleUnusable(
     `the delivery role ${roleArn} cannot be assumed: ${why}`,
     'Deploy the network again, or create the role as docs/deliver.md says. Check that this process may assume it.',
-    { cause },
   );

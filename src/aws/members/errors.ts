@@ -1,8 +1,10 @@
+import type { PolicyKind } from '../../core/aws/denial.ts';
 import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { createPacer, type Pacer } from '../../io/async/pacer.ts';
 import { withRetry } from '../../io/async/retry.ts';
 import { GatewayAnswer } from '../../io/http/store-answers.ts';
+import { readAwsFailure, translateAwsError } from '../clients/translate-error.ts';
 import { getHttpStatus, hasErrorName, isS3OrNetworkError } from '../s3/errors.ts';
 import type { MemberBucket } from './bucket.ts';
 import {
@@ -78,14 +80,24 @@ const CALLER_ERRORS = [
 
 const isCredentialsOrClockError = (error: unknown): boolean => hasErrorName(error, ...CALLER_ERRORS);
 
+/** These apply to the caller, so the member can do nothing about them, and must not be suspended for them. */
+const OPERATOR_POLICIES: readonly (PolicyKind | undefined)[] = [
+  'service control policy',
+  'permissions boundary',
+  'VPC endpoint policy',
+];
+
+const isDeniedByOperatorPolicy = (error: Error): boolean =>
+  OPERATOR_POLICIES.includes(readAwsFailure(error).denial?.policy);
+
 /** Translates an error from a call to a member's bucket. Errors that are not from S3 are returned unchanged. */
 export function translateMemberS3Error(target: MemberBucket, error: unknown): unknown {
   if (!isS3OrNetworkError(error)) return error;
   const detail = formatS3Error(error);
-  if (isCredentialsOrClockError(error))
-    return new DeliveryRoleUnusable(`${target.url} rejects the operator’s login: ${detail}`, CALLER_REMEDY, {
-      cause: error,
-    });
+  if (isCredentialsOrClockError(error) || isDeniedByOperatorPolicy(error)) {
+    const message = `${target.url} rejects the operator’s login: ${detail}`;
+    return translateAwsError(error, { toError: () => new DeliveryRoleUnusable(message, CALLER_REMEDY) });
+  }
   // NoSuchUpload means that a call whose response was lost completed the upload, or that someone aborted it. The next
   // delivery finds out which happened.
   if (isRetryableS3Error(error) || hasErrorName(error, 'NoSuchUpload')) {
@@ -108,9 +120,5 @@ function toMemberFault(target: MemberBucket, error: Error, detail: string): Memb
   return getHttpStatus(error) === 403 ? createAccessDeniedFault(target, detail) : createRefusedFault(target, detail);
 }
 
-export function formatS3Error(error: unknown): string {
-  if (error instanceof GatewayAnswer) return error.message;
-  const { name, code, message } = error as Error & { code?: string };
-  const status = getHttpStatus(error);
-  return `${message} (${code ?? name}${status === undefined ? '' : `, HTTP ${status}`})`;
-}
+export const formatS3Error = (error: unknown): string =>
+  error instanceof GatewayAnswer ? error.message : readAwsFailure(error as Error).reason;

@@ -1,5 +1,6 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { retryDuringOutage } from '../../io/async/outages.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
 import { createProxyAwareRequestHandler } from '../clients/request-handler.ts';
 import { addEarlierAttempts, isS3Outage } from './errors.ts';
@@ -28,7 +29,7 @@ export const S3_LIMITS = {
 } as const satisfies S3ClientConfig;
 
 export function createS3Client(connection: S3Connection): S3Client {
-  const client = withRenewedCredentials(new S3Client(buildClientConfig(connection)));
+  const client = withRenewedCredentials(createAwsClient(S3Client, buildClientConfig(connection)));
   const nameServer = (input: object) =>
     `s3://${'Bucket' in input ? String(input.Bucket) : ''}${connection.endpoint === undefined ? '' : ` at ${URL.parse(connection.endpoint)?.host}`}`;
   client.middlewareStack.add(
@@ -81,7 +82,7 @@ const buildClientConfig = ({ region, endpoint, pathStyle = endpoint !== undefine
  * checksums are off, because they would replace the sealed digest that the destination sends.
  */
 export function createMemberS3Client(connection: S3Connection): S3Client {
-  const client = new S3Client({
+  const client = createAwsClient(S3Client, {
     ...buildClientConfig(connection),
     maxAttempts: 1,
     requestChecksumCalculation: 'WHEN_REQUIRED',

@@ -24,7 +24,7 @@ export function translateUploadError(bucket: S3Bucket, cause: unknown): unknown 
   const namesEncryption = isDeniedOrUnsupported(cause) && /encrypt|\bkms/i.test(String(cause));
   if (!isDenied && !namesEncryption) return error;
 
-  return new VaultUnavailable(error.message, `${error.remedy} ${adviseOnEncryption(bucket)}`, { cause });
+  return Object.assign(error, { remedy: `${error.remedy} ${adviseOnEncryption(bucket)}` });
 }
 
 function adviseOnEncryption({ serverSideEncryption: setting }: S3Bucket): string {

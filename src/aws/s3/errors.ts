@@ -5,6 +5,7 @@ import { isServerOutage } from '../../io/async/outages.ts';
 import { type ResponseHead } from '../../io/async/pushback.ts';
 import { findProxyProduct } from '../../io/http/gateway.ts';
 import { GatewayAnswer } from '../../io/http/store-answers.ts';
+import { translateAwsError } from '../clients/translate-error.ts';
 import type { S3Bucket } from './bucket.ts';
 
 /** What errors of the SDK and of the network have in common. */
@@ -112,15 +113,16 @@ export function translateS3Error(bucket: S3Bucket, error: unknown, actions?: str
   if (error instanceof GatewayAnswer)
     return new VaultUnavailable(`in front of ${bucket.url}, ${error.message}`, error.remedy, { cause: error });
   if (!isS3OrNetworkError(error)) return error;
-  const name = error.code ?? error.name;
+
   const remedy =
     findChangedRequestRemedy(error) ??
     remedies[error.name] ??
-    remedies[name] ??
+    remedies[error.code ?? ''] ??
     remedies[error.message] ??
     getRemedyForStatus(bucket, getHttpStatus(error), actions);
-  const status = getHttpStatus(error) === undefined ? '' : `, HTTP ${getHttpStatus(error)}`;
-  return new VaultUnavailable(`${bucket.url} refused: ${error.message} (${name}${status})`, remedy, { cause: error });
+  return translateAwsError(error, {
+    toError: ({ reason }) => new VaultUnavailable(`${bucket.url} refused: ${reason}`, remedy),
+  });
 }
 
 /** A proxy that changes a signed header or the method breaks the signature. The response to HEAD has no error code. */

@@ -1,4 +1,5 @@
 import { DescribeSecretCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { callSecretsManager } from './secrets-errors.ts';
 
@@ -26,4 +27,7 @@ export async function fetchSecretVersionOrFault(client: SecretsManagerClient, id
 
 /** Like `fetchSecretVersionOrFault`, with this machine's credentials. */
 export const inspectSecret = (id: string, region: string | undefined): Promise<SecretState> =>
-  fetchSecretVersionOrFault(new SecretsManagerClient(buildClientOptions(region, { socketTimeout: 20_000 })), id);
+  fetchSecretVersionOrFault(
+    createAwsClient(SecretsManagerClient, buildClientOptions(region, { socketTimeout: 20_000 })),
+    id,
+  );

@@ -1,13 +1,14 @@
+import type { LedgerholdError } from '../../core/errors.ts';
 import {
   SecretBeingDeleted,
   SecretKeyUnusable,
   SecretsUnavailable,
   SecretUnusable,
 } from '../../core/sets/identities-secret.ts';
+import { callAwsIgnoringError, type ErrorRules } from '../clients/translate-error.ts';
 
 /** Errors that a retry cannot fix, each mapped to the error class with the right remedy. */
-const PERMANENT_ERRORS: Readonly<Record<string, new (secretId: string, why: string) => Error>> = {
-  AccessDeniedException: SecretUnusable,
+const PERMANENT_ERRORS: Readonly<Record<string, new (secretId: string, why: string) => LedgerholdError>> = {
   InvalidParameterException: SecretUnusable,
   LimitExceededException: SecretUnusable,
   PreconditionNotMetException: SecretUnusable,
@@ -20,21 +21,17 @@ const PERMANENT_ERRORS: Readonly<Record<string, new (secretId: string, why: stri
   EncryptionFailure: SecretKeyUnusable,
 };
 
-/**
- * Calls Secrets Manager, and translates its errors. Resolves to undefined for `ignoredErrorName`. The new error has
- * no cause, because an error of the service may contain the secret.
- */
-export async function callSecretsManager<Output>(
+/** Calls Secrets Manager. Resolves to undefined for `ignoredErrorName`. */
+export function callSecretsManager<Output>(
   secretId: string,
   call: () => Promise<Output>,
   ignoredErrorName?: 'ResourceExistsException' | 'InvalidParameterException' | 'ResourceNotFoundException',
 ): Promise<Output | undefined> {
-  try {
-    return await call();
-  } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    if (error.name === ignoredErrorName) return undefined;
-    const ErrorClass = PERMANENT_ERRORS[error.name] ?? SecretsUnavailable;
-    throw new ErrorClass(secretId, error.name);
-  }
+  const rules: ErrorRules = {
+    permanentCodes: Object.keys(PERMANENT_ERRORS),
+    mayQuoteSecrets: true,
+    toError: ({ code, isTransient, reason }) =>
+      new (isTransient ? SecretsUnavailable : (PERMANENT_ERRORS[code] ?? SecretUnusable))(secretId, reason),
+  };
+  return callAwsIgnoringError(rules, ignoredErrorName, call);
 }

@@ -20,6 +20,7 @@ import type { Vault } from '../../core/vault.ts';
 import { DumpGaveWay, TableChanged } from '../../io/postgres/errors.ts';
 import { getAttemptPrefix } from '../../vault/layout/layout.ts';
 import { readDumpResult, readNewestHeartbeat } from '../../vault/sets/dump-records.ts';
+import { readDenial } from '../clients/read-denial.ts';
 import type { CaptureTracker } from './deployed-source.ts';
 import { callEcs, createNoCapacityError, isCapacityFailure } from './ecs-errors.ts';
 
@@ -143,7 +144,10 @@ function requireSuccessfulCapture({ component, node }: DumpRef, result: DumpResu
   // The scheduler and the checks know these causes by their names.
   if (name === DumpGaveWay.name) throw new DumpGaveWay(message, remedy);
   if (name === TableChanged.name) throw new TableChanged(message, remedy);
-  throw new DumpFailed(`the dump of ${component} of ${node} failed in its task: ${name}: ${message}`, remedy);
+
+  const failure = new DumpFailed(`the dump of ${component} of ${node} failed in its task: ${name}: ${message}`, remedy);
+  const denial = readDenial(message);
+  throw Object.assign(failure, denial && { denial });
 }
 
 function parseDumpHandle(handleJson: string): Handle {

@@ -1,8 +1,8 @@
 import { DumpTaskRefused, EcsUnavailable, NoTaskCapacity } from '../../core/aws/dump-task.ts';
+import { type AwsFailure, callAws } from '../clients/translate-error.ts';
 
 /** Errors that a retry cannot fix: the stack or the permissions must change first. */
 const PERMANENT_ERRORS: readonly string[] = [
-  'AccessDeniedException',
   'BlockedException',
   'ClientException',
   'ClusterNotFoundException',
@@ -14,22 +14,18 @@ const PERMANENT_ERRORS: readonly string[] = [
   'UnsupportedFeatureException',
 ];
 
-/** Calls ECS and translates its errors. */
-export async function callEcs<Output>(errorContext: string, call: () => Promise<Output>): Promise<Output> {
-  try {
-    return await call();
-  } catch (cause) {
-    if (!(cause instanceof Error)) throw cause;
-    const { name, message } = cause;
-    if (isQuotaMessage(message)) throw createQuotaError(errorContext, message);
-    if (!PERMANENT_ERRORS.includes(name))
-      throw new EcsUnavailable(`ECS gave no answer ${errorContext}: ${name}`, 'Run the backup again.');
-    throw new DumpTaskRefused(
-      `ECS refused the call ${errorContext}: ${name}`,
-      'Deploy the stack again; see that its subnets, security groups and roles are still there.',
-      { cause },
-    );
-  }
+/** Calls ECS about a dump task. */
+export const callEcs = <Output>(errorContext: string, call: () => Promise<Output>): Promise<Output> =>
+  callAws({ permanentCodes: PERMANENT_ERRORS, toError: (failure) => toEcsError(errorContext, failure) }, call);
+
+function toEcsError(errorContext: string, { isTransient, reason }: AwsFailure) {
+  if (isQuotaMessage(reason)) return createQuotaError(errorContext, reason);
+  if (isTransient) return new EcsUnavailable(`ECS gave no answer ${errorContext}: ${reason}`, 'Run the backup again.');
+
+  return new DumpTaskRefused(
+    `ECS refused the call ${errorContext}: ${reason}`,
+    'Deploy the stack again; see that its subnets, security groups and roles are still there.',
+  );
 }
 
 /** "You’ve reached the limit on the number of vCPUs you can run concurrently": deploying again does not help. */

@@ -1,12 +1,13 @@
 import { RDSClient, type RDSClientConfig } from '@aws-sdk/client-rds';
+import { createAwsClient } from '../clients/create-client.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
-import { isThrottled } from './errors.ts';
+import { isThrottled } from '../clients/translate-error.ts';
 
 /** Creates an RDS client with timeouts and few retries, because the workflow can wait and retry at no cost. */
 export const createWorkflowRdsClient = (region?: string, credentials?: RDSClientConfig['credentials']): RDSClient =>
   withRenewedCredentials(
-    new RDSClient({
+    createAwsClient(RDSClient, {
       ...REREAD_PROFILES,
       maxAttempts: 3,
       ...buildClientOptions(region, { socketTimeout: 20_000 }),

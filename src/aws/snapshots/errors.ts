@@ -1,54 +1,30 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import { CHOOSE_ANOTHER_CLASS, RdsUnavailable } from '../../core/snapshots/rds.ts';
+import {
+  type AwsFailure,
+  callAws,
+  callAwsIgnoringError,
+  type ErrorRules,
+  MISSING_PERMISSION_REMEDY,
+} from '../clients/translate-error.ts';
 
-/** Throttling errors. Like 5xx responses and network errors, they are worth retrying. */
-const TRANSIENT_CODES = [
-  'Throttling',
-  'ThrottlingException',
-  'RequestLimitExceeded',
-  'RequestThrottled',
-  'TooManyRequests',
-];
+export { getAwsErrorCode as getRdsErrorCode } from '../clients/translate-error.ts';
 
-/** Returns RDS's error code without the `Fault` suffix, which the SDK's classes have and only some of RDS's codes. */
-export const getRdsErrorCode = (error: unknown): string =>
-  error instanceof Error ? error.name.replace(/Fault$/, '') : '';
-
-export const isThrottled = (error: unknown): boolean => TRANSIENT_CODES.includes(getRdsErrorCode(error));
+const buildRdsRules = (resourceName: string): ErrorRules => ({
+  toError: (failure) =>
+    failure.isTransient ? new RdsUnavailable(resourceName, failure.reason) : new RdsRefused(resourceName, failure),
+});
 
 /** Calls RDS, and throws `RdsUnavailable` or `RdsRefused` on failure, with the resource's name in the message. */
-export async function callRds<Output>(resourceName: string, call: () => Promise<Output>): Promise<Output> {
-  try {
-    return await call();
-  } catch (error) {
-    throw translateRdsError(resourceName, error);
-  }
-}
+export const callRds = <Output>(resourceName: string, call: () => Promise<Output>): Promise<Output> =>
+  callAws(buildRdsRules(resourceName), call);
 
 /** Like `callRds`, but resolves to undefined if RDS fails with the given error code. */
-export async function callRdsIgnoringError<Output>(
+export const callRdsIgnoringError = <Output>(
   resourceName: string,
   ignoredErrorCode: string,
   call: () => Promise<Output>,
-): Promise<Output | undefined> {
-  try {
-    return await call();
-  } catch (error) {
-    if (getRdsErrorCode(error) === ignoredErrorCode.replace(/Fault$/, '')) return undefined;
-    throw translateRdsError(resourceName, error);
-  }
-}
-
-function translateRdsError(resourceName: string, error: unknown): unknown {
-  // Our own errors, such as a credentials failure, already explain the cause.
-  if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
-  const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
-  const code = getRdsErrorCode(error);
-  const why = status === undefined ? code : `${error.message} (${code}, HTTP ${status})`;
-  if (status === undefined || status >= 500 || isThrottled(error))
-    return new RdsUnavailable(resourceName, why, { cause: error });
-  return new RdsRefused(resourceName, code, why, { cause: error });
-}
+): Promise<Output | undefined> => callAwsIgnoringError(buildRdsRules(resourceName), ignoredErrorCode, call);
 
 /**
  * A class that is not offered has no code of its own, so only the message tells. `InvalidVPCNetworkStateFault` is the
@@ -68,13 +44,17 @@ const GROUP_CHOICES: readonly (readonly [RegExp, string])[] = [
   [/Subnet/i, '--use subnet-group=NAME'],
 ];
 
-function chooseRemedy(why: string): string {
+function chooseRemedy({ code, reason: why, denial }: AwsFailure): string {
+  if (denial !== undefined) return MISSING_PERMISSION_REMEDY;
+  // RDS uses a key with the caller's permissions, and does not say which policy denies that.
+  if (code === 'KMSKeyNotAccessible')
+    return 'Check that the KMS key is enabled, and that its policy and those of the organization allow this role kms:DescribeKey and kms:CreateGrant.';
+
   if (CLASS_REFUSED.test(why))
     return `RDS may have no capacity for this class, or not offer it here. ${CHOOSE_ANOTHER_CLASS}`;
 
   const [, choice] = GROUP_CHOICES.find(([pattern]) => pattern.test(why)) ?? [];
-  if (choice !== undefined && !why.includes('AccessDenied'))
-    return `Correct the group. A recovery can continue with ${choice}.`;
+  if (choice !== undefined) return `Correct the group. A recovery can continue with ${choice}.`;
 
   return 'Check its name, the Region, and that this role may do it; the code is in the API reference of RDS.';
 }
@@ -85,8 +65,8 @@ export class RdsRefused extends LedgerholdError {
   readonly kind = 'usage';
   /** The service's own code. */
   readonly code: string;
-  constructor(what: string, code: string, why: string, options?: ErrorOptions) {
-    super(`RDS refused ${what}: ${why}`, chooseRemedy(why), options);
-    this.code = code;
+  constructor(what: string, failure: AwsFailure) {
+    super(`RDS refused ${what}: ${failure.reason}`, chooseRemedy(failure));
+    this.code = failure.code;
   }
 }

@@ -28,6 +28,7 @@ import { type RdsRef, type SnapshotKind, TAG } from '../../core/snapshots/snapsh
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { readSnapshotScope } from '../../vault/sets/snapshot-scope.ts';
+import { translateAwsError } from '../clients/translate-error.ts';
 import { toTagRecord } from './describe.ts';
 import { getRdsErrorCode } from './errors.ts';
 import { fetchSnapshotQuotas } from './quotas.ts';
@@ -89,6 +90,8 @@ interface ManualSnapshot {
   readonly createdAt?: Date | undefined;
   /** For a copy of an instance's snapshot: when the original was taken. */
   readonly originalCreatedAt?: Date | undefined;
+  /** As RDS has described it. */
+  readonly described: DBSnapshot & DBClusterSnapshot;
 }
 
 /** RDS does not document how many values a filter may have. */
@@ -136,6 +139,7 @@ const toManualSnapshot = (kind: SnapshotKind, found: DBSnapshot & DBClusterSnaps
   tags: found.TagList ?? [],
   createdAt: found.SnapshotCreateTime,
   originalCreatedAt: found.OriginalSnapshotCreateTime,
+  described: found,
 });
 
 /** Reads the backup attempt from a snapshot's tags. Undefined unless the snapshot's name matches those tags. */
@@ -177,10 +181,13 @@ export async function deleteSnapshot(client: RDSClient, kind: SnapshotKind, id: 
   }
 }
 
-function createUnavailableError(failureDescription: string, cause: unknown) {
-  const why = getRdsErrorCode(cause) || 'no answer';
-  const remedy = /^(AccessDenied|Unauthorized)/.test(why)
-    ? 'On AWS, deploy the stack again: only its retention role may do this. On your own machine, grant its user this permission.'
-    : 'Wait for the next hour: retention resumes where it stopped.';
-  return new SnapshotsUnavailable(`RDS did not ${failureDescription}: ${why}`, remedy, { cause });
-}
+const createUnavailableError = (failureDescription: string, cause: unknown): unknown =>
+  translateAwsError(cause, {
+    toError: ({ reason, denial }) =>
+      new SnapshotsUnavailable(
+        `RDS did not ${failureDescription}: ${reason}`,
+        denial === undefined
+          ? 'Wait for the next hour: retention resumes where it stopped.'
+          : 'On AWS, deploy the stack again: only its retention role may do this. On your own machine, grant its user this permission.',
+      ),
+  });

@@ -5,6 +5,7 @@ import type { ReadLogWindow } from '../../core/restore/points.ts';
 import type { SnapshotCopies } from '../../core/restore/rds.ts';
 import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { isAwsManagedKey } from '../kms/key-states.ts';
 import { createRdsClient } from './client.ts';
@@ -38,7 +39,7 @@ export function createRdsSourceValidator(
   region?: string,
 ): (source: RdsSource, checksKey: boolean) => Promise<RdsSourceFacts & { readonly hasDefaultKey?: boolean }> {
   const rds = createRdsClient(region);
-  const kms = new KMSClient(buildClientOptions(region));
+  const kms = createAwsClient(KMSClient, buildClientOptions(region));
 
   return async ({ kind, id }, checksKey) => {
     const found = await requireSourceUsableInTurn(kind, id, { rds });

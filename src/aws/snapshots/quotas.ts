@@ -1,6 +1,7 @@
 import { type AccountQuota, DescribeAccountAttributesCommand, type RDSClient } from '@aws-sdk/client-rds';
 import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
 import { getHighestQuotaPercent, type SnapshotQuota, type SnapshotQuotas } from '../../core/snapshots/quota.ts';
+import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 
 /** Fetches the limit and usage of manual snapshots in this account and Region. Rejects with `SnapshotsUnavailable`. */
 export async function fetchSnapshotQuotas(client: RDSClient): Promise<SnapshotQuotas> {
@@ -12,12 +13,10 @@ export const fetchHighestSnapshotQuotaPercent = async (client: RDSClient): Promi
   getHighestQuotaPercent(await fetchSnapshotQuotas(client));
 
 export async function fetchAccountQuotas(client: RDSClient): Promise<readonly AccountQuota[]> {
-  try {
-    return (await client.send(new DescribeAccountAttributesCommand({}))).AccountQuotas ?? [];
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.name : 'no answer';
-    throw createQuotaUnknownError(`RDS did not return its quotas: ${why}`, { cause });
-  }
+  const rules: ErrorRules = {
+    toError: ({ reason }) => createQuotaUnknownError(`RDS did not return its quotas: ${reason}`),
+  };
+  return (await callAws(rules, () => client.send(new DescribeAccountAttributesCommand({})))).AccountQuotas ?? [];
 }
 
 function requireQuota(quotas: readonly AccountQuota[], name: string): SnapshotQuota {
@@ -27,9 +26,8 @@ function requireQuota(quotas: readonly AccountQuota[], name: string): SnapshotQu
   return { used, max };
 }
 
-const createQuotaUnknownError = (message: string, options?: ErrorOptions) =>
+const createQuotaUnknownError = (message: string) =>
   new SnapshotsUnavailable(
     message,
     'Run again later. If it fails again, deploy again: that restores this step’s permissions.',
-    options,
   );

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EC2Client, type EC2ClientConfig } from '@aws-sdk/client-ec2';
+import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 
 /** The EC2 clients for one Region. */
@@ -15,7 +16,7 @@ export interface Ec2Deps {
 /** The SDK's default chain supplies credentials. `overrides` is for tests. */
 export function createEc2Deps(region: string, overrides: EC2ClientConfig = {}): Ec2Deps {
   const options = buildClientOptions(region);
-  const createClient = (maxAttempts: number) => new EC2Client({ ...options, maxAttempts, ...overrides });
+  const createClient = (maxAttempts: number) => createAwsClient(EC2Client, { ...options, maxAttempts, ...overrides });
   return {
     region,
     ec2: createClient(5),

@@ -1,6 +1,5 @@
-import { LedgerholdError } from '../../core/errors.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
-import { toPrintableLine } from '../../core/text/printable.ts';
+import { callAws, type ErrorRules, getAwsErrorCode, isThrottled } from '../clients/translate-error.ts';
 
 export const Ec2Refused = defineCaptureFailure('Ec2Refused', 'external', (what: string, why: string) => [
   `EC2 refused ${what}: ${why}`,
@@ -56,48 +55,33 @@ export const EbsSnapshotLate = defineCaptureFailure(
   ],
 );
 
-/** Throttling errors: EC2 did nothing, and the call can be retried later. */
-const THROTTLED = ['RequestLimitExceeded', 'Throttling', 'ThrottlingException', 'RequestThrottled'];
 /** AWS allows one request for a snapshot of a volume in 15 seconds. */
 const PER_VOLUME_RATE_CODE = 'SnapshotCreationPerVolumeRateExceeded';
 const QUOTA_CODES = ['SnapshotLimitExceeded', 'PendingSnapshotLimitExceeded', 'ResourceLimitExceeded'];
 
-const getErrorName = (error: unknown): string => (error instanceof Error ? error.name : '');
-
 export const isEc2Throttled = (error: unknown): boolean =>
-  [...THROTTLED, PER_VOLUME_RATE_CODE].includes(getErrorName(error));
+  isThrottled(error) || getAwsErrorCode(error) === PER_VOLUME_RATE_CODE;
 
-export const isSnapshotNotFound = (error: unknown): boolean => getErrorName(error) === 'InvalidSnapshot.NotFound';
+export const isSnapshotNotFound = (error: unknown): boolean => getAwsErrorCode(error) === 'InvalidSnapshot.NotFound';
 
 /** The snapshot cannot be deleted because an AMI uses it. */
-export const isSnapshotInUse = (error: unknown): boolean => getErrorName(error) === 'InvalidSnapshot.InUse';
+export const isSnapshotInUse = (error: unknown): boolean => getAwsErrorCode(error) === 'InvalidSnapshot.InUse';
 
-/** Calls EC2, and converts SDK errors to Ledgerhold errors whose message quotes the description of the action. */
-export async function callEc2<Output>(actionDescription: string, call: () => Promise<Output>): Promise<Output> {
-  try {
-    return await call();
-  } catch (error) {
-    throw translateEc2Error(error, actionDescription);
-  }
-}
-
-/** Converts an EC2 error to a Ledgerhold error. Pass the volume and its Region if the call requested a snapshot. */
-export function translateEc2Error(
-  error: unknown,
+/** `snapshotSource`: the volume and its Region, if the call has requested a snapshot. */
+export const buildEc2Rules = (
   actionDescription: string,
   snapshotSource?: { readonly volume: string; readonly region: string },
-): unknown {
-  // Our own errors, such as a credentials failure, already explain the cause.
-  if (!(error instanceof Error) || error instanceof LedgerholdError) return error;
-  const code = getErrorName(error);
-  if (snapshotSource !== undefined && code === 'ConcurrentSnapshotLimitExceeded')
-    return new VolumeBusy(snapshotSource.volume);
-  if (snapshotSource !== undefined && QUOTA_CODES.includes(code))
-    return new EbsSnapshotsFull(snapshotSource.volume, snapshotSource.region);
-  const status = '$metadata' in error ? (error.$metadata as { httpStatusCode?: number }).httpStatusCode : undefined;
-  // An authorization failure may end with a long encoded message that only AWS can decode. Drop it.
-  const [message = ''] = error.message.split(/\.? ?Encoded authorization failure message/);
-  const why = toPrintableLine(message === '' ? code : `${message} (${code})`);
-  const isTransient = status === undefined || status >= 500 || isEc2Throttled(error);
-  return new (isTransient ? Ec2Unavailable : Ec2Refused)(actionDescription, why);
-}
+): ErrorRules => ({
+  toError: ({ code, isTransient, reason }) => {
+    if (snapshotSource !== undefined && code === 'ConcurrentSnapshotLimitExceeded')
+      return new VolumeBusy(snapshotSource.volume);
+    if (snapshotSource !== undefined && QUOTA_CODES.includes(code))
+      return new EbsSnapshotsFull(snapshotSource.volume, snapshotSource.region);
+
+    return new (isTransient || code === PER_VOLUME_RATE_CODE ? Ec2Unavailable : Ec2Refused)(actionDescription, reason);
+  },
+});
+
+/** Calls EC2. The message of an error quotes the description of the action. */
+export const callEc2 = <Output>(actionDescription: string, call: () => Promise<Output>): Promise<Output> =>
+  callAws(buildEc2Rules(actionDescription), call);

@@ -6,9 +6,10 @@ import type {
   VolumeSnapshotContext,
 } from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
+import { translateAwsError } from '../clients/translate-error.ts';
 import { createEc2Deps, type Ec2Deps } from './deps.ts';
 import { fetchAttachedVolumes, listInstanceVolumes } from './describe.ts';
-import { BootVolume, translateEc2Error } from './errors.ts';
+import { BootVolume, buildEc2Rules } from './errors.ts';
 import { createEbsJanitor } from './janitor.ts';
 import { type ConfiguredVolume, startEbsSnapshots } from './snapshots.ts';
 
@@ -34,7 +35,7 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
       await deps.ec2.send(command).catch((error: unknown) => {
         // EC2 reports a successful dry run with this error.
         if (error instanceof Error && error.name === 'DryRunOperation') return;
-        throw translateEc2Error(error, `to take a snapshot of ${ebs}`, { volume: ebs, region });
+        throw translateAwsError(error, buildEc2Rules(`to take a snapshot of ${ebs}`, { volume: ebs, region }));
       });
     },
     /** Starts a snapshot of each volume. Both maps are keyed by component. See `startEbsSnapshots`. */

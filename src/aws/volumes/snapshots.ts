@@ -15,9 +15,11 @@ import {
 } from '../../core/sets/volumes.ts';
 import { EBS_FACT, EBS_VOLUME, type EbsFile, type EbsVolume } from '../../core/sets/volumes-ebs.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
+import { translateAwsError } from '../clients/translate-error.ts';
 import type { Ec2Deps } from './deps.ts';
 import { fetchAttachedVolumes, listInstanceVolumes } from './describe.ts';
 import {
+  buildEc2Rules,
   callEc2,
   EbsSnapshotFailed,
   EbsSnapshotLate,
@@ -26,7 +28,6 @@ import {
   isEc2Throttled,
   isSnapshotInUse,
   isSnapshotNotFound,
-  translateEc2Error,
 } from './errors.ts';
 
 /** A volume of the config, and how long its snapshot may take. */
@@ -136,7 +137,7 @@ async function withRateLimitRetry<Output>(
       return await request();
     } catch (error) {
       if (!isEc2Throttled(error) || tries === MAX_ATTEMPTS)
-        throw translateEc2Error(error, `to take a snapshot of ${volume}`, { volume, region });
+        throw translateAwsError(error, buildEc2Rules(`to take a snapshot of ${volume}`, { volume, region }));
     }
     await pause(PAUSE_SECONDS, signal);
   }
@@ -203,6 +204,6 @@ export async function removeEbsSnapshot(id: string, { ec2 }: Pick<Ec2Deps, 'ec2'
   } catch (error) {
     if (isSnapshotNotFound(error)) return undefined;
     if (isSnapshotInUse(error)) return 'busy';
-    throw translateEc2Error(error, `to delete ${id}`);
+    throw translateAwsError(error, buildEc2Rules(`to delete ${id}`));
   }
 }

@@ -101,8 +101,19 @@ export class FailedOnAws extends LedgerholdError {
   }
 }
 
-/** The message in a failure's `Cause`. A Lambda's is JSON with `errorMessage`; any other is the message itself. */
-export function parseCauseMessage(cause: string): string {
+/** Lambda passes on only an error's name and message, so a remedy travels in the message, after this text. */
+const REMEDY_LABEL = '\nRemedy: ';
+
+export const appendRemedy = (message: string, remedy: string): string => `${message}${REMEDY_LABEL}${remedy}`;
+
+/** Reads a failure's `Cause`. A Lambda's is JSON with `errorMessage`; any other is the message itself. */
+export function parseCause(cause: string = ''): { readonly message: string; readonly remedy?: string } {
+  if (cause === '') return { message: 'Step Functions gave no cause, as when a step times out' };
+
   const { errorMessage } = Object(tryParseJson(cause));
-  return typeof errorMessage === 'string' ? errorMessage : cause;
+  const text = typeof errorMessage === 'string' ? errorMessage : cause;
+  const [message = '', remedy] = text.split(REMEDY_LABEL);
+  return { message, ...(remedy !== undefined && { remedy }) };
 }
+
+export const parseCauseMessage = (cause: string): string => parseCause(cause).message;

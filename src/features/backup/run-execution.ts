@@ -5,7 +5,7 @@ import {
   ExecutionAborted,
   type Executions,
   FailedOnAws,
-  parseCauseMessage,
+  parseCause,
 } from '../../core/aws/executions.ts';
 import { BACKUP_EXECUTION } from '../../core/restore/notes/step-memory.ts';
 import type { BaseContext } from '../shared/context.ts';
@@ -96,5 +96,6 @@ async function getOutputOrThrowFailure(
   }
   const { kind, remedy } = await lookUpError(error.name);
   const seeHistory = `See the execution's history: aws stepfunctions get-execution-history --execution-arn ${id}`;
-  throw new FailedOnAws(error.name, kind, parseCauseMessage(error.cause), remedy ?? seeHistory);
+  const cause = parseCause(error.cause);
+  throw new FailedOnAws(error.name, kind, cause.message, cause.remedy ?? remedy ?? seeHistory);
 }

@@ -2,11 +2,11 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { getReportPolicy } from '../../config/reports/report-policy.ts';
+import { findDenial, isMissingPermission } from '../../core/aws/denial.ts';
 import { getLastCompletePeriod, type Period, type PeriodUnit } from '../../core/reports/period.ts';
 import { type Report, ReportDocument } from '../../core/reports/report.ts';
 import { createCalendar } from '../../core/time/calendar.ts';
 import { isSameVault } from '../../core/vault.ts';
-import { listErrorCodes } from '../../io/async/outages.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { initOrAssertVaultNetwork } from '../../vault/logs/format.ts';
 import { buildVaultReport } from '../../vault/reports/build.ts';
@@ -88,7 +88,8 @@ export type WrittenReport = z.infer<typeof WrittenReport>;
 
 /** A role that only reads, such as one with `grantRead`, is not meant to sign. Nothing is wrong with the key then. */
 function explainDeniedSignature(cause: unknown): never {
-  if (!listErrorCodes(cause).includes('AccessDeniedException')) throw cause;
+  const denial = findDenial(cause);
+  if (denial === undefined || !isMissingPermission(denial)) throw cause;
 
   throw new UsageError(
     'these credentials may not sign the report: KMS denies kms:Sign, which `grantRead` does not include',

@@ -66,11 +66,11 @@ describe('the snapshot quota check before a run', () => {
     expect(asked()).toEqual([]);
   });
 
-  test('the snapshot quota check does not pass if RDS does not answer', async () => {
+  test('the run continues if RDS does not tell the quota', async () => {
     const { rds, ask } = await account();
     const deny = { code: 'AccessDenied', status: 403 };
     rds.onCall(({ action }) => (action === 'DescribeAccountAttributes' ? deny : undefined));
-    await expect(ask([{ instance: 'a' }])).rejects.toMatchObject({ name: 'SnapshotsUnavailable' });
+    expect(await ask([{ instance: 'a' }])).toEqual({ snapshots: 1 });
   });
 });
 

@@ -1,4 +1,4 @@
-import { isAccessDenied } from '../../../aws/clients/access-denied.ts';
+import { adviseOnDenial, findDenial } from '../../../core/aws/denial.ts';
 import { type CheckFinding, catchErrorAsFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import type { AccountCheck, Check } from '../../checks/check.ts';
 
@@ -20,7 +20,9 @@ export async function catchAccessDeniedAsWarning(
   const remedy = 'Run this again with credentials that may read everything in the account.';
 
   return (await catchErrorAsFinding(runCheck)).map((finding) => {
-    const isDenied = finding.thrown !== undefined && isAccessDenied(finding.thrown);
-    return isDenied ? toWarnFinding('ACCESS_DENIED', `not checked: ${finding.text}`, remedy) : finding;
+    const denial = findDenial(finding.thrown);
+    if (denial === undefined) return finding;
+
+    return toWarnFinding('ACCESS_DENIED', `not checked: ${finding.text}`, adviseOnDenial(denial, remedy));
   });
 }

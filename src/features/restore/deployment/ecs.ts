@@ -1,3 +1,4 @@
+import { translateAwsError } from '../../../aws/clients/translate-error.ts';
 import type { EcsCluster } from '../../../aws/deployment/ecs-services.ts';
 import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import {
@@ -22,8 +23,9 @@ export function openEcs(ecs: EcsServices): LiveDeployment {
       return await mapConcurrent(listEcsServices(ecs), (name) => ask(cluster, name));
     } catch (cause) {
       const remedy = 'Check `cluster` and `region` of the `deployment`, and use a role with `grantRestore`.';
-      throw new DeploymentUnreadable(`the ECS cluster ${ecs.cluster} cannot be read: ${String(cause)}`, remedy, {
-        cause,
+      throw translateAwsError(cause, {
+        toError: ({ reason }) =>
+          new DeploymentUnreadable(`the ECS cluster ${ecs.cluster} cannot be read: ${reason}`, remedy),
       });
     }
   };
@@ -76,6 +78,6 @@ export async function runEcsCommand(command: EcsCommand, step?: string): Promise
   try {
     await cluster[verb](service);
   } catch (error) {
-    throw new StepFailed(command.run, String(error), step);
+    throw translateAwsError(error, { toError: ({ reason }) => new StepFailed(command.run, reason, step) });
   }
 }

@@ -156,7 +156,9 @@ test('doctor does not mistake the vault of a running AWS deployment for a delete
 
 test('`doctor` warns that it could not check a deleted stack’s vault if access is denied', async () => {
   const denied = () =>
-    Promise.reject(new VaultUnavailable('s3://old refused: no (AccessDenied, HTTP 403)', 'Allow it.'));
+    Promise.reject(
+      Object.assign(new VaultUnavailable('s3://old refused: no', 'Allow it.'), { denial: { isExplicit: false } }),
+    );
   const found = await runCheck({ ...bucket(), open: denied }, context(RETAINED));
   expect(found[0]).toMatch(/^warn not checked: VaultUnavailable: s3:\/\/old refused/);
 });

@@ -58,7 +58,7 @@ test('doctor refuses a secret in another Region or account without calling AWS',
 
 test('doctor only warns if Secrets Manager denies access', async () => {
   const found = await runCheck(arn('db'), arn('rpc'), async (id) => {
-    throw new SecretsUnavailable(id, 'AccessDeniedException');
+    throw Object.assign(new SecretsUnavailable(id, 'AccessDeniedException'), { denial: { isExplicit: false } });
   });
   expect(found).toEqual([expect.stringMatching(/^warn not checked/), expect.stringMatching(/^warn not checked/)]);
 });

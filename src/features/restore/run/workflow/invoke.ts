@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { findDenial } from '../../../../core/aws/denial.ts';
 import { LedgerholdError } from '../../../../core/errors.ts';
 import type { Clock, Journal } from '../../../../core/ports.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
@@ -78,7 +79,8 @@ async function runInvocation(
     if (error instanceof Yielded) return { waitSeconds: getWaitSeconds(own, ports.clock.now()), failures: 0 };
     ports.journal.failure('failed', { execution, step: 'recovery' }, error);
     const isRecovery = Object(given).plan !== undefined;
-    const isOutage = error instanceof LedgerholdError && error.kind === 'external';
+    // A denial lasts until a person changes a policy, and the node may be down meanwhile.
+    const isOutage = error instanceof LedgerholdError && error.kind === 'external' && findDenial(error) === undefined;
     if (isRecovery && isOutage && previous.failures < RETRIES.count)
       return { waitSeconds: RETRIES.waitSeconds, failures: previous.failures + 1 };
     // A plan that has grown must be shown before it is confirmed.

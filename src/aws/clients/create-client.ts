@@ -1,0 +1,59 @@
+import { isNativeError } from 'node:util/types';
+import type { S3Client } from '@aws-sdk/client-s3';
+import { redactAwsMessage } from './redact.ts';
+
+/** Our calls whose IAM action has another name. */
+const ACTIONS: Readonly<Record<string, string>> = {
+  'lambda:Invoke': 'lambda:InvokeFunction',
+  'monitoring:GetDashboard': 'cloudwatch:GetDashboard',
+  's3:CompleteMultipartUpload': 's3:PutObject',
+  's3:CopyObject': 's3:PutObject',
+  's3:CreateMultipartUpload': 's3:PutObject',
+  's3:GetBucketEncryption': 's3:GetEncryptionConfiguration',
+  's3:GetBucketLifecycleConfiguration': 's3:GetLifecycleConfiguration',
+  's3:GetObjectLockConfiguration': 's3:GetBucketObjectLockConfiguration',
+  's3:HeadBucket': 's3:ListBucket',
+  's3:HeadObject': 's3:GetObject',
+  's3:ListBuckets': 's3:ListAllMyBuckets',
+  's3:ListMultipartUploads': 's3:ListBucketMultipartUploads',
+  's3:ListObjectsV2': 's3:ListBucket',
+  's3:ListObjectVersions': 's3:ListBucketVersions',
+  's3:ListParts': 's3:ListMultipartUploadParts',
+  's3:UploadPart': 's3:PutObject',
+  's3:UploadPartCopy': 's3:PutObject',
+};
+
+function getAction(service: string, commandName: string, request: object): string {
+  const call = `${service}:${commandName.replace(/Command$/, '')}`;
+  const action = ACTIONS[call] ?? call;
+
+  const isByVersion = /^s3:(Get|Delete)Object$/.test(action) && Reflect.get(request, 'VersionId') !== undefined;
+  return isByVersion ? `${action}Version` : action;
+}
+
+/**
+ * Creates an SDK client. Its errors have no secret in their message, and know their action, which AWS does not always
+ * state. `translateAwsError` makes them ours.
+ */
+export function createAwsClient<Client extends { readonly middlewareStack: object }, Options extends object>(
+  ClientClass: new (options: Options) => Client,
+  options: NoInfer<Options> = {} as Options,
+): Client {
+  const client = new ClientClass(options);
+  // All clients have these two, each with types of its own.
+  const { config, middlewareStack } = client as unknown as S3Client;
+
+  middlewareStack.add(
+    (next, context) => (args) =>
+      next(args).catch((error: unknown) => {
+        if (!isNativeError(error) || !('$metadata' in error)) throw error;
+
+        const message = redactAwsMessage(error.message, args.input);
+        const stack = error.stack?.replace(error.message, () => message);
+        const $action = getAction(config.defaultSigningName, context.commandName ?? '', args.input);
+        throw Object.assign(error, { $action }, message !== error.message && { message, stack });
+      }),
+    { step: 'initialize', name: 'describeFailure' },
+  );
+  return client;
+}
