@@ -155,7 +155,10 @@ describeWithPostgres('init with an address', () => {
       const lines = `${stderr}${stdout}`
         .split('\n')
         .filter((line) => line !== '' && !/in progress|, [\d.]+ .?B stored/.test(line));
-      expect({ command, status, excess: lines.slice(5) }).toEqual({ command, status: 0, excess: [] });
+      // Nothing is scheduled here, so `status` adds a warning and its remedy.
+      const limit = command === 'status' ? 7 : 5;
+      const tooLong = lines.length > limit ? lines : [];
+      expect({ command, status, tooLong }).toEqual({ command, status: 0, tooLong: [] });
     }
   });
 });

@@ -82,8 +82,8 @@ export async function deployToFakeRds(nodes: string) {
   };
   // A restore polls RDS every 4 seconds at first, and then every 15.
   const realTimeout = setTimeout;
-  const skipPollDelay = (work: () => void, milliseconds = 0) =>
-    realTimeout(work, [4000, 15_000].includes(milliseconds) ? 0 : milliseconds);
+  const skipPollDelay = (work: () => void, milliseconds = 0, ...args: []) =>
+    realTimeout(work, [4000, 15_000].includes(milliseconds) ? 0 : milliseconds, ...args);
   const restoreTimeout = overrideFunction(globalThis, 'setTimeout', skipPollDelay);
   let runs = 0;
   return {
