@@ -6,7 +6,13 @@ import { Instant, toInstant } from '../../core/names.ts';
 import type { CaptureOrder, Polled } from '../../core/ports.ts';
 import { RESOURCE_ID_FACT } from '../../core/restore/source-ids.ts';
 import { ProbeResult } from '../../core/sets/probed.ts';
-import { type Artifact, Captured, type EndReceipt, PredecessorNotEnded } from '../../core/sets/receipts.ts';
+import {
+  type Artifact,
+  Captured,
+  type EndReceipt,
+  PredecessorNotEnded,
+  StartReceipt,
+} from '../../core/sets/receipts.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import {
   assertSnapshotProgresses,
@@ -29,6 +35,7 @@ import {
 import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { readLongestStallSeconds, trackStallSeconds } from '../../vault/copies/seen-progress.ts';
+import { getReceiptKey } from '../../vault/layout/layout.ts';
 import { readDocument } from '../../vault/logs/documents.ts';
 import { readSnapshotReference } from '../../vault/sets/snapshot-reference.ts';
 import type { CaptureTracker, DeployedSource } from '../sets/deployed-source.ts';
@@ -186,7 +193,7 @@ async function storeFinishedSnapshotReference(handle: Handle, { rds, vault, cloc
   const { engine, engineVersion } = found;
   const stalledSeconds = await readLongestStallSeconds(vault, handle, clock.now());
   return Captured.parse({
-    startedAt: handle.startedAt,
+    startedAt: await findStartTime(handle, found, vault),
     endedAt: clock.now().toISOString(),
     artifacts: [await storeReference(vault, handle.key, buildSnapshotReference(handle, found))],
     versions: { engine: `${engine} ${engineVersion}` },
@@ -202,6 +209,19 @@ async function storeFinishedSnapshotReference(handle: Handle, { rds, vault, cloc
       ...(found.kmsKey !== undefined && { sealedWith: found.kmsKey }),
     },
   });
+}
+
+/**
+ * RDS reports no time for an instance's unfinished snapshot, so a repeated start has noted its own, which is too late.
+ * The start receipt bounds the correction, because RDS's clock may differ from ours.
+ */
+async function findStartTime(handle: Handle, { createdAt }: SnapshotFacts, vault: Vault): Promise<Instant> {
+  const noted = Date.parse(handle.startedAt);
+  if (createdAt === undefined || createdAt.getTime() >= noted) return handle.startedAt;
+
+  const receipt = await readDocument(vault, getReceiptKey(handle, handle.component, 'start'), StartReceipt);
+  const earliest = receipt === undefined ? 0 : Date.parse(receipt.value.startedAt);
+  return toInstant(new Date(Math.min(noted, Math.max(earliest, createdAt.getTime()))));
 }
 
 function requireOwnSnapshot(handle: Handle, found: SnapshotFacts | undefined): SnapshotFacts {

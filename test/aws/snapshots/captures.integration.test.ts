@@ -139,9 +139,9 @@ describe('an RDS snapshot', () => {
     await expect(start()).rejects.toMatchObject({ name: 'RdsUnavailable' });
     pass(5);
     const handle = await start();
-    expect(JSON.parse(handle)).toMatchObject({ startedAt: '2026-11-01T00:00:00.000Z' });
     pass(120);
     const one = await ends().finish(handle);
+    expect(one.startedAt).toBe('2026-11-01T00:00:00.000Z');
     const two = await ends().finish(handle);
     expect(two).toEqual(one);
     expect(created()).toHaveLength(1);

@@ -8,6 +8,7 @@ import {
   describeSnapshot,
   getClusterSnapshot,
   getSnapshot,
+  isUnfinished,
   startLifecycle,
 } from './snapshots.ts';
 import {
@@ -48,9 +49,12 @@ export const copyCalls: Handlers = {
     const { course, madeAt } = startLifecycle(state, id);
     const isSourceDeleted = () => at.snapshots.get(shape.DBSnapshotIdentifier ?? '') !== from;
     state.snapshots.set(id, {
-      shape: { ...copy, SnapshotCreateTime: state.now() },
+      shape: { ...copy, SnapshotType: 'manual', SnapshotCreateTime: state.now() },
       madeAt,
-      course: withCopyStatus(course, isSourceDeleted),
+      isCopy: true,
+      course: withCopyStatus(course, isSourceDeleted, (percent) =>
+        percent === 0 && at.region !== state.region ? 'pending' : 'creating',
+      ),
     });
     return { DBSnapshot: describeSnapshot(state, requireResource(state.snapshots, id, '', '')) };
   },
@@ -77,9 +81,10 @@ export const copyCalls: Handlers = {
     const { course, madeAt } = startLifecycle(state, id);
     const isSourceDeleted = () => at.clusterSnapshots.get(named) !== from;
     taken.set(id, {
-      shape: { ...copy, SnapshotCreateTime: state.now() },
+      shape: { ...copy, SnapshotType: 'manual', DbClusterResourceId: undefined },
       madeAt,
-      course: withCopyStatus(course, isSourceDeleted),
+      isCopy: true,
+      course: withCopyStatus(course, isSourceDeleted, () => 'copying'),
     });
     return { DBClusterSnapshot: describeClusterSnapshot(state, requireResource(taken, id, '', '')) };
   },
@@ -112,7 +117,9 @@ function assertBelowCopyLimit(
   all: ReadonlyMap<string, Snapshot | ClusterSnapshot>,
   limit: number,
 ): void {
-  const running = [...all.values()].filter((each) => getStatus(state, each).status === 'copying');
+  const running = [...all.values()].filter(
+    (each) => each.isCopy === true && isUnfinished(getStatus(state, each).status),
+  );
   if (running.length >= limit) throw new Refusal('SnapshotQuotaExceeded', `Cannot copy more than ${limit} snapshots.`);
 }
 
@@ -159,11 +166,11 @@ const resolveCopyTags = (state: RdsState, at: RdsState, params: Params, tags: DB
   'Tags' in params || params['CopyTags'] !== 'true' || at.account !== state.account ? parseTags(params) : [...tags];
 
 const withCopyStatus =
-  (course: Lifecycle, isSourceDeleted: () => boolean): Lifecycle =>
+  (course: Lifecycle, isSourceDeleted: () => boolean, getName: (percent: number) => string): Lifecycle =>
   (seconds) => {
     const now = course(seconds);
     if (now.status !== 'creating') return now;
-    return { ...now, status: isSourceDeleted() ? 'failed' : 'copying' };
+    return { ...now, status: isSourceDeleted() ? 'failed' : getName(now.percent ?? 0) };
   };
 
 function share(state: RdsState, params: Params, { shape }: Snapshot | ClusterSnapshot, arn: string): void {

@@ -7,6 +7,7 @@ import {
   buildArn,
   getStatus,
   type Handlers,
+  type Instance,
   paginate,
   parseIdParam,
   parseTags,
@@ -28,15 +29,7 @@ export const databaseCalls: Handlers = {
     const clusters = filter(params, 'db-cluster-id');
     const some = all.filter(({ shape }) => clusters?.includes(shape.DBClusterIdentifier ?? '') ?? true);
     const { some: records, ...more } = paginate(some, params);
-    return {
-      DBInstances: records.map((each) => ({
-        InstanceCreateTime: new Date(each.madeAt),
-        LatestRestorableTime: getRestoreWindow(state, each)?.to,
-        ...each.shape,
-        DBInstanceStatus: getStatus(state, each).status,
-      })),
-      ...more,
-    };
+    return { DBInstances: records.map((each) => describeInstance(state, each)), ...more };
   },
   DescribeDBClusters: (params, state) => {
     const one = 'DBClusterIdentifier' in params;
@@ -248,8 +241,19 @@ function createInstance(state: RdsState, id: string, fields: DBInstance): DBInst
     ...fields,
     ...buildInstanceNames(state, id),
   };
-  state.instances.set(id, { shape, madeAt: state.now().getTime(), course: becomeAvailableAfter(600) });
-  return { ...shape, DBInstanceStatus: 'creating' };
+  const instance = { shape, madeAt: state.now().getTime(), course: becomeAvailableAfter(600) };
+  state.instances.set(id, instance);
+  return describeInstance(state, instance);
+}
+
+function describeInstance(state: RdsState, instance: Instance): DBInstance {
+  const { shape, madeAt } = instance;
+  const { status } = getStatus(state, instance);
+  if (status === 'creating') return { ...shape, Endpoint: undefined, DBInstanceStatus: status };
+
+  // A cluster has the log of its instances.
+  const window = shape.DBClusterIdentifier === undefined ? getRestoreWindow(state, instance) : undefined;
+  return { InstanceCreateTime: new Date(madeAt), LatestRestorableTime: window?.to, ...shape, DBInstanceStatus: status };
 }
 
 type InheritedFields = Pick<

@@ -1,4 +1,5 @@
 import {
+  CopyDBClusterSnapshotCommand,
   CopyDBSnapshotCommand,
   CreateDBClusterSnapshotCommand,
   CreateDBInstanceCommand,
@@ -158,6 +159,53 @@ test('in the fake RDS, restoring a snapshot creates a new instance or cluster an
   expect((await client.send(new DescribeDBInstancesCommand(filter))).DBInstances).toHaveLength(1);
 });
 
+describe('the fake RDS, as in recorded replies of the real one', () => {
+  const START = new Date('2026-11-01T00:00:00Z');
+
+  test('an instance’s snapshot has no time until it is complete, and its copy has its own', async () => {
+    const { rds, pass } = state();
+    const client = rds.client();
+    expect((await client.send(create('one'))).DBSnapshot).not.toHaveProperty('SnapshotCreateTime');
+
+    pass(3600);
+    const copiedAt = rds.state.now();
+    const names = { SourceDBSnapshotIdentifier: 'one', TargetDBSnapshotIdentifier: 'copy' };
+    expect((await client.send(new CopyDBSnapshotCommand(names))).DBSnapshot).not.toHaveProperty('SnapshotCreateTime');
+
+    pass(120);
+    expect(await describeSnapshot(client, 'copy')).toMatchObject({
+      SnapshotCreateTime: copiedAt,
+      OriginalSnapshotCreateTime: START,
+    });
+  });
+
+  test('the copy of a cluster’s snapshot has the time of its original, and no resource id', async () => {
+    const { rds, pass } = state();
+    rds.addCluster('aurora', { DbClusterResourceId: 'cluster-1' });
+    await rds.call('CreateDBClusterSnapshot', { DBClusterSnapshotIdentifier: 'one', DBClusterIdentifier: 'aurora' });
+    pass(3600);
+
+    const names = { SourceDBClusterSnapshotIdentifier: 'one', TargetDBClusterSnapshotIdentifier: 'copy' };
+    const { DBClusterSnapshot: copy } = await rds.client().send(new CopyDBClusterSnapshotCommand(names));
+    expect(copy).toMatchObject({ SnapshotCreateTime: START });
+    expect(copy).not.toHaveProperty('DbClusterResourceId');
+  });
+
+  test('an instance has no endpoint and no times while it is created, and a cluster’s has no log', async () => {
+    const { rds, pass } = state();
+    rds.addInstance('new', { DBClusterIdentifier: 'aurora' }, holdStatusThen(60, 'creating', holdStatus('available')));
+    const command = new DescribeDBInstancesCommand({ DBInstanceIdentifier: 'new' });
+    const listFields = async () => {
+      const [found = {}] = (await rds.client().send(command)).DBInstances ?? [];
+      return ['Endpoint', 'InstanceCreateTime', 'LatestRestorableTime'].filter((name) => name in found);
+    };
+
+    expect(await listFields()).toEqual([]);
+    pass(60);
+    expect(await listFields()).toEqual(['Endpoint', 'InstanceCreateTime']);
+  });
+});
+
 describe('the fake RDS with two accounts and Regions', () => {
   const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/1';
   const THEIR_KEY = 'arn:aws:kms:eu-west-1:222222222222:key/2';
@@ -198,7 +246,7 @@ describe('the fake RDS with two accounts and Regions', () => {
     await copy();
     expect(second.log.at(-1)?.params['PreSignedUrl']).toMatch(/^https:\/\/rds\.eu-central-1\..*X-Amz-Signature=/);
     expect(await describeSnapshot(second.client(), 'copy')).toMatchObject({
-      Status: 'copying',
+      Status: 'pending',
       KmsKeyId: THEIR_KEY,
       TagList: [],
       SourceDBSnapshotIdentifier: SOURCE,

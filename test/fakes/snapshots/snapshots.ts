@@ -23,6 +23,13 @@ const TAKABLE = ['available', 'storage-optimization'];
 const matches = <Name extends string>(params: Params, name: Name, shape: Partial<Record<Name, unknown>>): boolean =>
   !(name in params) || params[name] === shape[name];
 
+const isOfType = (params: Params, { SnapshotType = 'manual' }: DBSnapshot | DBClusterSnapshot): boolean =>
+  matches(params, 'SnapshotType', { SnapshotType });
+
+/** Automated snapshots count for no quota. */
+const countManual = (all: ReadonlyMap<string, Snapshot | ClusterSnapshot>): number =>
+  [...all.values()].filter(({ shape }) => shape.SnapshotType !== 'automated').length;
+
 /** The calls about snapshots, of instances and of clusters; what they do is in `rds.md`. */
 export const snapshotCalls: Handlers = {
   CreateDBSnapshot: (params, state) => {
@@ -70,7 +77,7 @@ export const snapshotCalls: Handlers = {
     const wanted = listWantedSources(params, 'DBInstanceIdentifier', 'db-instance-id');
     const some = all.filter(({ shape }) => wanted === undefined || wanted.includes(shape.DBInstanceIdentifier ?? ''));
     const { some: records, ...more } = paginate(
-      some.filter(({ shape }) => matches(params, 'DbiResourceId', shape)),
+      some.filter(({ shape }) => matches(params, 'DbiResourceId', shape) && isOfType(params, shape)),
       params,
     );
     return { DBSnapshots: records.map((each) => describeSnapshot(state, each)), ...more };
@@ -81,7 +88,7 @@ export const snapshotCalls: Handlers = {
     const wanted = listWantedSources(params, 'DBClusterIdentifier', 'db-cluster-id');
     const some = all.filter(({ shape }) => wanted === undefined || wanted.includes(shape.DBClusterIdentifier ?? ''));
     const { some: records, ...more } = paginate(
-      some.filter(({ shape }) => matches(params, 'DbClusterResourceId', shape)),
+      some.filter(({ shape }) => matches(params, 'DbClusterResourceId', shape) && isOfType(params, shape)),
       params,
     );
     return { DBClusterSnapshots: records.map((each) => describeClusterSnapshot(state, each)), ...more };
@@ -96,7 +103,7 @@ export const snapshotCalls: Handlers = {
     const snapshot = getClusterSnapshot(params, state);
     assertSnapshotSettled(state, snapshot, 'InvalidDBClusterSnapshotStateFault');
     state.clusterSnapshots.delete(parseIdParam(params, 'DBClusterSnapshotIdentifier'));
-    return { DBClusterSnapshot: { ...describeClusterSnapshot(state, snapshot), Status: 'deleted' } };
+    return { DBClusterSnapshot: describeClusterSnapshot(state, snapshot) };
   },
   ListTagsForResource: (params, state) => {
     const name = requireParam(params, 'ResourceName');
@@ -109,8 +116,8 @@ export const snapshotCalls: Handlers = {
     const buildQuota = (name: string, used: number) => ({ AccountQuotaName: name, Used: used, Max: state.quota });
     return {
       AccountQuotas: [
-        buildQuota('ManualSnapshots', state.snapshots.size),
-        buildQuota('ManualClusterSnapshots', state.clusterSnapshots.size),
+        buildQuota('ManualSnapshots', countManual(state.snapshots)),
+        buildQuota('ManualClusterSnapshots', countManual(state.clusterSnapshots)),
         ...(state.instanceQuota === undefined
           ? []
           : [{ AccountQuotaName: 'DBInstances', Used: state.instances.size, Max: state.instanceQuota }]),
@@ -132,6 +139,7 @@ function buildInstanceSnapshot(state: RdsState, id: string, { shape: source }: I
     Encrypted: StorageEncrypted,
     KmsKeyId,
     SnapshotCreateTime: state.now(),
+    OriginalSnapshotCreateTime: state.now(),
     TagList: parseTags(params),
   };
 }
@@ -171,9 +179,14 @@ export const startLifecycle = (state: RdsState, id: string) => ({
   course: state.course(id),
 });
 
+export const isUnfinished = (status: string): boolean => ['pending', 'creating', 'copying'].includes(status);
+
 export const describeSnapshot = (state: RdsState, snapshot: Snapshot) => {
   const { status, percent = 0 } = getStatus(state, snapshot);
-  return { ...snapshot.shape, Status: status, PercentProgress: percent };
+  // A complete snapshot is `copying` while it is the source of a copy.
+  const hasNoTime = isUnfinished(status) && status !== 'copying';
+  const times = hasNoTime && { SnapshotCreateTime: undefined, OriginalSnapshotCreateTime: undefined };
+  return { ...snapshot.shape, ...times, Status: status, PercentProgress: percent };
 };
 export const describeClusterSnapshot = (state: RdsState, snapshot: ClusterSnapshot) => {
   const { status, percent = 0 } = getStatus(state, snapshot);
@@ -198,14 +211,15 @@ export const getClusterSnapshot = (params: Params, state: RdsState) => {
 
 export function assertCanCreateSnapshot(
   state: RdsState,
-  taken: ReadonlyMap<string, unknown>,
+  taken: ReadonlyMap<string, Snapshot | ClusterSnapshot>,
   id: string,
   exists: string,
   full: string,
 ): void {
   assertValidIdentifier(id, taken === state.clusterSnapshots ? 63 : 255);
   if (taken.has(id)) throw new Refusal(exists, `Cannot create the snapshot because ${id} already exists.`);
-  if (taken.size >= state.quota) throw new Refusal(full, `The limit of ${state.quota} manual snapshots is reached.`);
+  if (countManual(taken) >= state.quota)
+    throw new Refusal(full, `The limit of ${state.quota} manual snapshots is reached.`);
 }
 
 function assertSourceAvailable(state: RdsState, source: Instance | Cluster, code: string): void {
@@ -215,5 +229,5 @@ function assertSourceAvailable(state: RdsState, source: Instance | Cluster, code
 
 export function assertSnapshotSettled(state: RdsState, snapshot: Snapshot | ClusterSnapshot, code: string): void {
   const { status } = getStatus(state, snapshot);
-  if (status === 'creating' || status === 'copying') throw new Refusal(code, `The snapshot is ${status}.`);
+  if (isUnfinished(status)) throw new Refusal(code, `The snapshot is ${status}.`);
 }

@@ -8,6 +8,7 @@ interface Resource<Shape> {
   /** All fields but its status. */
   readonly shape: Shape;
   readonly madeAt: number;
+  readonly isCopy?: boolean;
   course: Lifecycle;
 }
 
