@@ -1,5 +1,6 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { createAssumedRoleProvider, createStsClient } from '../../src/aws/clients/assumed-role.ts';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { createAwsManagedKeyCheck } from '../../src/aws/kms/key-states.ts';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { createWorkflowRdsClient } from '../../src/aws/snapshots/client.ts';
@@ -23,9 +24,10 @@ export const handler = serve(copySnapshots, run, (env, journal) => {
   });
 
   const { NETWORK: network, INTERMEDIATE_KEY: key } = env;
-  const isAwsManagedKey = createAwsManagedKeyCheck(new KMSClient());
+  const isAwsManagedKey = createAwsManagedKeyCheck(createAwsClient(KMSClient));
   const intermediates = key === '' ? undefined : createIntermediateCopier({ rds, network, key, isAwsManagedKey });
   const reserved = SnapshotNeeds.parse(JSON.parse(env.RESERVED_SNAPSHOTS));
+  const place = { sharesQuota: env.SHARES_QUOTA === 'yes', secondRegion: env.SECOND_REGION };
 
-  return { vault, second, copier, intermediates, reserved, sharesQuota: env.SHARES_QUOTA === 'yes', clock, journal };
+  return { vault, second, copier, intermediates, reserved, ...place, clock, journal };
 });

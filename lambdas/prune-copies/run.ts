@@ -11,6 +11,7 @@ import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { assertStoreOfNetwork } from '../../src/core/storage/foreign-vault.ts';
 import { createCalendar } from '../../src/core/time/calendar.ts';
 import type { Vault, VaultJanitor } from '../../src/core/vault.ts';
+import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoize } from '../../src/io/async/memoize.ts';
 import { mapNodes } from '../../src/vault/access/concurrency.ts';
 import { listFolderNames } from '../../src/vault/access/listing.ts';
@@ -26,6 +27,7 @@ import { listPolicyWaits } from '../../src/vault/policy/state.ts';
 import { decideNode, type NodeDecision, type Waits } from '../../src/vault/retention/decide.ts';
 import { preparePass } from '../../src/vault/retention/pass.ts';
 import { openOwnRemovalLog, recordRemovals } from '../../src/vault/sets/removals.ts';
+import { hasArrivedAfter } from './arrival.ts';
 import type { CopyRetention, pruneCopies } from './contract.ts';
 import { type CopiedBackup, type CopiesRequest, type Copy, gatherCopies } from './gather.ts';
 
@@ -91,8 +93,8 @@ export async function run(_: InputOf<typeof pruneCopies>, ports: PruneCopiesPort
 /** `nodes` leaves out those whose files cannot be listed, so that nothing of them is deleted. */
 async function listCopies({ vault, copies, fetchChosenAt }: PruneCopiesPorts, attempt: Attempt) {
   const chosenAt = await fetchChosenAt();
-  const snapshots = (await copies.list()).map((copy) =>
-    copy.copiedAt > chosenAt ? copy : { ...copy, isPinned: true },
+  const snapshots = await mapConcurrent(await copies.list(), async (copy) =>
+    (await hasArrivedAfter(vault, copy, chosenAt)) ? copy : { ...copy, isPinned: true },
   );
 
   const stored = await listVaultSubfolderNames(vault);

@@ -1,6 +1,7 @@
 import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createS3Janitor } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
+import { createIntermediateJanitor } from '../../src/aws/snapshots/intermediates.ts';
 import { createSnapshotJanitor } from '../../src/aws/snapshots/janitor.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { serve } from '../serve.ts';
@@ -12,12 +13,14 @@ import { run } from './run.ts';
 
 export const handler = serve(retainNode, run, (env) => {
   const ports = createVersionedVaultPorts(env);
+  const rds = createRdsClient();
   return {
     ...ports,
     network: env.NETWORK,
     janitor: createS3Janitor(buildVaultOptions(env)),
     signer: createLambdaSigner(env.SIGNING_KEY),
-    snapshots: createSnapshotJanitor(createRdsClient(), env.NETWORK, ports.vault),
+    snapshots: createSnapshotJanitor(rds, env.NETWORK, ports.vault),
+    intermediates: createIntermediateJanitor(rds, env.NETWORK),
     policy: RetainPolicy.parse(JSON.parse(env.RETENTION)),
     lookupProtocol: getProtocol,
     gauges: createEmfGauges(),

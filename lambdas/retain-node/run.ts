@@ -1,3 +1,4 @@
+import type { IntermediateJanitor } from '../../src/core/copies/intermediate.ts';
 import type { Gauges } from '../../src/core/ports.ts';
 import { getDeployedAgeLimitHours } from '../../src/core/retention/standstill.ts';
 import type { SnapshotJanitor } from '../../src/core/snapshots/janitor.ts';
@@ -10,10 +11,12 @@ import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
 import { addFailedRunsIfQuotaTight } from './failed-runs.ts';
 import { findForgotten } from './forgotten.ts';
+import { deleteAbandonedCopies } from './intermediates.ts';
 
 export interface RetainNodePorts extends ExpirePorts {
   readonly network: string;
   readonly snapshots: SnapshotJanitor;
+  readonly intermediates?: IntermediateJanitor;
   readonly policy: RetainPolicy;
   readonly lookupProtocol: (name: string) => Protocol;
   readonly gauges?: Gauges;
@@ -36,6 +39,9 @@ export async function run(
   );
 
   try {
+    // First, because a node without snapshots never looks again.
+    if (ports.intermediates !== undefined) await deleteAbandonedCopies(pass.plan, ports.intermediates, clock.now());
+
     const { expired, bytes, swept, ...removed } = await pass.apply();
     const damaged = pass.plan.damaged.map(({ set }) => set.stored.id);
     return { bytes, swept, ...truncateLists({ expired, damaged, ...removed }) };

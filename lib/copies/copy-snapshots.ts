@@ -54,6 +54,12 @@ export class CopySnapshots extends StepLambda<typeof copySnapshots> {
         });
         allowSnapshotSharing(role, network);
         if (key !== undefined) allowIntermediateCopies(role, network, key);
+        if (key !== undefined || region === stack.region)
+          addRolePermission(role, {
+            because: 'It begins no copy within the Region during the backup window. A recovery renames instances.',
+            actions: ['rds:DescribeDBInstances'],
+            resources: [formatArn(role, 'rds', 'db:*')],
+          });
         addRolePermission(role, {
           because: 'It copies snapshots with a role of the second account, which cannot delete any.',
           actions: ['sts:AssumeRole'],

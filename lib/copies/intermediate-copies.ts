@@ -45,7 +45,7 @@ export function allowIntermediateCopies(role: Role, network: string, key: Key): 
     resources: ['*'],
   });
   allowListingSnapshots(role, 'It finds the intermediate copies of earlier runs. RDS cannot filter by name or tag.');
-  allowDeletingSnapshots(role, network, copies, 'It deletes an intermediate copy when the second account has its own.');
+  allowDeletingSnapshots(role, network, copies, 'It deletes the intermediate copies that are no longer needed.');
 
   allowKeyUse(role, key);
 }

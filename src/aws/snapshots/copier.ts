@@ -7,14 +7,14 @@ import {
   ModifyDBSnapshotAttributeCommand,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { getIntermediateCopyPrefix } from '../../core/aws/deployed-names.ts';
+import { adviseOnDenial, findDenial } from '../../core/aws/denial.ts';
 import { buildCopyTags, type CopyOrder, type SnapshotCopier, SnapshotNotCopied } from '../../core/copies/copies.ts';
 import { DEFAULT_KEY_REMEDY } from '../../core/copies/database-keys.ts';
-import type { IntermediateCopier, IntermediateCopy } from '../../core/copies/intermediate.ts';
+import type { IntermediateCopier } from '../../core/copies/intermediate.ts';
 import type { RdsRef } from '../../core/snapshots/snapshots.ts';
-import { fetchSnapshotFacts, toRdsTags } from './describe.ts';
+import { fetchInstance, fetchSnapshotFacts, toRdsTags } from './describe.ts';
 import { callRds, RdsRefused } from './errors.ts';
-import { listManualSnapshots } from './janitor.ts';
+import { listIntermediateCopies } from './intermediates.ts';
 import { fetchSnapshotQuotas } from './quotas.ts';
 
 export interface CopierDeps {
@@ -30,7 +30,7 @@ export interface CopierDeps {
 
 /**
  * Copies snapshots to another account, another Region or both, in one call (RDS User Guide, "Copying a DB snapshot",
- * November 2026). The client signs the URL that GovCloud needs between two Regions.
+ * November 2026). Aurora can do so since September 2025. The client signs the URL that GovCloud needs between two Regions.
  */
 export function createRdsCopier(deps: CopierDeps): SnapshotCopier {
   const { here, there, shareWith, key } = deps;
@@ -49,6 +49,10 @@ export function createRdsCopier(deps: CopierDeps): SnapshotCopier {
         remedies: FINAL_REMEDIES,
       }),
     quotas: () => fetchSnapshotQuotas(there),
+    backupWindow: async (instance) => {
+      const found = await fetchInstance(here, instance);
+      return found?.BackupRetentionPeriod === 0 ? undefined : found?.PreferredBackupWindow;
+    },
   };
 }
 
@@ -79,19 +83,6 @@ export const createIntermediateCopier = ({
   remove: (copy) => deleteCopyUnlessBusy(rds, copy),
   quotas: () => fetchSnapshotQuotas(rds),
 });
-
-async function listIntermediateCopies(rds: RDSClient, network: string): Promise<IntermediateCopy[]> {
-  const copies: IntermediateCopy[] = [];
-
-  for await (const { kind, id = '' } of listManualSnapshots(rds)) {
-    if (!id.startsWith(getIntermediateCopyPrefix(network))) continue;
-
-    const found = await fetchSnapshotFacts(rds, kind, id);
-    if (found !== undefined) copies.push({ ...found, kind, id });
-  }
-
-  return copies;
-}
 
 async function deleteCopyUnlessBusy(rds: RDSClient, { kind, id }: RdsRef): Promise<boolean> {
   const outcome = await tryRdsCall(id, 'deleted', INTERMEDIATE_REMEDIES, () =>
@@ -195,9 +186,13 @@ const DEPLOY_REMEDY =
 const SERVICE_ROLE_REMEDY =
   'In the second account, run `aws iam create-service-linked-role --aws-service-name rds.amazonaws.com`.';
 
-function getRemedy({ code, message }: RdsRefused, remedies: Remedies): string {
+function getRemedy(error: RdsRefused, remedies: Remedies): string {
+  const { code, message } = error;
   if (/service.?linked.?role/i.test(message)) return SERVICE_ROLE_REMEDY;
-  return remedies[code] ?? (/^(AccessDenied|Unauthorized)/.test(code) ? DEPLOY_REMEDY : remedies.other);
+
+  const denial = findDenial(error);
+  if (denial !== undefined) return adviseOnDenial(denial, DEPLOY_REMEDY);
+  return remedies[code] ?? remedies.other;
 }
 
 /** By the error code of RDS. */

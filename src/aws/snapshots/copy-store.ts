@@ -1,6 +1,6 @@
 import type { RDSClient } from '@aws-sdk/client-rds';
 import { getSnapshotCopyPattern } from '../../core/aws/deployed-names.ts';
-import { parseCopiedSetFromTags } from '../../core/copies/copies.ts';
+import { getTaggedArrival, parseCaptureFromTags, parseCopiedSetFromTags } from '../../core/copies/copies.ts';
 import { type CopyStore, KEEP_TAG, type StoredCopy } from '../../core/copies/copy-retention.ts';
 import { COPYING } from '../../core/snapshots/rds.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
@@ -20,9 +20,12 @@ export function createCopyStore(client: RDSClient, network: string): CopyStore {
         if (!namePattern.test(id) || tags[TAG.network] !== network || set === undefined) continue;
         const isListed = status === 'available' || (status === COPYING && options?.includesCopying === true);
         if (!isListed || source === undefined || createdAt === undefined) continue;
-        const takenAt = originalCreatedAt ?? createdAt;
+
+        const arrival = getTaggedArrival({ tags }) ?? createdAt;
+        const copiedAt = arrival > createdAt ? arrival : createdAt;
+        const times = { createdAt, copiedAt, takenAt: originalCreatedAt ?? createdAt };
         const backup = { ...set, slot: tags[TAG.slot], isPinned: KEEP_TAG in tags };
-        copies.push({ kind, id, source, copiedAt: createdAt, takenAt, ...backup });
+        copies.push({ kind, id, source, capture: parseCaptureFromTags(tags), ...times, ...backup });
       }
       return copies;
     },

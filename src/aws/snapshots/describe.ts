@@ -148,7 +148,7 @@ async function fetchClusterSnapshot(client: RDSClient, id: string): Promise<DBCl
 }
 
 /** A snapshot has the fields of its own kind only. */
-const toSnapshotFacts = (found: DBSnapshot & DBClusterSnapshot): SnapshotFacts => ({
+export const toSnapshotFacts = (found: DBSnapshot & DBClusterSnapshot): SnapshotFacts => ({
   arn: found.DBSnapshotArn ?? found.DBClusterSnapshotArn ?? '',
   status: found.Status ?? 'without a status',
   source: found.DBInstanceIdentifier ?? found.DBClusterIdentifier ?? '',

@@ -1,10 +1,16 @@
 import * as z from 'zod';
-import { buildSnapshotCopyId } from '../aws/deployed-names.ts';
+import { buildSnapshotCopyId, type CaptureAttempt } from '../aws/deployed-names.ts';
 import { defineError } from '../errors.ts';
 import { attemptFields, ComponentName, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import { formatQuotaRequest, getQuotaWithRoom, type SnapshotQuota, type SnapshotQuotas } from '../snapshots/quota.ts';
 import { FAILED_STATUSES, MAX_STALL_SECONDS } from '../snapshots/rds.ts';
-import { addOwnerTags, isLedgerholdTag, SnapshotKind, type SnapshotReference } from '../snapshots/snapshots.ts';
+import {
+  addOwnerTags,
+  TAG as CAPTURE_TAG,
+  isLedgerholdTag,
+  SnapshotKind,
+  type SnapshotReference,
+} from '../snapshots/snapshots.ts';
 import { formatCount } from '../text/format-count.ts';
 
 /** A snapshot of a set in the first vault that has no copy in the second one. */
@@ -26,7 +32,7 @@ export const SnapshotCopy = z.strictObject({
   arn: z.string(),
   /** ARN of the original snapshot. */
   copyOf: z.string(),
-  /** The copy's creation time, from RDS. */
+  /** When the copy arrived. Up to 0.10.0 this was RDS's time, which for a cluster is that of the original. */
   createdAt: Instant,
   kmsKey: z.string(),
   /** The tags from the call that created the copy. */
@@ -47,15 +53,30 @@ export interface CopyOrder {
 const TAG = { set: 'ledgerhold:set', receipt: 'ledgerhold:receipt', copyOf: 'ledgerhold:copy-of' } as const;
 /** When the copy was requested, by the clock of the requesting machine. A second attempt may have another time. */
 const REQUESTED_AT_TAG = 'ledgerhold:asked-at';
+/**
+ * The same time, as the copy's arrival. RDS does not report one: the copy of a cluster's snapshot has the time of its
+ * original. The tag has its own name, because retention must not treat the copies of earlier releases differently.
+ */
+const ARRIVAL_TAG = 'ledgerhold:copied-at';
 
-/** Builds the tags for the copy request: the order's tags, the request time, and the owner's tags of the original. */
-export const buildCopyTags = ({ tags }: CopyOrder, now: Date, originalTags: CopyOrder['tags']) =>
-  addOwnerTags({ ...tags, [REQUESTED_AT_TAG]: now.toISOString() }, originalTags);
+/** Builds the tags for the copy request: the order's tags, the time, and the owner's tags of the original. */
+export function buildCopyTags({ tags }: CopyOrder, now: Date, originalTags: CopyOrder['tags']) {
+  const time = now.toISOString();
+  return addOwnerTags({ ...tags, [REQUESTED_AT_TAG]: time, [ARRIVAL_TAG]: time }, originalTags);
+}
 
 /** The set that a copy belongs to. Undefined if its tags name none. */
 export function parseCopiedSetFromTags(tags: CopyOrder['tags']): { node: string; seq: number } | undefined {
   const [, node, seq] = /^(.+)\/(\d+)$/.exec(tags[TAG.set] ?? '') ?? [];
   return node === undefined ? undefined : { node, seq: Number(seq) };
+}
+
+const TaggedCapture = z.object({ ...attemptFields, component: ComponentName });
+
+/** The capture that took a snapshot, or the original of a copy. Undefined if the tags name none. */
+export function parseCaptureFromTags(tags: CopyOrder['tags']): CaptureAttempt | undefined {
+  const fields = Object.fromEntries(Object.entries(CAPTURE_TAG).map(([field, name]) => [field, tags[name]]));
+  return TaggedCapture.safeParse({ ...fields, fence: Number(fields['fence']) }).data;
 }
 
 /** Why RDS cannot copy the snapshots of a database, and what to do. Undefined if it can. */
@@ -69,8 +90,15 @@ export function explainWhyNotCopyable(database: { kind: SnapshotKind; source: st
 }
 
 /** When the copy was requested. Undefined if it has no such tag. */
-export function getCopyRequestTime({ tags }: Pick<FoundSnapshot, 'tags'>): Date | undefined {
-  const at = Instant.safeParse(tags[REQUESTED_AT_TAG]);
+export const getCopyRequestTime = ({ tags }: Pick<FoundSnapshot, 'tags'>): Date | undefined =>
+  parseTimeTag(tags[REQUESTED_AT_TAG]);
+
+/** When the copy arrived, by its tag. Undefined for a copy of 0.10.0 or earlier. */
+export const getTaggedArrival = ({ tags }: Pick<FoundSnapshot, 'tags'>): Date | undefined =>
+  parseTimeTag(tags[ARRIVAL_TAG]);
+
+function parseTimeTag(value: string | undefined): Date | undefined {
+  const at = Instant.safeParse(value);
   return at.success ? new Date(at.data) : undefined;
 }
 
@@ -108,8 +136,9 @@ export interface FoundSnapshot {
   readonly status: string;
   /** Name of the instance or cluster that it was taken from. */
   readonly source: string;
-  /** ARN of a copy's source snapshot. For an instance, RDS reports it only across accounts or Regions. */
+  /** ARN of a copy's source snapshot. For an instance, RDS promises it only across accounts or Regions. */
   readonly copyOf: string | undefined;
+  /** An instance's unfinished snapshot has none. The copy of a cluster's snapshot has that of its original. */
   readonly createdAt: Date | undefined;
   readonly kmsKey: string | undefined;
   readonly percent: number;
@@ -133,6 +162,8 @@ export interface SnapshotCopier {
   begin(order: CopyOrder, now: Date, originalTags: CopyOrder['tags']): Promise<boolean>;
   /** Quotas for manual snapshots in the second account. */
   quotas(): Promise<SnapshotQuotas>;
+  /** An instance's backup window, as `hh:mm-hh:mm` in UTC. Undefined if it is gone, or has no automated backups. */
+  backupWindow?(instance: string): Promise<string | undefined>;
 }
 
 /** A snapshot was not copied to the second account, and waiting does not help. */
@@ -191,6 +222,7 @@ export function assertSourceMatchesReference(
 function listDifferingTags(tags: CopyOrder['tags'], found: CopyOrder['tags']): string[] {
   const names = new Set([...Object.keys(tags), ...Object.keys(found).filter(isLedgerholdTag)]);
   names.delete(REQUESTED_AT_TAG);
+  names.delete(ARRIVAL_TAG);
   return [...names].filter((name) => found[name] !== tags[name]);
 }
 

@@ -1,3 +1,4 @@
+import type { CaptureAttempt } from '../aws/deployed-names.ts';
 import type { SnapshotRemoval } from '../snapshots/janitor.ts';
 import type { SnapshotKind } from '../snapshots/snapshots.ts';
 
@@ -6,9 +7,9 @@ export interface BackupCopy {
   readonly kind: SnapshotKind | 'files';
   /** The database of the original, or the node of the files. */
   readonly source: string;
-  /** When it arrived, from RDS or S3. */
+  /** When it arrived: from S3, or from the tag of a snapshot. A snapshot without that tag has RDS's time. */
   readonly copiedAt: Date;
-  /** When the original was taken. RDS reports that only for instances; for the others it is `copiedAt`. */
+  /** When the original was taken, from RDS. For files it is `copiedAt`. The first account cannot change it. */
   readonly takenAt: Date;
   /** The backup and its own time. The first account has written these, and can change them in the tags of a snapshot. */
   readonly node: string;
@@ -21,6 +22,10 @@ export interface BackupCopy {
 export interface StoredCopy extends BackupCopy {
   readonly kind: SnapshotKind;
   readonly id: string;
+  /** RDS's time, which the first account cannot change. The copy did not arrive earlier. */
+  readonly createdAt: Date;
+  /** The original's attempt and component, by the tags. Undefined if these are not valid. */
+  readonly capture: CaptureAttempt | undefined;
 }
 
 /** The finished copies of one network. Rejects with `SnapshotsUnavailable`. */

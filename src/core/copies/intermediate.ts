@@ -4,12 +4,49 @@
  */
 
 import { buildIntermediateCopyId } from '../aws/deployed-names.ts';
+import type { SnapshotRemoval } from '../snapshots/janitor.ts';
 import type { SnapshotQuotas } from '../snapshots/quota.ts';
 import { type RdsRef, TAG } from '../snapshots/snapshots.ts';
-import { type CopyOrder, type FoundSnapshot, parseCopiedSetFromTags, UncopiedSnapshot } from './copies.ts';
+import { DAY_SECONDS } from '../time/schedule.ts';
+import {
+  type CopyOrder,
+  type FoundSnapshot,
+  getCopyRequestTime,
+  getTaggedArrival,
+  parseCopiedSetFromTags,
+  UncopiedSnapshot,
+} from './copies.ts';
 
 /** A snapshot in the first account that has the name of an intermediate copy. */
 export interface IntermediateCopy extends FoundSnapshot, RdsRef {}
+
+/** How long an intermediate copy waits for its successor. Longer than the longest schedule. */
+export const MAX_KEPT_SECONDS = 8 * DAY_SECONDS;
+
+export const getCopyAgeSeconds = (copy: IntermediateCopy, now: Date): number =>
+  (now.getTime() - (getCopyRequestTime(copy)?.getTime() ?? 0)) / 1000;
+
+/**
+ * Whether a copy may outlive its final copy. The next copy of an instance is incremental only while the previous one
+ * exists (RDS User Guide, "Considerations for incremental snapshot copying"). Aurora's are always full. Copies without
+ * the tag of their arrival are of an earlier release, and retention never deletes them.
+ */
+export const isKeepable = (copy: IntermediateCopy): boolean =>
+  copy.kind === 'instance' && getTaggedArrival(copy) !== undefined;
+
+/** Of the copies whose final copy is recorded, selects those that stay: the last of each instance. Oldest first. */
+export function selectCopiesToKeep(finished: readonly IntermediateCopy[], now: Date): IntermediateCopy[] {
+  const oldestFirst = finished
+    .filter((copy) => getCopyAgeSeconds(copy, now) <= MAX_KEPT_SECONDS)
+    .sort((a, b) => getCopyAgeSeconds(b, now) - getCopyAgeSeconds(a, now));
+  const lastBySource = new Map(oldestFirst.map((copy) => [copy.source, copy]));
+
+  return oldestFirst.filter((copy) => lastBySource.get(copy.source) === copy);
+}
+
+/** Whether the copy workflow would have deleted a copy a day ago, if it still made intermediate copies. */
+export const isAbandoned = (copy: IntermediateCopy, now: Date): boolean =>
+  getCopyAgeSeconds(copy, now) > MAX_KEPT_SECONDS + DAY_SECONDS;
 
 /** Calls in the first account. They reject like those of `SnapshotCopier`, or with `KmsUnavailable`. */
 export interface IntermediateCopier {
@@ -21,6 +58,12 @@ export interface IntermediateCopier {
   /** Resolves to false if RDS cannot delete it now. */
   remove(copy: RdsRef): Promise<boolean>;
   quotas(): Promise<SnapshotQuotas>;
+}
+
+/** What retention may do with intermediate copies. Rejects with `SnapshotsUnavailable`. */
+export interface IntermediateJanitor {
+  list(): Promise<readonly IntermediateCopy[]>;
+  remove(copy: RdsRef): Promise<SnapshotRemoval>;
 }
 
 /** The two copies that replace a direct one. */

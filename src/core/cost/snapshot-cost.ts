@@ -13,7 +13,7 @@ export interface SnapshotLoad {
   readonly snapshotAges: readonly number[];
   /** The same for their copies in the second vault. */
   readonly copyAges: readonly number[];
-  /** The copy of a copy is never incremental (RDS User Guide, "Incremental snapshot copying"). */
+  /** Such copies can be incremental, but RDS does not promise it, so the estimate counts each in full. */
   readonly hasIntermediateCopies?: boolean;
 }
 
@@ -23,7 +23,7 @@ export const SNAPSHOT_ASSUMPTIONS = {
   changeHours: 4,
   /** Aurora does not bill a snapshot within the cluster's backup retention period. This is the default, and the minimum. */
   auroraFreeSeconds: DAY_SECONDS,
-  /** How long an intermediate copy exists. */
+  /** How long an intermediate copy is in use. That of an instance is then kept until the next one replaces it. */
   intermediateSeconds: 3600,
 } as const;
 
@@ -56,7 +56,7 @@ function estimateStorage(nodes: readonly SnapshotLoad[], kind: 'snapshots' | 'co
 
   const parts: string[] = [];
   const counted = nodes.some(isFull)
-    ? 'each snapshot in full, because it is copied from an intermediate copy'
+    ? 'at most each snapshot in full, because it is copied from an intermediate copy'
     : 'each database once, plus its changes between the backups that are kept';
   if (instances > 0) parts.push(`${formatRounded(instances)} GiB: ${counted}`);
   if (nodes.some((node) => sumSizes(node.auroraGibibytes) > 0))
@@ -80,8 +80,12 @@ function estimateIntermediateCosts(nodes: readonly SnapshotLoad[], prices: Price
   const aurora = sum(copied, (node) => countMonthlyRuns(node) * sumSizes(node.auroraGibibytes));
   const perMonth = (all - aurora) * prices.rdsSnapshotPerGibibyteMonth + aurora * prices.auroraBackupPerGibibyteMonth;
   const { intermediateSeconds } = SNAPSHOT_ASSUMPTIONS;
-  const how = `${formatRounded(all)} GiB for ${intermediateSeconds / 60} minutes, if every database uses aws/rds`;
-  return [{ what: 'Intermediate copies', how, dollars: (perMonth * intermediateSeconds) / MONTH_SECONDS }];
+  const kept = sum(copied, (node) => sumSizes(node.snapshotGibibytes) - sumSizes(node.auroraGibibytes));
+  const dollars = (perMonth * intermediateSeconds) / MONTH_SECONDS + kept * prices.rdsSnapshotPerGibibyteMonth;
+
+  const keptText = kept > 0 ? ` and ${formatRounded(kept)} GiB kept` : '';
+  const how = `${formatRounded(all)} GiB for ${intermediateSeconds / 60} minutes${keptText}, if every database uses aws/rds`;
+  return [{ what: 'Intermediate copies', how, dollars }];
 }
 
 /** `location`: undefined if the second vault gets no copies. */
@@ -99,6 +103,7 @@ export function estimateSnapshotCopyCosts(
   const getSentShare = (node: SnapshotLoad): number =>
     node.hasIntermediateCopies === true ? 1 : estimateChangedShare(node.everySeconds);
   const sent = sum(nodes, (node) => countMonthlyRuns(node) * sumSizes(node.snapshotGibibytes) * getSentShare(node));
-  const how = `${formatRounded(sent)} GiB sent to the second vault’s Region`;
+  const bound = nodes.some((node) => node.hasIntermediateCopies === true) ? 'at most ' : '';
+  const how = `${bound}${formatRounded(sent)} GiB sent to the second vault’s Region`;
   return [...stored, { what: 'Snapshot transfer', how, dollars: sent * prices.transferPerGigabyteToAnotherRegion }];
 }

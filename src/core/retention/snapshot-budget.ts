@@ -110,7 +110,10 @@ function countPeakSnapshots(nodes: readonly SnapshotNode[], keep: RetentionPolic
 function countIntermediateCopies(nodes: readonly SnapshotNode[], kind: SnapshotKind): number {
   const copied = nodes.filter((node) => node.hasIntermediateCopies === true);
   const databases = copied.reduce((sum, node) => sum + node[kind], 0);
-  return Math.min(databases, MAX_CONCURRENT_COPIES[kind]);
+  // An instance's last copy stays until its successor has reached the second account.
+  const kept = kind === 'instance' ? databases : 0;
+
+  return kept + Math.min(databases, MAX_CONCURRENT_COPIES[kind]);
 }
 
 /** The most snapshots that backups add before retention runs again. */

@@ -9,7 +9,12 @@ import {
 } from '../../core/copies/copies.ts';
 import { type IntermediateCopy, parseCopyPurpose } from '../../core/copies/intermediate.ts';
 import { getPollIntervalSeconds, STALL_WARNING_SECONDS } from '../../core/snapshots/rds.ts';
-import { deleteExpiredCopies, deleteUnneededCopies, makeRoomForBackups } from './intermediate-copies.ts';
+import {
+  deleteExpiredCopies,
+  deleteUnneededCopies,
+  keepLastCopies,
+  makeRoomForBackups,
+} from './intermediate-copies.ts';
 import { type PendingCopy, readPendingCopy, writeSnapshotCopyRecord } from './pending-copy.ts';
 import { getCopyProgressName, trackStallSeconds } from './seen-progress.ts';
 import {
@@ -48,16 +53,18 @@ export async function copySnapshots(
   ports: CopySnapshotsPorts,
 ): Promise<CopySnapshotsResult> {
   const pass: SnapshotPass = { ...ports, faults: [] };
-  const unexpired = await deleteExpiredCopies((await ports.intermediates?.list()) ?? [], pass);
-  const intermediates = await makeRoomForBackups(unexpired, pass);
+  const listed = await keepLastCopies({ kept: [], unfinished: (await ports.intermediates?.list()) ?? [] }, pass);
+  const unexpired = { ...listed, unfinished: await deleteExpiredCopies(listed.unfinished, pass) };
+  const { kept, unfinished } = await makeRoomForBackups(unexpired, pass);
 
   const statuses: CopyStatus[] = [];
-  for (const missing of putBegunFirst(snapshots, intermediates)) {
-    const status = await trySnapshotAction(missing, pass, () => pollCopy(missing, intermediates, pass));
+  for (const missing of putBegunFirst(snapshots, unfinished)) {
+    const status = await trySnapshotAction(missing, pass, () => pollCopy(missing, unfinished, pass));
     if (status !== undefined) statuses.push(status);
   }
 
-  const remaining = await deleteUnneededCopies(intermediates, pass);
+  const polled = await keepLastCopies({ kept, unfinished }, pass);
+  const remaining = { ...polled, unfinished: await deleteUnneededCopies(polled.unfinished, statuses, pass) };
   const begun = await startMissingCopies(statuses, remaining, pass);
 
   const all = [...statuses.filter(({ is }) => is !== 'absent'), ...begun];

@@ -4,6 +4,7 @@ import {
   type CopyOrder,
   type FoundSnapshot,
   getCopyRequestTime,
+  getTaggedArrival,
   SnapshotCopy,
   SnapshotNotCopied,
   type UncopiedSnapshot,
@@ -75,7 +76,7 @@ export async function writeSnapshotCopyRecord(
     copyOf: order.source.arn,
     kmsKey: copy.kmsKey,
     tags: copy.tags,
-    createdAt: (copy.createdAt ?? getCopyRequestTime(copy))?.toISOString(),
+    createdAt: (getTaggedArrival(copy) ?? copy.createdAt ?? getCopyRequestTime(copy))?.toISOString(),
   });
   await secondVault.putOnce(key, toCanonicalBytes(document));
 }

@@ -1,7 +1,8 @@
 import { type SnapshotCopier, SnapshotNotCopied, type UncopiedSnapshot } from '../../core/copies/copies.ts';
 import type { IntermediateCopier } from '../../core/copies/intermediate.ts';
 import type { Journal } from '../../core/ports.ts';
-import type { SnapshotNeeds } from '../../core/snapshots/quota.ts';
+import { SnapshotsUnavailable } from '../../core/snapshots/janitor.ts';
+import type { SnapshotNeeds, SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { ColdObject, type Vault, type VaultPorts } from '../../core/vault.ts';
 import { NotADocument, UnknownFormat } from '../logs/documents.ts';
 import type { PendingCopy } from './pending-copy.ts';
@@ -16,6 +17,8 @@ export interface CopySnapshotsPorts extends VaultPorts {
   readonly reserved?: SnapshotNeeds;
   /** Whether the second vault is in the account and Region of the first. */
   readonly sharesQuota?: boolean;
+  /** The second vault's Region. Default: another than the first's. */
+  readonly secondRegion?: string;
 }
 
 /** One pass over the snapshots that lack a copy. */
@@ -50,6 +53,21 @@ export async function trySnapshotAction<T>(
     if (!(error instanceof SnapshotNotCopied)) throw error;
 
     reportCopyFault(snapshot, pass, error);
+    return undefined;
+  }
+}
+
+/** For a look-up of the quota without which the copies can continue. Logs a failure, and resolves to undefined. */
+export async function tryFetchQuotas(
+  fetchQuotas: () => Promise<SnapshotQuotas>,
+  { journal }: SnapshotPass,
+): Promise<SnapshotQuotas | undefined> {
+  try {
+    return await fetchQuotas();
+  } catch (error) {
+    if (!(error instanceof SnapshotsUnavailable)) throw error;
+
+    journal.failure('quota not checked', {}, error);
     return undefined;
   }
 }

@@ -14,7 +14,8 @@ import { UNENCRYPTED_REMEDY } from '../../core/copies/database-keys.ts';
 import type { IntermediateCopier, IntermediateCopy } from '../../core/copies/intermediate.ts';
 import { countSpareSnapshots, type SnapshotQuotas } from '../../core/snapshots/quota.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { hasFailed } from './intermediate-copies.ts';
+import { shouldWaitForBackupWindow } from './backup-window.ts';
+import { deleteCopies, hasFailed, type IntermediateCopies } from './intermediate-copies.ts';
 import type { PendingCopy } from './pending-copy.ts';
 import {
   type CopyStatus,
@@ -22,13 +23,18 @@ import {
   reportCopyFault,
   SHORT_POLL_SECONDS,
   type SnapshotPass,
+  tryFetchQuotas,
   trySnapshotAction,
   withUnshareOnFailure,
 } from './snapshot-pass.ts';
 
 interface Queue extends SnapshotPass {
-  /** The intermediate copies that earlier passes have made. */
+  /** The unfinished intermediate copies that earlier passes have made. */
   readonly existing: readonly IntermediateCopy[];
+  /** The kept intermediate copies. Shrinks when one gives its room to a new copy. */
+  kept: readonly IntermediateCopy[];
+  /** How many have done so. */
+  freed: number;
   readonly begun: Readonly<Record<'intermediate' | 'final', CopyOrder[]>>;
   /** Asks each account once, so the answer does not include `begun`. */
   readonly fetchQuotas: (account: Pick<SnapshotCopier, 'quotas'>) => Promise<SnapshotQuotas>;
@@ -43,11 +49,11 @@ const filterByKind = <Copy extends Pick<CopyOrder, 'kind'>>(copies: readonly Cop
  */
 export async function startMissingCopies(
   statuses: readonly CopyStatus[],
-  existing: readonly IntermediateCopy[],
+  { kept, unfinished: existing }: IntermediateCopies,
   pass: SnapshotPass,
 ): Promise<CopyStatus[]> {
   const fetchQuotas = memoize((account: Pick<SnapshotCopier, 'quotas'>) => account.quotas());
-  const queue: Queue = { ...pass, existing, begun: { intermediate: [], final: [] }, fetchQuotas };
+  const queue: Queue = { ...pass, existing, kept, freed: 0, begun: { intermediate: [], final: [] }, fetchQuotas };
   const going = statuses.flatMap((each) => (each.is === 'going' ? [each.wanted.order] : []));
   const absent = statuses.flatMap((each) => (each.is === 'absent' ? [each.wanted] : []));
   const results: CopyStatus[] = [];
@@ -74,17 +80,17 @@ async function requestNextCopy(wanted: PendingCopy, queue: Queue): Promise<boole
   if (!isSnapshotCompleteOrThrow(`snapshot ${order.source.id}`, source.status)) return false;
 
   // An intermediate copy is of no use either if the final one does not fit.
-  assertCopyQuotaAvailable(
-    order.kind,
-    filterByKind(queue.begun.final, order).length,
-    await queue.fetchQuotas(queue.copier),
-  );
+  const quotas = await tryFetchQuotas(() => queue.fetchQuotas(queue.copier), queue);
+  if (quotas !== undefined) assertCopyQuotaAvailable(order.kind, filterByKind(queue.begun.final, order).length, quotas);
+
   if (intermediate !== undefined) return requestFinalCopy({ ...wanted, order: stages.final }, source, queue);
 
   const copier = await findIntermediateCopier(wanted, queue);
-  return copier === undefined
-    ? requestFinalCopy(wanted, source, queue)
-    : requestIntermediateCopy(wanted, source, copier, queue);
+  if (copier !== undefined) return requestIntermediateCopy(wanted, source, copier, queue);
+
+  const staysInRegion = order.source.arn.split(':')[3] === queue.secondRegion;
+  if (staysInRegion && (await shouldWaitForBackupWindow(wanted, source.source, queue))) return false;
+  return requestFinalCopy(wanted, source, queue);
 }
 
 async function requestFinalCopy(wanted: PendingCopy, source: FoundSnapshot, queue: Queue): Promise<boolean> {
@@ -118,6 +124,9 @@ async function requestIntermediateCopy(
   const count = existing.length + filterByKind(begun.intermediate, order).length;
   if (hasDatabaseOne || count >= MAX_CONCURRENT_COPIES[order.kind]) return false;
 
+  if (await shouldWaitForBackupWindow(wanted, source.source, queue)) return false;
+
+  if (order.kind === 'instance') await freeRoomIfLacking(source.source, copier, queue);
   if (!(await checkRoomForBackups(wanted, copier, begun.intermediate, queue))) return false;
   if (!(await copier.begin(order, clock.now(), source.tags))) return false;
 
@@ -126,7 +135,24 @@ async function requestIntermediateCopy(
   return true;
 }
 
-/** Whether the next backups fit the quota beside one more copy. Reports it if not, unless copies merely take turns. */
+/** A full copy is better than a late one, so a kept copy gives its room to a new one: the instance's own, or the oldest. */
+async function freeRoomIfLacking(instance: string, copier: IntermediateCopier, queue: Queue): Promise<void> {
+  const { kept, begun } = queue;
+  if (kept.length === 0) return;
+
+  const quota = (await queue.fetchQuotas(copier)).instance;
+  const spare = countSpareSnapshots(quota, queue.reserved?.instance ?? 0) + queue.freed;
+  if (spare > begun.intermediate.filter(({ kind }) => kind === 'instance').length) return;
+
+  const ownFirst = kept.toSorted((a, b) => Number(b.source === instance) - Number(a.source === instance));
+  queue.kept = await deleteCopies(ownFirst, 1, queue);
+  queue.freed += kept.length - queue.kept.length;
+}
+
+/**
+ * Whether the next backups fit the quota beside one more copy. Reports it if not, unless copies merely take turns.
+ * Rejects if the quota is unknown, because a copy must never take the room of a backup.
+ */
 async function checkRoomForBackups(
   { order, missing }: PendingCopy,
   account: Pick<SnapshotCopier, 'quotas'>,
@@ -136,10 +162,10 @@ async function checkRoomForBackups(
   const { kind, source } = order;
   const quota = (await queue.fetchQuotas(account))[kind];
   const reserved = queue.reserved?.[kind] ?? 0;
-  const spare = countSpareSnapshots(quota, reserved);
+  const spare = countSpareSnapshots(quota, reserved) + (kind === 'instance' ? queue.freed : 0);
   if (spare > filterByKind(begun, order).length) return true;
 
-  const hasRoomInTurn = spare + filterByKind(queue.existing, order).length > 0;
+  const hasRoomInTurn = spare + filterByKind([...queue.existing, ...queue.kept], order).length > 0;
   if (!hasRoomInTurn) reportCopyFault(missing, queue, createNoRoomError({ kind, arn: source.arn }, quota, reserved));
   return false;
 }

@@ -106,9 +106,9 @@ function buildCopiedFleet(count: number, intermediateCopies: boolean) {
 }
 
 test.each([
-  [1, 2],
-  [7, 14],
-  [30, 20],
+  [1, 2 + 2],
+  [7, 14 + 14],
+  [30, 60 + 20],
 ])('intermediate copies of %i nodes add %i snapshots to the first account, and change no retention', (count, added) => {
   const direct = buildCopiedFleet(count, false);
   const config = buildCopiedFleet(count, true);

@@ -13,6 +13,8 @@ const copy = (seq: number, source: string, hour = 4 * seq, more: Partial<StoredC
   kind: 'instance',
   id: `${source}${seq}`,
   source,
+  capture: undefined,
+  createdAt: atHour(hour),
   copiedAt: atHour(hour),
   takenAt: atHour(hour),
   node: 'n',

@@ -9,11 +9,11 @@ const { prices } = getRegionPrices('eu-central-1', {
 const ages = [0, 14_400, 28_800];
 const direct = { everySeconds: 14_400, snapshotGibibytes: [100], snapshotAges: ages, copyAges: ages };
 
-test('after an intermediate copy, each copy is stored and transferred in full, and the originals cost the same', () => {
+test('with intermediate copies, the estimate counts full copies and the kept one, and the originals cost the same', () => {
   const node = { ...direct, hasIntermediateCopies: true };
 
   expect(estimateSnapshotCopyCosts([node], 'other Region', prices)).toMatchObject([
-    { what: 'Intermediate copies', dollars: expect.closeTo((100 * 0.1) / 4) },
+    { what: 'Intermediate copies', dollars: expect.closeTo((100 * 0.1) / 4 + 100 * 0.1) },
     { what: 'Snapshot copies', dollars: expect.closeTo(3 * 100 * 0.1) },
     { what: 'Snapshot transfer', dollars: expect.closeTo(180 * 100 * 0.02) },
   ]);

@@ -38,6 +38,17 @@ test('keepHistoryByArrival: forged dates do not end the period of the history', 
   expect(listKept(backups, { ...ACCOUNT, policy })).toEqual([1, 2, 3, 4]);
 });
 
+test('keepHistoryByArrival: the tag of a snapshot does not date the files', () => {
+  const backups = [0, 10, 20, 30].map(
+    (at, day): Sample => ({
+      range: [at, at + 10],
+      copied: [{ copiedAt: toDate(day) }, { kind: 'files', copiedAt: toDate(4) }],
+    }),
+  );
+
+  expect(listKept(backups, { ...ACCOUNT, policy: { history: 86_400 } })).toEqual([1, 2, 3, 4]);
+});
+
 test('unusable and extra backups age no other', () => {
   const backups = [{}, {}, {}, { isSuspect: true }, { isExtra: true }, { isExtra: true }];
   expect(keptFor('last', backups, { ...ACCOUNT, policy: { keepLast: 2 } })).toEqual([2, 3, 5, 6]);

@@ -1,6 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
+import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
+import { createIntermediateJanitor } from '../../../src/aws/snapshots/intermediates.ts';
 import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
 import { buildIntermediateCopyId } from '../../../src/core/aws/deployed-names.ts';
+import { NodeName } from '../../../src/core/names.ts';
 import { RdsIdentifier } from '../../../src/core/snapshots/snapshots.ts';
 import { copyMissingVaultObjects } from '../../../src/vault/copies/copy-vault.ts';
 import { listUncopiedSnapshots } from '../../../src/vault/copies/missing-copies.ts';
@@ -8,9 +11,18 @@ import { requireSetBySelector } from '../../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../../src/vault/sets/expire.ts';
 import type { Fault, LoggedCall } from '../../fakes/snapshots/rds.ts';
 import { becomeAvailableAfter, holdStatus } from '../../fakes/snapshots/state.ts';
-import { createTwoAccounts, FIRST, INTERMEDIATE_KEY, KEY, SECOND } from '../../support/snapshots/copies.ts';
+import { buildToyRun, createToySteps, toyProtocol } from '../../support/sets/toy-sets.ts';
+import {
+  createTwoAccounts,
+  FIRST,
+  INTERMEDIATE_KEY,
+  KEY,
+  removeArrivalTag,
+  SECOND,
+} from '../../support/snapshots/copies.ts';
 
 const HOUR = 3600;
+const DAY = 24 * HOUR;
 let site: ReturnType<typeof createTwoAccounts>;
 
 /** One backup of an instance and an Aurora cluster, both under `aws/rds`. */
@@ -43,11 +55,13 @@ async function poll(times: number): Promise<unknown> {
   return failure;
 }
 
-async function expectAllCopied(backups = 1): Promise<void> {
+/** `kept`: how many intermediate copies stay, which are those of the instance. */
+async function expectAllCopied(backups = 1, kept = 1): Promise<void> {
   expect(await listUncopied()).toEqual([]);
   expect(site.copies()).toHaveLength(2 * backups);
-  expect(listIntermediates()).toEqual([]);
-  expect(listOwnSnapshots()).toHaveLength(2 * backups);
+  expect(listIntermediates()).toMatchObject(Array.from({ length: kept }, () => ({ Engine: 'postgres' })));
+  expect(listOwnSnapshots()).toHaveLength(2 * backups + kept);
+  expect(site.shared()).toEqual([]);
 }
 
 async function expireBackup(): Promise<void> {
@@ -58,7 +72,7 @@ async function expireBackup(): Promise<void> {
 }
 
 describe('a snapshot under aws/rds', () => {
-  test('reaches another account through a copy under the stack’s key, which is then deleted', async () => {
+  test('reaches another account through a copy under the stack’s key', async () => {
     await poll(1);
     expect(listIntermediates()).toMatchObject([{ KmsKeyId: INTERMEDIATE_KEY }, { KmsKeyId: INTERMEDIATE_KEY }]);
     expect(await createSnapshotJanitor(site.here.client(), 'toy-net').list('toy-1')).toHaveLength(2);
@@ -76,7 +90,7 @@ describe('a snapshot under aws/rds', () => {
     await setUp({ account: FIRST });
 
     expect(await poll(2)).toBeUndefined();
-    await expectAllCopied();
+    await expectAllCopied(1, 0);
   });
 
   test('is reported without the setting, and copied once that is set', async () => {
@@ -94,22 +108,22 @@ test('a snapshot under a customer managed key is still copied directly', async (
   site.here.state.defaultKeys.clear();
 
   await poll(2);
-  await expectAllCopied();
+  await expectAllCopied(1, 0);
 });
 
 test.each([
-  ['directly', { account: FIRST }],
-  ['through an intermediate copy', { intermediateCopies: true }],
-])('a snapshot whose database a recovery has renamed is copied %s', async (_, options) => {
+  ['directly', { account: FIRST }, 0],
+  ['through an intermediate copy', { intermediateCopies: true }, 1],
+])('a snapshot whose database a recovery has renamed is copied %s', async (_, options, kept) => {
   await setUp(options);
   for (const { shape } of site.here.state.snapshots.values()) shape.DBInstanceIdentifier = 'db-app-old-1';
   for (const { shape } of site.here.state.clusterSnapshots.values()) shape.DBClusterIdentifier = 'db-ledger-old-1';
 
   expect(await poll(3)).toBeUndefined();
-  await expectAllCopied();
+  await expectAllCopied(1, kept);
 });
 
-describe('no intermediate copy is left behind', () => {
+describe('no other intermediate copy is left behind', () => {
   test.each<Fault>(['answer lost', { code: 'Throttling' }])('if a run ends at any call with %j', async (fault) => {
     await poll(3);
     const calls = site.here.log.length + site.there.log.length;
@@ -203,6 +217,186 @@ describe('no intermediate copy is left behind', () => {
   });
 });
 
+describe('the last intermediate copy of an instance', () => {
+  const listKeptBackups = () =>
+    listIntermediates().map(({ TagList }) => TagList?.find(({ Key }) => Key === 'ledgerhold:set')?.Value);
+
+  test('stays until its successor has reached the second account, even if its backup has expired', async () => {
+    await poll(3);
+    site.pass(24 * HOUR);
+    await site.seal('two');
+    await copyMissingVaultObjects(site.vault, site.second);
+    await expireBackup();
+
+    await poll(2);
+    expect(listKeptBackups()).toEqual(['toy-1/1', 'toy-1/2', 'toy-1/2']);
+
+    expect(await site.look()).toMatchObject({ done: true, copied: 2 });
+    expect(listKeptBackups()).toEqual(['toy-1/2']);
+    expect(site.failures).toEqual([]);
+  });
+
+  test('stays if the final copy ends just after its poll', async () => {
+    await poll(2);
+    const [final] = site.there.state.snapshots.values();
+    let looks = 0;
+    final!.course = () => (looks++ === 0 ? { status: 'creating' } : { status: 'available' });
+
+    await poll(2);
+    await expectAllCopied();
+  });
+
+  test('is deleted after eight days without a successor, as for a retired node', async () => {
+    await poll(3);
+    site.pass(7.9 * DAY);
+    await poll(1);
+    await expectAllCopied();
+
+    site.pass(0.1 * DAY);
+    await poll(1);
+    await expectAllCopied(1, 0);
+  });
+
+  test('gives its room to the next backups at once, which is no failure', async () => {
+    await poll(3);
+    site.here.state.quota = 2;
+
+    expect(await poll(1)).toBeUndefined();
+    await expectAllCopied(1, 0);
+  });
+
+  test('gives its room to its successor, which then does not wait', async () => {
+    await poll(3);
+    await site.seal('two');
+    site.here.state.quota = 4;
+
+    await poll(1);
+    expect(listKeptBackups()).toEqual(['toy-1/2', 'toy-1/2']);
+    await poll(2);
+    await expectAllCopied(2);
+    expect(site.failures).toEqual([]);
+  });
+
+  test('takes none of the 20 places of copies in progress', async () => {
+    await poll(3);
+    const [id, kept] = [...site.here.state.snapshots].find(([name]) => name.includes('-via-'))!;
+    for (let n = 0; n < 25; n++) {
+      const names = { DBSnapshotIdentifier: `${id}${n}`, DBInstanceIdentifier: `db-${n}` };
+      site.here.state.snapshots.set(`${id}${n}`, { ...kept, shape: { ...kept.shape, ...names } });
+    }
+    await site.seal('two');
+
+    await poll(3);
+    expect(await listUncopied()).toEqual([]);
+    expect(listIntermediates()).toHaveLength(26);
+  });
+
+  test.each([1, 2])('is not kept if 0.10.0 began it %i polls ago, and that run finishes', async (polls) => {
+    await poll(polls);
+    for (const shape of [...listIntermediates(), ...site.copies().map((each) => each.shape)]) removeArrivalTag(shape);
+
+    expect(await poll(2)).toBeUndefined();
+    await expectAllCopied(1, 0);
+  });
+
+  describe('without the setting, or without the second vault', () => {
+    const retain = (keep = {}) =>
+      retainNode(
+        { node: NodeName.parse('toy-1') },
+        {
+          network: 'toy-net',
+          vault: site.vault,
+          janitor: site.vault,
+          signer: site.keys.signer,
+          clock: site,
+          snapshots: createSnapshotJanitor(site.here.client(), 'toy-net'),
+          intermediates: createIntermediateJanitor(site.here.client(), 'toy-net'),
+          policy: { keep, timeZone: 'UTC' },
+          lookupProtocol: () => toyProtocol,
+        },
+      );
+    const retainForADay = async () => {
+      for (let hour = 0; hour < 24; hour++, site.pass(HOUR)) await retain();
+    };
+
+    test('is deleted by retention on the tenth day', async () => {
+      await poll(3);
+      site.pass(7.9 * DAY);
+      await retainForADay();
+      await expectAllCopied();
+
+      site.pass(0.1 * DAY);
+      await retainForADay();
+      await expectAllCopied(1, 0);
+    });
+
+    test('is deleted with the last snapshots of a node that has moved to dumps', async () => {
+      await poll(3);
+      site.pass(HOUR);
+      const steps = createToySteps(site, buildToyRun('two'));
+      await steps.claim();
+      await steps.capture();
+      await steps.seal();
+
+      expect(await retain({ keepLast: 1 })).toMatchObject({ expired: ['toy-1/1'] });
+      expect(listOwnSnapshots()).toEqual([]);
+    });
+
+    test('stays if 0.10.0 has left it', async () => {
+      await poll(1);
+      for (const shape of listIntermediates()) removeArrivalTag(shape);
+      site.pass(30 * DAY);
+
+      await retainForADay();
+      expect(listIntermediates()).toHaveLength(2);
+    });
+  });
+});
+
+describe('RDS’s backup window', () => {
+  const setWindow = (fields: object) => Object.assign(site.here.state.instances.get('db-app')!.shape, fields);
+  const hasInstanceCopyBegun = () =>
+    [...site.here.log, ...site.there.log].some(({ action }) => action === 'CopyDBSnapshot');
+
+  test.each([
+    ['an intermediate copy', { intermediateCopies: true }],
+    ['a copy to the same Region', { account: FIRST, region: 'eu-central-1' }],
+  ])('%s waits for it', async (_, options) => {
+    await setUp(options);
+    setWindow({ PreferredBackupWindow: '00:20-00:50' });
+
+    expect(await site.look()).toMatchObject({ going: 1, waiting: 1 });
+    site.pass(49 * 60);
+    expect(await poll(1)).toBeUndefined();
+    expect(hasInstanceCopyBegun()).toBe(false);
+
+    await poll(3);
+    expect(await listUncopied()).toEqual([]);
+  });
+
+  test.each([
+    ['to another Region', async () => setUp({ account: FIRST })],
+    ['of an instance without automated backups', async () => void setWindow({ BackupRetentionPeriod: 0 })],
+    ['that would become overdue', async () => site.pass(24 * HOUR)],
+    ['that may not look it up', async () => site.here.onCall(refuse('DescribeDBInstances', { code: 'AccessDenied' }))],
+  ])('a copy %s does not wait for it', async (_, prepare) => {
+    await prepare();
+    setWindow({ PreferredBackupWindow: '00:20-00:50' });
+
+    await site.look();
+    expect(hasInstanceCopyBegun()).toBe(true);
+  });
+});
+
+test('an intermediate copy may name its source, as recorded copies within a Region do', async () => {
+  await poll(1);
+  const [original, copy] = site.here.state.snapshots.values();
+  copy!.shape.SourceDBSnapshotIdentifier = original!.shape.DBSnapshotArn;
+
+  expect(await poll(2)).toBeUndefined();
+  await expectAllCopied();
+});
+
 test('a snapshot that only has the name of an intermediate copy is neither shared nor deleted', async () => {
   await poll(1);
   for (const shape of listIntermediates()) shape.TagList = [];
@@ -256,6 +450,17 @@ describe('the quota of the first account', () => {
     site.pass(4 * HOUR);
     await poll(1);
     expect(listIntermediates()).toEqual([]);
+  });
+
+  test('must be known for a new intermediate copy, while that of the second account need not', async () => {
+    for (const rds of [site.here, site.there])
+      rds.onCall(refuse('DescribeAccountAttributes', { code: 'AccessDenied', status: 403 }));
+    expect(await poll(1)).toMatchObject({ name: 'SnapshotsUnavailable' });
+    expect(listIntermediates()).toEqual([]);
+
+    site.here.onCall(() => undefined);
+    expect(await poll(3)).toBeUndefined();
+    await expectAllCopied();
   });
 
   test('is not used while the second account has no room', async () => {

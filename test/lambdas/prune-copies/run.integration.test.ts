@@ -1,9 +1,12 @@
+import type { DBSnapshot } from '@aws-sdk/client-rds';
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { run as pruneCopies } from '../../../lambdas/prune-copies/run.ts';
 import { run as retainNode } from '../../../lambdas/retain-node/run.ts';
 import { run as watchCopies } from '../../../lambdas/watch-copies/run.ts';
 import { createCopyStore } from '../../../src/aws/snapshots/copy-store.ts';
+import { toRdsTags, toTagRecord } from '../../../src/aws/snapshots/describe.ts';
 import { createSnapshotJanitor } from '../../../src/aws/snapshots/janitor.ts';
+import { buildCopyTags, type CopyOrder, getTaggedArrival } from '../../../src/core/copies/copies.ts';
 import type { CopyStore } from '../../../src/core/copies/copy-retention.ts';
 import { NodeName } from '../../../src/core/names.ts';
 import { CopyDrillRecord } from '../../../src/core/sets/drill.ts';
@@ -19,7 +22,7 @@ import { placeRetentionHold } from '../../../src/vault/sets/holds.ts';
 import { openOwnRemovalLog } from '../../../src/vault/sets/removals.ts';
 import { placeUserHold, releaseBackup } from '../../../src/vault/sets/user-holds.ts';
 import { generateKeys, toyProtocol } from '../../support/sets/toy-sets.ts';
-import { createTwoAccounts, KEY, keys, seal } from '../../support/snapshots/copies.ts';
+import { createTwoAccounts, KEY, keys, removeArrivalTag, seal } from '../../support/snapshots/copies.ts';
 
 const DAY = 86_400;
 let fixture: ReturnType<typeof createTwoAccounts>;
@@ -37,6 +40,11 @@ beforeEach(() => {
     for await (const object of list(...args))
       yield { ...object, modifiedAt: arrivals.get(object.key) ?? fixture.now() };
   };
+  const stat = fixture.second.stat.bind(fixture.second);
+  fixture.second.stat = async (key) => {
+    const object = await stat(key);
+    return object && { ...object, modifiedAt: arrivals.get(key) ?? fixture.now() };
+  };
 });
 
 const takeBackup = (reason: Reason = 'manual') => seal(toSlot(fixture.now()), { ...fixture, kmsKey: KEY, reason });
@@ -49,6 +57,7 @@ async function copyFiles(): Promise<void> {
 async function copyAll(): Promise<void> {
   await copyFiles();
   while (!(await fixture.look()).done) fixture.pass(60);
+  await copyFiles();
 }
 
 /** Takes and copies a backup on each of some days. */
@@ -279,6 +288,83 @@ describe('retention in the second account', () => {
     expect(await prune()).toMatchObject({ removed: 4, removedFiles: 2 });
     await copyAll();
     expect(listReferences()).toHaveLength(4);
+  });
+});
+
+describe('the arrival of a copy, which RDS does not report for a cluster', () => {
+  const listClusterCopies = () => [...fixture.there.state.clusterSnapshots.values()].map(({ shape }) => shape);
+  const setTags = (shape: Pick<DBSnapshot, 'TagList'>, tags: Record<string, string>) =>
+    void (shape.TagList = toRdsTags({ ...toTagRecord(shape.TagList), ...tags }));
+  const chooseRetention = () => {
+    fixture.pass(60);
+    deployedAt = fixture.now();
+    fixture.pass(60);
+  };
+
+  /** Copies a backup that was taken before the retention was chosen, as when a second vault is added. */
+  async function copyEarlierBackup(afterRequest = () => {}): Promise<void> {
+    await takeBackup();
+    chooseRetention();
+    await fixture.look();
+    afterRequest();
+    await copyAll();
+    await liveDays('manual');
+  }
+
+  test('the copy of an earlier backup expires by the policy', async () => {
+    await copyEarlierBackup();
+
+    expect(listClusterCopies()[0]?.SnapshotCreateTime?.getTime()).toBeLessThan(deployedAt.getTime());
+    expect(await prune()).toMatchObject({ removed: 2 });
+    expect(listCopiedBackups()).toEqual(['toy-1/2']);
+  });
+
+  test('such a copy of 0.10.0 stays, even if the first account tags it afterwards', async () => {
+    await copyEarlierBackup(() => fixture.copies().forEach(({ shape }) => removeArrivalTag(shape)));
+    expect(await prune()).toMatchObject({ removed: 0 });
+
+    for (const { shape } of fixture.copies()) setTags(shape, { 'ledgerhold:copied-at': '2026-11-01T06:00:00.000Z' });
+    expect(await prune()).toMatchObject({ removed: 0 });
+  });
+
+  test('a late copy is new for two hours', async () => {
+    await takeBackup();
+    fixture.pass(5 * 3600);
+    await copyAll();
+
+    const [instance, cluster] = await createCopyStore(fixture.there.client(), 'toy-net').list();
+    const times = { takenAt: new Date('2026-11-01T00:00:00Z'), copiedAt: new Date('2026-11-01T05:00:00Z') };
+    expect([instance, cluster]).toMatchObject([times, times]);
+  });
+
+  test('a copy from before the retention stays, even with all the tags of a later one', async () => {
+    await liveDays('manual');
+    chooseRetention();
+    await liveDays('manual', 'manual');
+    const [old, later] = listClusterCopies();
+    old!.TagList = later!.TagList;
+
+    await prune();
+    expect(listClusterCopies()).toContain(old);
+  });
+
+  test('a copy from before the retention stays, even if its tag and its record claim a later arrival', async () => {
+    await takeBackup();
+    await fixture.look();
+    for (const { shape } of fixture.copies()) setTags(shape, { 'ledgerhold:copied-at': '2026-11-01T06:00:00.000Z' });
+    await copyAll();
+    chooseRetention();
+    await liveDays('manual');
+
+    await prune();
+    expect(listClusterCopies()).toHaveLength(2);
+  });
+
+  test('an original cannot pass an arrival on to its copy', () => {
+    const order = { tags: {} } as CopyOrder;
+    const tags = buildCopyTags(order, fixture.now(), { 'ledgerhold:copied-at': '2020-01-01T00:00:00.000Z' });
+
+    expect(getTaggedArrival({ tags })).toEqual(fixture.now());
   });
 });
 

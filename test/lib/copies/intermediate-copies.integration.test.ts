@@ -71,6 +71,7 @@ test.each([
   ['SecondRds', 'kms:DescribeKey', key, VIA_RDS, true],
   ['RdsKeeper', 'kms:CreateGrant', key, VIA_RDS, true],
   ['RdsKeeper', 'kms:DescribeKey', key, VIA_RDS, true],
+  ['SecondRds', 'rds:DescribeDBInstances', `arn:aws:rds:${env.region}:${env.account}:db:app`, {}, true],
   ['SecondRds', 'kms:Decrypt', key, {}, false],
   ['RdsKeeper', 'kms:Decrypt', key, {}, false],
   ['SecondRds', 'rds:AddTagsToResource', `${SNAPSHOTS}via-0a`, TAGGED, true],

@@ -1,3 +1,4 @@
+import type { DBSnapshot } from '@aws-sdk/client-rds';
 import { copySnapshots } from '../../../lambdas/copy-snapshots/contract.ts';
 import { run } from '../../../lambdas/copy-snapshots/run.ts';
 import { run as finishCapture } from '../../../lambdas/finish-capture/run.ts';
@@ -34,6 +35,11 @@ export const createFakeIntermediateCopier = ({ client, state }: FakeRds, network
     isAwsManagedKey: async (key) => state.defaultKeys.has(key),
   });
 
+/** Makes a copy look as 0.10.0 has made it. */
+export function removeArrivalTag(shape: Pick<DBSnapshot, 'TagList'>): void {
+  shape.TagList = shape.TagList?.filter(({ Key }) => Key !== 'ledgerhold:copied-at');
+}
+
 const kinds = { app: 'instance', ledger: 'cluster' } as const;
 /** The keys that sign the backups of `seal`. */
 export const keys = generateKeys();
@@ -65,7 +71,8 @@ export function createTwoAccounts({ account = SECOND, region = 'eu-west-1', inte
   };
   const intermediates = intermediateCopies ? createFakeIntermediateCopier(here, 'toy-net') : undefined;
   const reserved = { instance: 1, cluster: 1 };
-  const ports = { vault, second, copier, intermediates, reserved, sharesQuota, clock: { now }, journal };
+  const place = { sharesQuota, secondRegion: region };
+  const ports = { vault, second, copier, intermediates, reserved, ...place, clock: { now }, journal };
   const look = async (minutes = 20, lacking?: readonly UncopiedSnapshot[]) => {
     const snapshots = [...(lacking ?? (await listUncopiedSnapshots(vault, second, 100)))];
     const lookUntil = new Date(time + minutes * 60_000).toISOString() as Instant;

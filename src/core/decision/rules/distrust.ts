@@ -36,7 +36,9 @@ export const keepHistoryByArrival: KeepRule = (view) => {
   if (view.history.cover === undefined) return [];
 
   const backups = view.backups.flatMap((backup): Backup[] => {
-    const { ledger, copies: [copy] = [] } = backup;
+    const { ledger, copies = [] } = backup;
+    // The first account can tag a snapshot with any backup and any arrival, but S3 dates the files.
+    const copy = copies.find(({ kind }) => kind === 'files') ?? copies[0];
     if (ledger === undefined || copy === undefined) return [];
 
     const manifest = { ...ledger.manifest, sealedAt: toInstant(copy.copiedAt) };
