@@ -73,6 +73,31 @@ export interface LedgerholdProps extends ResourceProps {
    */
   readonly testRestoreStack?: Stack;
   /**
+   * An existing VPC for the restore tests. They get security groups of their own.
+   * @default - a new VPC
+   */
+  readonly testRestoreVpc?: IVpc;
+  /**
+   * Subnets of `testRestoreVpc` in at least two Availability Zones, without a route to the live network.
+   * @default - the isolated subnets
+   */
+  readonly testRestoreSubnets?: SubnetSelection;
+  /**
+   * Runs all functions in this VPC, except those of a node with its own `vpc`, probes, and the reader of restore tests.
+   * @default - they run outside any VPC
+   */
+  readonly vpc?: IVpc;
+  /**
+   * Subnets of `vpc` with a NAT gateway, or with the VPC endpoints in the stack output `Endpoints`.
+   * @default - the private subnets
+   */
+  readonly vpcSubnets?: SubnetSelection;
+  /**
+   * The security groups of the functions in `vpc`. They must allow outbound HTTPS.
+   * @default - a new group, which allows all outbound traffic
+   */
+  readonly securityGroups?: readonly ISecurityGroup[];
+  /**
    * Deploys a Step Functions workflow that recovers nodes in RDS. Only the roles of `grantRestore` may start it.
    * @default false
    */
@@ -387,10 +412,29 @@ export interface SecondVaultProps {
    */
   readonly testRestore?: CopyTestProps;
   /**
+   * Runs the functions of `secondVaultStack` in this VPC of its account.
+   * @default - they run outside any VPC
+   */
+  readonly vpc?: VpcIdsProps;
+  /**
    * `aws:kms`, `AES256`, or the ARN of a KMS key in its account and Region.
    * @default - the algorithm of the network's `serverSideEncryption`
    */
   readonly serverSideEncryption?: string;
+}
+
+/** Subnets in the second vault's account and Region. No value may be a token. */
+export interface SubnetIdsProps {
+  /** The id of their VPC. */
+  readonly id: string;
+  /** The ids of the subnets. */
+  readonly subnets: readonly string[];
+}
+
+/** Where the functions of the second vault run. */
+export interface VpcIdsProps extends SubnetIdsProps {
+  /** The ids of security groups that allow outbound HTTPS. */
+  readonly securityGroups: readonly string[];
 }
 
 /** When the second vault's old files move, and to which class. Records stay readable. */
@@ -418,6 +462,11 @@ export interface CopyTestProps {
    * @default - 2048 CPU units, 8192 MiB of memory and 200 GiB of disk
    */
   readonly fargate?: TaskSizeProps;
+  /**
+   * Existing subnets in at least two Availability Zones, which reach the services in the output `TestEndpoints`.
+   * @default - a new VPC with an internet gateway
+   */
+  readonly vpc?: SubnetIdsProps;
 }
 
 /** The size of a task in Fargate. */

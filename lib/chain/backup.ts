@@ -47,6 +47,7 @@ export class ChainBackup extends Construct {
   constructor(scope: Construct, id: string, props: ChainBackupProps) {
     super(scope, id);
     const { network, chain, storage, watch, group, members = false, timeZone = 'UTC' } = props;
+    applyAwsTarget(this, props.aws);
     markPartAdded(storage, `chain-${chain.node}`);
     const deliveries = members ? getStackMachineArn(this, getDeliveryDispatchMachineName(network)) : undefined;
     const { node, protocol, everySeconds, at, enabled, vpc, genesis } = chain;
@@ -89,7 +90,6 @@ export class ChainBackup extends Construct {
       part: [node],
       workflow: { stateMachine: this.stateMachine, failRun: this.steps.failRun.lambda },
     });
-    applyAwsTarget(this, props.aws);
     if (vpc !== undefined) addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, listChainVpcEndpoints(members)));
     new CfnOutput(this, 'ChainArn', { value: this.stateMachine.stateMachineArn });
   }

@@ -40,10 +40,11 @@ export interface ConfigDocument {
   readonly databases: ReadonlySet<Database>;
 }
 
-/** `placeNode` gives a node's network and stack group. Throws `PropsInvalid`. */
+/** `placeNode` gives a node's network and stack group, and `vpcs` those of the other functions and of tests. Throws `PropsInvalid`. */
 export function toConfigDocument(
   written: LedgerholdProps,
   placeNode: (node: AnyNodeProps) => Pick<SetNode, 'vpc' | 'probe' | 'stackGroup'> & { readonly archive?: Settings },
+  vpcs: { readonly functions?: Settings | undefined; readonly tests?: Settings | undefined } = {},
 ): ConfigDocument {
   const props = sortFields(written) as LedgerholdProps;
   const { network, timeZone, retention, members, recipients, secondVault, testRestoreEvery, settings } = props;
@@ -95,7 +96,8 @@ export function toConfigDocument(
     secondVault: secondVault && toSecondVault(secondVault, network),
     signing: earlier?.length ? { earlier } : undefined,
     aws: {
-      drills: testRestoreEvery && { every: testRestoreEvery, fargate: props.testRestoreInFargate },
+      drills: testRestoreEvery && { every: testRestoreEvery, fargate: props.testRestoreInFargate, vpc: vpcs.tests },
+      vpc: vpcs.functions,
       recoveryWorkflow: props.recoveryWorkflow,
       snapshotQuota: props.snapshotQuota,
       retained,
@@ -247,6 +249,7 @@ const toSecondVault = (
     snapshotQuota,
     coldStorage,
     intermediateCopies,
+    vpc,
     ...s3
   }: NonNullable<LedgerholdProps['secondVault']>,
   prefix: string,
@@ -254,6 +257,7 @@ const toSecondVault = (
   s3: { ...s3, prefix, serverSideEncryption: parseEncryption(s3.serverSideEncryption) },
   coldStorage,
   intermediateCopies,
+  vpc,
   drills: testRestore,
   snapshotQuota,
   retention: toRetention(retention),

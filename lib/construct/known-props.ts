@@ -4,10 +4,12 @@ import { PropsInvalid } from '../props-invalid.ts';
 import { isChain, isPlainObject } from './document.ts';
 
 const RESOURCES = { alarmTopic: 0, pagerTopic: 0, bucket: 0, encryptionKey: 0, signingKey: 0 };
-const TESTS = { testRestoreEvery: 0, testRestoreInFargate: 0, testRestoreStack: 0 };
+const TEST_OPTIONS = { testRestoreInFargate: 0, testRestoreVpc: 0, testRestoreSubnets: 0 };
+const TESTS = { testRestoreEvery: 0, testRestoreStack: 0, ...TEST_OPTIONS };
 const BACKUPS = { recipients: 0, retention: 0, ...TESTS, secondVault: 0, members: 0, timeZone: 0 };
 const RECOVERY = { earlierKeys: 0, retained: 0, adoptedVault: 0, otherRegion: 0, recoveryWorkflow: 0 };
-const PLACEMENT = { vpc: 0, vpcSubnets: 0, securityGroups: 0, connectsTo: 0, stack: 0 };
+const VPC = { vpc: 0, vpcSubnets: 0, securityGroups: 0 };
+const PLACEMENT = { ...VPC, connectsTo: 0, stack: 0 };
 const COMMON = { ...PLACEMENT, name: 0, protocol: 0, enabled: 0, at: 0, deployment: 0, settings: 0 };
 
 /** In JavaScript, or after a spread, no compiler finds a misspelt prop. Throws `PropsInvalid`. */
@@ -16,6 +18,7 @@ export function assertKnownProps(props: LedgerholdProps): void {
     ...RESOURCES,
     ...BACKUPS,
     ...RECOVERY,
+    ...VPC,
     network: 0,
     nodes: 0,
     notify: 0,
@@ -34,10 +37,12 @@ export function assertKnownProps(props: LedgerholdProps): void {
       snapshotQuota: 0,
       intermediateCopies: 0,
       testRestore: 0,
+      vpc: 0,
       serverSideEncryption: 0,
     });
-  if (props.testRestoreInFargate !== undefined && props.testRestoreEvery === undefined)
-    throw new PropsInvalid('`testRestoreInFargate` has no schedule', 'Give `testRestoreEvery` too.');
+  for (const name of Object.keys(TEST_OPTIONS) as (keyof typeof TEST_OPTIONS)[])
+    if (props[name] !== undefined && props.testRestoreEvery === undefined)
+      throw new PropsInvalid(`\`${name}\` has no schedule`, 'Give `testRestoreEvery` too.');
   for (const [index, node] of props.nodes.entries()) {
     const at = `nodes[${index}].`;
     if (isChain(node))

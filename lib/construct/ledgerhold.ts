@@ -50,6 +50,7 @@ import {
   shareDatabaseKey,
   warnOfLosableLog,
 } from './own-resources.ts';
+import { checkOwnVpcs, placeFunctions, placeRestoreTests } from './own-vpc.ts';
 import { parseDocumentWithTokens } from './tokens.ts';
 
 /** Only `fromConfigFile` gives it: the file from which the paths in `settings` start. */
@@ -104,7 +105,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const scopes = [...new Set([this, tests ?? this, ...stacks.values()])];
     const foreign = new Set(scopes.flatMap(({ node }) => node.children));
     const networks = new NodeNetworks(this, 'Networks');
-    const { document, secrets, logins, databases } = toConfigDocument(props, (node) => {
+    const placeNode: Parameters<typeof toConfigDocument>[1] = (node) => {
       const vpc = networks.place(node);
       const other = isChain(node) ? undefined : stacks.get(node.name);
       const probe = isChain(node) ? undefined : networks.placeProbe(node);
@@ -116,7 +117,9 @@ export class Ledgerhold extends Construct implements IConnectable {
         ...group,
         ...(ofArchive && { archive: { vpc: { ...ofArchive, ...group } } }),
       };
-    });
+    };
+    const vpcs = { functions: placeFunctions(this, props), tests: placeRestoreTests(this, props) };
+    const { document, secrets, logins, databases } = toConfigDocument(props, placeNode, vpcs);
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
     const services = props.nodes.flatMap(listServiceConstructs);
     const given = [bucket, encryptionKey, signingKey, alarmTopic, pagerTopic, ...secrets, ...databases, ...services];
@@ -139,7 +142,12 @@ export class Ledgerhold extends Construct implements IConnectable {
       hasWorkflow: parsed.config.aws?.recoveryWorkflow === true,
       logins,
       databases: listGrantedDatabases(parsed.restoreTokens(getCaptureSources(parsed.config)), databases),
-      used: [...given, ...props.nodes.flatMap((node) => [node.vpc, isChain(node) ? undefined : node.probe?.vpc])],
+      used: [
+        ...given,
+        props.vpc,
+        props.testRestoreVpc,
+        ...props.nodes.flatMap((node) => [node.vpc, isChain(node) ? undefined : node.probe?.vpc]),
+      ],
     };
     markIfCrowded(stack, document, parsed.config.nodes.length);
     const { storage, watch } = createParts(config, {
@@ -154,6 +162,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     });
     this.#storage = storage;
     networks.warnOfDeadEnds(parsed.config);
+    checkOwnVpcs(this, props, parsed.config);
     allowDecryptingSecrets([this, ...stacks.values()], config.aws?.secretKeys ?? []);
     for (const secret of secrets) allowDecryptingSecret([this, ...stacks.values()], secret);
     for (const database of databases) warnOfLosableLog(database);

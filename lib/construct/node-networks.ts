@@ -150,7 +150,7 @@ const hasRoute = (vpc: IVpc, subnet: ISubnet, all: readonly Construct[]): boolea
     ? all.some((each) => each instanceof CfnRoute && each.routeTableId === subnet.routeTable.routeTableId)
     : !vpc.isolatedSubnets.includes(subnet);
 
-function selectSubnets(node: string, vpc: IVpc, selection: SubnetSelection | undefined): SelectedSubnets {
+export function selectSubnets(node: string, vpc: IVpc, selection: SubnetSelection | undefined): SelectedSubnets {
   try {
     return vpc.selectSubnets(selection);
   } catch (error) {

@@ -34,11 +34,13 @@ export class CopyDrills extends Construct {
     super(scope, 'CopyDrills');
     const network = NetworkName.parse(vault.network);
     const { account, region } = Stack.of(this);
-    const { reader, databases } = new TaskNetwork(this, 'Network', plan.nodes.some((each) => each.hasClusters) ? 3 : 2);
+    const zones = plan.nodes.some((each) => each.hasClusters) ? 3 : 2;
+    const { reader, databases } = new TaskNetwork(this, 'Network', zones, plan.testVpc);
     const getSecret = ({ hasEncryptedFiles }: TaskNode) => (hasEncryptedFiles ? identitySecret : undefined);
     const machine = createTaskWorkflow(this, {
       ...plan,
       network,
+      isSecondAccount: true,
       vault: {
         bucket: vault.bucket.bucketName,
         prefix: vault.prefix,

@@ -4,6 +4,7 @@ import type { Key } from 'aws-cdk-lib/aws-kms';
 import type { Bucket } from 'aws-cdk-lib/aws-s3';
 import { planCopyDrillTasks } from '../../src/config/aws/drill-tasks.ts';
 import { getRegionIfUsedInNames } from '../../src/config/aws/named-region.ts';
+import { getSecondFunctionNeeds } from '../../src/config/aws/vpc-needs.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import { findLongestSetAgeHours, getPruningWindows } from '../../src/config/restore/restore-policy.ts';
 import type { Config } from '../../src/config/schema.ts';
@@ -21,7 +22,9 @@ import { compactPruningWindows } from '../../src/core/sets/pruning-windows.ts';
 import { toLockPolicy } from '../../src/core/storage/object-lock.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { AlarmTopics } from '../alarms/topics.ts';
+import { setFunctionVpc } from '../network/function-vpc.ts';
 import { NetworkStack } from '../network/network-stack.ts';
+import { formatVpcEndpoints } from '../network/private-network.ts';
 import { setUploadEncryption } from '../permissions/bucket-encryption.ts';
 import { applyRolePath } from '../permissions/roles.ts';
 import { RenewLocks } from '../retention/renew-locks.ts';
@@ -61,6 +64,7 @@ export class SecondVaultStack extends NetworkStack {
     avoidAccessLogAcls(this);
     const origin = { network, ...from, namedRegion: regionInNames, rolePath: config.aws?.rolePath };
     applyRolePath(this, origin.rolePath);
+    this.#placeFunctions(config);
     const retained = config.aws?.retained?.second;
     // A retained key keeps its policy, which already names the same roles.
     this.key = createOrImportRetainedKey(this, 'BucketKey', {
@@ -111,6 +115,15 @@ export class SecondVaultStack extends NetworkStack {
     this.keeper = createSnapshotCopyRole(this, this.key, origin);
     this.#addOwnChecks(config, vault, from);
     new CfnOutput(this, 'Url', { value: this.bucket.s3UrlForObject(prefix) });
+  }
+
+  #placeFunctions(config: Config): void {
+    const vpc = config.secondVault?.vpc;
+    if (vpc === undefined) return;
+
+    setFunctionVpc(this, vpc);
+    const { services, remote } = getSecondFunctionNeeds(config);
+    new CfnOutput(this, 'Endpoints', { value: formatVpcEndpoints(this, services, remote) });
   }
 
   /** Adds the alarms, restore tests and retention, which work without the first account. */

@@ -4,6 +4,7 @@ import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
 import { type DrilledNode, getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
+import type { TestVpc } from '../../src/config/nodes.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { getDrillMachineName } from '../../src/core/aws/deployed-names.ts';
 import { Alarms } from '../alarms/alarms.ts';
@@ -24,6 +25,8 @@ export interface DrillsProps {
   readonly everyDays: number;
   /** Whether drills may decrypt dumps and identities. Default: no. */
   readonly decrypts?: boolean;
+  /** Existing subnets for the restored databases. Default: a new VPC. */
+  readonly testVpc?: TestVpc | undefined;
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
 }
@@ -33,7 +36,13 @@ export function buildDrillsProps(config: Config): Omit<DrillsProps, 'storage' | 
   const nodes = getDrilledNodes(config);
   const drills = config.aws?.drills;
   if (drills === undefined || nodes.length === 0) return undefined;
-  return { nodes, everyDays: drills.every, decrypts: drills.open ?? false, aws: getAwsTarget(config) };
+  return {
+    nodes,
+    everyDays: drills.every,
+    decrypts: drills.open ?? false,
+    testVpc: drills.vpc,
+    aws: getAwsTarget(config),
+  };
 }
 
 const DAY_MINUTES = 1440;
@@ -58,7 +67,8 @@ export class Drills extends Construct {
     const { storage, watch, nodes, everyDays, decrypts = false } = props;
     applyAwsTarget(this, props.aws);
     markPartAdded(storage, 'drills');
-    this.network = new IsolatedNetwork(this, 'Network', { zones: nodes.some(({ clusters }) => clusters) ? 3 : 2 });
+    const zones = nodes.some(({ clusters }) => clusters) ? 3 : 2;
+    this.network = new IsolatedNetwork(this, 'Network', { zones, existing: props.testVpc });
     this.steps = new DrillSteps(this, 'Steps', { storage, network: this.network, everyDays, decrypts });
     this.workflow = createDrillWorkflow(this, this.steps, getDrillMachineName(storage.network));
     const { stateMachine } = this.workflow;

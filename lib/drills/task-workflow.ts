@@ -3,9 +3,12 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Choice, Condition, CustomState, Fail, type StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { DrillTaskPlan, TaskNode } from '../../src/config/aws/drill-tasks.ts';
+import { listTestTaskServices } from '../../src/config/aws/vpc-needs.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { MAX_TASK_HOURS } from '../../src/core/drills/limits.ts';
 import type { DrillOrder } from '../../src/core/drills/task.ts';
+import { addStackOutput } from '../app/aws-target.ts';
+import { formatVpcEndpoints } from '../network/private-network.ts';
 import { addRolePermission, formatArn } from '../permissions/grants.ts';
 import { allowStartingTasks, createCluster, createTask, createTaskImage } from '../steps/tasks.ts';
 import { createTracedStateMachine } from '../steps/workflow-parts.ts';
@@ -13,8 +16,9 @@ import { scheduleDailyDrills } from './drills.ts';
 
 export interface TaskWorkflowProps extends DrillTaskPlan, Pick<DrillOrder, 'network' | 'vault'> {
   readonly getAccount: (node: TaskNode) => DrillOrder['account'];
+  readonly isSecondAccount: boolean;
   readonly stateMachineName?: string;
-  /** The public subnets for the nodes that have no `vpc`. */
+  /** The subnets for the nodes that have no `vpc`. */
   readonly ownVpc: VpcPlacement | undefined;
   readonly grant: (role: Role, node: TaskNode) => void;
 }
@@ -50,7 +54,7 @@ export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): 
       environment: { DRILL_ORDER: stack.toJsonString(order) },
       grant: (role) => props.grant(role, each),
     });
-    const AssignPublicIp = each.vpc === undefined ? 'ENABLED' : 'DISABLED';
+    const AssignPublicIp = (each.vpc ?? props.testVpc) === undefined ? 'ENABLED' : 'DISABLED';
     const AwsvpcConfiguration = { Subnets: vpc?.subnets, SecurityGroups: vpc?.securityGroups, AssignPublicIp };
     const Environment = [{ Name: 'DRILL_BY', 'Value.$': '$.asked.by' }];
     const stateJson = {
@@ -88,6 +92,12 @@ export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): 
     resources: [formatArn(scope, 'events', 'rule/StepFunctionsGetEventsForECSTaskRule')],
   });
   scheduleDailyDrills(scope, machine, network, nodes);
+  if (props.testVpc !== undefined && props.ownVpc !== undefined)
+    addStackOutput(
+      scope,
+      'TestEndpoints',
+      formatVpcEndpoints(scope, listTestTaskServices(nodes, props.isSecondAccount)),
+    );
   return machine;
 }
 

@@ -38,6 +38,7 @@ export class DrillTasks extends Construct {
     const stateMachine = createTaskWorkflow(this, {
       ...plan,
       network,
+      isSecondAccount: false,
       stateMachineName: getDrillTaskMachineName(network),
       vault: {
         bucket: storage.bucket.bucketName,
@@ -47,7 +48,7 @@ export class DrillTasks extends Construct {
         serverSideEncryption: getUploadEncryption(storage.bucket),
       },
       getAccount: () => ({ signing: { kms: storage.signingKey.keyArn, earlier: [...earlierKeys] }, lock }),
-      ownVpc: plan.nodes.every(({ vpc }) => vpc) ? undefined : new TaskNetwork(this, 'Network').reader,
+      ownVpc: plan.nodes.every(({ vpc }) => vpc) ? undefined : new TaskNetwork(this, 'Network', 2, plan.testVpc).reader,
       grant: (role, node) => allowTesting(role, storage, node),
     });
     const drills = { nodes: plan.nodes.map(({ node }) => node), everyDays: plan.everyDays, stateMachine };

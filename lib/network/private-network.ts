@@ -3,6 +3,7 @@ import { type ISecurityGroup, type ISubnet, type IVpc, SecurityGroup, Subnet, Vp
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
+import { getEndpointName } from '../../src/core/aws/vpc-routes.ts';
 import { addRolePermission } from '../permissions/grants.ts';
 
 /** The VPC, subnets and security groups of a Lambda. */
@@ -43,8 +44,12 @@ export const listCaptureVpcEndpoints = (hasDumpTasks: boolean): readonly string[
 export const listChainVpcEndpoints = (hasMembers: boolean): readonly string[] =>
   ['s3', 'kms', 'secretsmanager'].concat(hasMembers ? ['states'] : []);
 
-export const formatVpcEndpoints = (scope: Construct, services: readonly string[]): string =>
-  services.map((service) => `com.amazonaws.${Stack.of(scope).region}.${service}`).join(', ');
+/** `remote`: the full names of endpoints outside the stack's Region. */
+export const formatVpcEndpoints = (
+  scope: Construct,
+  services: readonly string[],
+  remote: readonly string[] = [],
+): string => [...services.map((service) => getEndpointName(Stack.of(scope).region, service)), ...remote].join(', ');
 
 /** Lambda uses the function's own role to attach it to a private network. */
 export function allowVpcAttachment(role: Role): void {

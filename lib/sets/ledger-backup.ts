@@ -22,6 +22,7 @@ import { Alarms } from '../alarms/alarms.ts';
 import { LedgerDashboard } from '../alarms/dashboard.ts';
 import type { Listeners } from '../alarms/topics.ts';
 import { Watch } from '../alarms/watch.ts';
+import { type AwsTarget, applyAwsTarget } from '../app/aws-target.ts';
 import { SecondVault } from '../copies/second-vault.ts';
 import { assertUploadKeyInRegion, setUploadEncryption } from '../permissions/bucket-encryption.ts';
 import { getStackMachineArn } from '../permissions/grants.ts';
@@ -135,14 +136,15 @@ export class LedgerBackup extends Construct {
   readonly #createRunner: () => Runner;
   #runner: Runner | undefined;
 
-  constructor(scope: Construct, id: string, props: LedgerBackupProps, rolePath?: string) {
+  constructor(scope: Construct, id: string, props: LedgerBackupProps, aws?: AwsTarget) {
     super(scope, id);
+    applyAwsTarget(this, aws);
     const { network, captures, nodes = [], timeZone = 'UTC', group = 1, vpc, fargate = {}, recipients } = props;
     // An invalid recipient would fail every backup.
     if (recipients !== undefined) createAgeEncryption(recipients);
     this.storage =
       props.storage ??
-      new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion, props.own, rolePath);
+      new Storage(this, 'Storage', network, props.lock, props.retained, props.namedRegion, props.own, aws?.rolePath);
     assertUploadKeyInRegion(this, props.serverSideEncryption);
     setUploadEncryption(this.storage.bucket, this.storage.bucketKey, props.serverSideEncryption);
     this.identities = new IdentitiesSecrets(this, 'Identities', this.storage, captures);

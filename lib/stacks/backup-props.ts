@@ -10,6 +10,7 @@ import {
   getSnapshotRetention,
   listRdsNodes,
 } from '../../src/config/aws/snapshots.ts';
+import { getFunctionNeeds } from '../../src/config/aws/vpc-needs.ts';
 import { hasRdsSnapshotSources } from '../../src/config/aws/watched-nodes.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import { findLongestSetAgeHours, getPruningWindows } from '../../src/config/restore/restore-policy.ts';
@@ -73,6 +74,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
     secondVault,
     reservedSnapshots: countNextSnapshots(rdsNodes),
     ...(config.aws?.recoveryWorkflow === true && { recovery: buildRecoveryScope(config) }),
+    ...(config.aws?.vpc && { functionNeeds: getFunctionNeeds(config) }),
     retained: config.aws?.retained,
     serverSideEncryption: config.aws?.serverSideEncryption,
     readBackBytesPerDay: config.readBack?.perDay,

@@ -1,6 +1,7 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type AwsTarget, addStackOutput, applyAwsTarget } from '../app/aws-target.ts';
+import type { RouteNeeds } from '../../src/core/aws/vpc-routes.ts';
+import { type AwsTarget, addStackOutput } from '../app/aws-target.ts';
 import { markPartAdded, type RequiredPart, warnOfMissingParts } from '../app/own-app.ts';
 import { addRemarks, type Remark } from '../app/remarks.ts';
 import { formatVpcEndpoints, listCaptureVpcEndpoints } from '../network/private-network.ts';
@@ -16,6 +17,8 @@ export interface GroupBackupProps extends LedgerBackupProps {
   readonly remarks?: readonly Remark[];
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
+  /** What the functions of all parts call from `aws.vpc`, for the output `Endpoints`. Default: no output. */
+  readonly functionNeeds?: RouteNeeds | undefined;
   /** The other constructs that the config needs. `cdk` warns of each that the app lacks. Default: none. */
   readonly requiredParts?: readonly RequiredPart[];
   /** The config as it was written, which is published for `--stack` and stored in the vault. Default: none. */
@@ -33,15 +36,11 @@ const NO_DOCUMENT: Remark = {
 /** A `LedgerBackup` that also emits synthesis warnings, and the stack outputs that the user needs after deploying. */
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
-    super(scope, id, props, props.aws?.rolePath);
+    super(scope, id, props, props.aws);
     addRemarks(this, props.remarks ?? []);
-    applyAwsTarget(this, props.aws);
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
     if (props.requiredParts !== undefined) warnOfMissingParts(this, this.storage, props.requiredParts);
-    const hasDumps = Object.keys(props.fargate ?? {}).length > 0;
-    const forProbes = (props.probes ?? []).length > 0 ? ['lambda'] : [];
-    if (props.vpc !== undefined)
-      addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, [...listCaptureVpcEndpoints(hasDumps), ...forProbes]));
+    this.#addEndpointOutputs(props);
     if (props.storage === undefined) {
       this.#addConfigOutputs();
       warnOfManyWeakReferences(this);
@@ -50,6 +49,21 @@ export class GroupBackup extends LedgerBackup {
     if (document !== undefined) new PublishedConfig(this, 'Config', this, { document, earlierKeys, recipients });
     else if (props.storage === undefined) addRemarks(this, [NO_DOCUMENT]);
     if (props.recovery !== undefined) new RecoveryWorkflow(this, 'Recovery', this, props.recovery);
+  }
+
+  /** With `aws.vpc`, `Endpoints` is about that VPC, and the nodes' list gets another name unless they share it. */
+  #addEndpointOutputs({ vpc, aws, fargate = {}, probes = [], functionNeeds }: GroupBackupProps): void {
+    const forProbes = probes.length > 0 ? ['lambda'] : [];
+    const ofNodes = vpc ? [...listCaptureVpcEndpoints(Object.keys(fargate).length > 0), ...forProbes] : [];
+    if (functionNeeds === undefined) {
+      if (vpc !== undefined) addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, ofNodes));
+      return;
+    }
+
+    const isShared = vpc?.id === aws?.vpc?.id;
+    const services = [...new Set([...functionNeeds.services, ...(isShared ? ofNodes : [])])];
+    addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, services, functionNeeds.remote));
+    if (vpc !== undefined && !isShared) addStackOutput(this, 'NodeEndpoints', formatVpcEndpoints(this, ofNodes));
   }
 
   /** Adds stack outputs with the `ledgerhold.yaml` values that the CLI needs, ready to paste. */

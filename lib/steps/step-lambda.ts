@@ -10,6 +10,7 @@ import type { VpcPlacement } from '../../src/config/nodes.ts';
 import type { ErrorClass } from '../../src/core/errors.ts';
 import { type AnyStep, type EnvOf, type InputOf, LAMBDA_INACTIVE_ERRORS, toCamelCase } from '../../src/core/step.ts';
 import { ensureStepBundleFolder, stageBundle } from '../bundle-step.ts';
+import { findFunctionVpc } from '../network/function-vpc.ts';
 import { allowVpcAttachment, importVpcPlacement } from '../network/private-network.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { addRolePermission, allowLogging } from '../permissions/grants.ts';
@@ -31,7 +32,7 @@ export interface StepLambdaProps<S extends AnyStep> {
   readonly namedAs?: { readonly rolePath: string | undefined } | undefined;
   /** The Lambda's timeout, at most 15 minutes. */
   readonly timeout: Duration;
-  /** The private network for its calls. Default: none. */
+  /** The private network for its calls. Default: that of `aws.vpc`, or none. */
   readonly vpc?: VpcPlacement | undefined;
   /** Default: 512 MiB, which gives a third of a CPU. The bundle then loads in less than a second. */
   readonly memoryMiB?: number;
@@ -83,7 +84,7 @@ const SERVICE_ERRORS = [
 /** Retries `SERVICE_ERRORS` for up to 2 + 4 + 8 + 16 + 30 + 30 = 90 s, which outlasts a deployment or a burst. */
 const SERVICE_RETRY = { interval: Duration.seconds(2), backoffRate: 2, maxAttempts: 6, maxDelay: Duration.seconds(30) };
 
-/** Retries for 300 s while AWS reactivates a VPC Lambda that was idle for weeks. The run's lease lasts 600 s more. */
+/** Retries for 300 s while AWS reactivates a Lambda that was idle for weeks. The run's lease lasts 600 s more. */
 const WAKE_UP_RETRY = {
   errors: LAMBDA_INACTIVE_ERRORS.map((name) => `Lambda.${name}`),
   interval: Duration.seconds(20),
@@ -118,7 +119,8 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     if (props.namedAs && props.roleName) warnIfArnChanges(role, props.roleName, props.namedAs.rolePath);
     const logGroup = new LogGroup(this, 'Logs', { retention: RetentionDays.THREE_MONTHS });
     allowLogging(role, logGroup);
-    if (props.vpc !== undefined) allowVpcAttachment(role);
+    const vpc = props.vpc ?? findFunctionVpc(scope);
+    if (vpc !== undefined) allowVpcAttachment(role);
     addRolePermission(role, {
       because: 'It writes its part of a run’s trace. X-Ray has no narrower resource.',
       actions: ['xray:PutTraceSegments', 'xray:PutTelemetryRecords'],
@@ -134,7 +136,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
       environment: { ...props.environment },
       timeout: props.timeout,
       memorySize: props.memoryMiB ?? 512,
-      ...(props.vpc && importVpcPlacement(this, props.vpc)),
+      ...(vpc && importVpcPlacement(this, vpc)),
     });
     // CDK's `tracing` prop is avoided, because it would add a permission without a recorded reason.
     (this.lambda.node.defaultChild as CfnFunction).tracingConfig = { mode: 'Active' };
@@ -168,7 +170,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     });
     const jitterStrategy = JitterType.FULL;
     task.addRetry({ errors: SERVICE_ERRORS, ...SERVICE_RETRY, maxDelay: SERVICE_RETRY.maxDelay, jitterStrategy });
-    if (this.lambda.isBoundToVpc) task.addRetry(WAKE_UP_RETRY);
+    task.addRetry(WAKE_UP_RETRY);
     for (const { on, steady, ...policy } of retries) {
       task.addRetry({
         errors: on.map(({ name }) => name),

@@ -4,7 +4,7 @@ import type { EthereumNode } from '../protocols/schema/chain-node.ts';
 import type { SetNode } from '../protocols/schema/node-schema.ts';
 
 export type { EthereumNode } from '../protocols/schema/chain-node.ts';
-export type { PostgresConfig, VpcPlacement } from '../protocols/schema/node-fields.ts';
+export type { PostgresConfig, TestVpc, VpcPlacement } from '../protocols/schema/node-fields.ts';
 export type { ComponentConfig, DeploymentConfig, SetNode } from '../protocols/schema/node-schema.ts';
 export type { RpcNode } from '../protocols/schema/rpc-node.ts';
 export type { Secret } from '../protocols/schema/values.ts';

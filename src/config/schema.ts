@@ -6,6 +6,7 @@ import { DrillTaskSize } from '../core/drills/task.ts';
 import { NetworkName } from '../core/names.ts';
 import { RegionNameMap } from '../core/restore/other-region.ts';
 import { listOwnFiles } from '../protocols/schema/chain-node.ts';
+import { FunctionVpc, TestVpc } from '../protocols/schema/node-fields.ts';
 import { Objectives } from '../protocols/schema/objectives.ts';
 import { Retention } from '../protocols/schema/retention.ts';
 import {
@@ -205,6 +206,7 @@ const Aws = z.strictObject({
   rolePath: RolePath.optional().describe(
     'The path of all IAM roles, such as /company/. Set it before the first deployment',
   ),
+  vpc: FunctionVpc.optional().describe('Runs all functions in this VPC, except those that have their own'),
   tags: z
     .record(z.string().min(1).max(128), z.string().max(256))
     .optional()
@@ -218,6 +220,7 @@ const Aws = z.strictObject({
     .strictObject({
       every: Days,
       fargate: DrillTaskSize.optional().describe('Also restores dumps and chains, in Fargate tasks of this size'),
+      vpc: TestVpc.optional().describe('Existing subnets for the tests. Default: the stack creates a VPC'),
       open: z
         .boolean()
         .optional()
@@ -256,6 +259,7 @@ const CopyDrills = z.strictObject({
     .optional()
     .describe('A secret of the second account with an age private key that opens dumps and identities'),
   fargate: DrillTaskSize.prefault({}),
+  vpc: TestVpc.optional().describe('Existing subnets of the second account. Default: the stack creates a VPC'),
 });
 
 /** The most consortium members that a config may list. Tested up to this number; more is probably a mistake. */
@@ -286,6 +290,7 @@ const Parts = z.strictObject({
       .describe(
         'On AWS: snapshots under `aws/rds` reach another account through a temporary full copy under a new KMS key. Default: false',
       ),
+    vpc: FunctionVpc.describe('On AWS: runs the functions of the second vault’s stack in this VPC of its account'),
     drills: CopyDrills.describe('On AWS: the second account tests restores of its copies, in Fargate'),
   })
     .optional()
@@ -387,8 +392,9 @@ export const Config = Parts.superRefine(({ network, aws, vault, secondVault, nod
   if (aws === undefined || s3 === undefined || s3.endpoint !== undefined) {
     if (secondVault?.coldStorage !== undefined)
       addIssue({ code: 'custom', path: ['secondVault', 'coldStorage'], message: COLD_STORAGE_NEEDS_STACK });
-    if (secondVault?.drills !== undefined)
-      addIssue({ code: 'custom', path: ['secondVault', 'drills'], message: 'this needs a bucket on AWS: remove it' });
+    for (const key of ['drills', 'vpc'] as const)
+      if (secondVault?.[key] !== undefined)
+        addIssue({ code: 'custom', path: ['secondVault', key], message: 'this needs a bucket on AWS: remove it' });
     if (secondVault?.intermediateCopies === true) {
       const message = 'only a deployment on AWS copies snapshots, to a second vault on AWS: remove this';
       addIssue({ code: 'custom', path: ['secondVault', 'intermediateCopies'], message });

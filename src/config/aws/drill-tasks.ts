@@ -1,7 +1,7 @@
 import { DrillTaskSize } from '../../core/drills/task.ts';
 import type { NodeName } from '../../core/names.ts';
 import { pickStorageArgs } from '../../protocols/ethereum/restore/storage.ts';
-import type { VpcPlacement } from '../nodes.ts';
+import type { TestVpc, VpcPlacement } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { isArchive } from '../sets/archives.ts';
@@ -26,6 +26,8 @@ export interface DrillTaskPlan {
   readonly nodes: readonly TaskNode[];
   readonly everyDays: number;
   readonly size: DrillTaskSize;
+  /** Existing subnets for the nodes without `vpc`. Default: a new VPC. */
+  readonly testVpc?: TestVpc | undefined;
 }
 
 function listTaskNodes(config: Config): TaskNode[] {
@@ -58,17 +60,19 @@ function listTaskNodes(config: Config): TaskNode[] {
 /** In the first account, Lambdas test the nodes that have snapshots. Archives are tested in Fargate unasked. */
 export function planDrillTasks(config: Config): DrillTaskPlan | undefined {
   if (config.aws?.drills === undefined) return undefined;
-  const { every: everyDays, fargate: size } = config.aws.drills;
+  const { every: everyDays, fargate: size, vpc: testVpc } = config.aws.drills;
   const nodes = listTaskNodes(config).filter(({ hasSnapshots }) => hasSnapshots !== true);
-  if (size !== undefined) return { everyDays, size, nodes };
+  if (size !== undefined) return { everyDays, size, nodes, testVpc };
   const archives = nodes.filter(({ node }) => config.nodes.some((each) => each.name === node && isArchive(each)));
-  return archives.length === 0 ? undefined : { everyDays, size: DrillTaskSize.parse({}), nodes: archives };
+  return archives.length === 0 ? undefined : { everyDays, size: DrillTaskSize.parse({}), nodes: archives, testVpc };
 }
 
 /** The second account has none of the nodes' networks. */
 export function planCopyDrillTasks(config: Config): DrillTaskPlan | undefined {
-  const { every: everyDays = 0, fargate: size } = config.secondVault?.drills ?? {};
-  return size && { everyDays, size, nodes: listTaskNodes(config).map((node) => ({ ...node, vpc: undefined })) };
+  const { every: everyDays = 0, fargate: size, vpc: testVpc } = config.secondVault?.drills ?? {};
+  return (
+    size && { everyDays, size, testVpc, nodes: listTaskNodes(config).map((node) => ({ ...node, vpc: undefined })) }
+  );
 }
 
 export const isDrilledInFargate = (config: Config, name: string | undefined): boolean =>

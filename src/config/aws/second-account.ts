@@ -14,7 +14,7 @@ export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'se
   const { account, region, endpoint } = secondVault?.s3 ?? {};
   if (aws === undefined || account === undefined || region === undefined || endpoint !== undefined) return undefined;
   if (account === aws.account && region === aws.region) return undefined;
-  const { retained: _, snapshotQuota: _quota, serverSideEncryption: ofFirst, ...settings } = aws;
+  const { retained: _, snapshotQuota: _quota, vpc: _vpc, serverSideEncryption: ofFirst, ...settings } = aws;
   // A key of the first vault is lost with its account or Region.
   const serverSideEncryption = secondVault?.s3?.serverSideEncryption ?? (ofFirst && getAlgorithm(ofFirst));
   const toKey = (purpose: string) => ({
@@ -26,6 +26,7 @@ export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'se
       ...settings,
       account,
       region,
+      ...getSecondAccountVpcs(aws, secondVault),
       ...(secondVault?.snapshotQuota !== undefined && { snapshotQuota: secondVault.snapshotQuota }),
       ...(account === aws.account && { regionInNames: true }),
       ...(serverSideEncryption && { serverSideEncryption }),
@@ -33,6 +34,16 @@ export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'se
     signing: toKey('Signing'),
     encryption: encryption !== 'none' && encryption.recipients !== undefined ? encryption : toKey('Backups'),
   };
+}
+
+/** A VPC belongs to one account and Region, so those of the second vault replace the first account's. */
+function getSecondAccountVpcs({ drills }: NonNullable<Config['aws']>, secondVault: Config['secondVault']) {
+  const ofFunctions = secondVault?.vpc && { vpc: secondVault.vpc };
+  if (drills === undefined) return ofFunctions;
+
+  const { vpc: _, ...settings } = drills;
+  const vpc = secondVault?.drills?.vpc;
+  return { ...ofFunctions, drills: { ...settings, ...(vpc && { vpc }) } };
 }
 
 /** The paths of the values that name a resource of one account and Region. */

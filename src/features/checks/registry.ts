@@ -30,6 +30,7 @@ import { missingProbeCheck } from './aws/no-probe.ts';
 import { rdsCheck } from './aws/rds.ts';
 import { checkSecondAccount } from './aws/second-account.ts';
 import { snapshotQuotaCheck } from './aws/snapshot-quota.ts';
+import { listConfiguredVpcs, vpcCheck } from './aws/vpc.ts';
 import { chainsCheck } from './chain/chains.ts';
 import { MEMBERS_CHECK } from './chain/members.ts';
 import { recoveryTimeCheck } from './chain/recovery-time.ts';
@@ -144,6 +145,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...missingProbeCheck, needs: 'config', appliesTo: hasNode(hasRds) },
   { ...snapshotQuotaCheck, needs: 'aws', appliesTo: hasNode(hasRds) },
   { ...lambdaConcurrencyCheck, needs: 'probe', appliesTo: ({ aws }) => aws !== undefined },
+  { ...vpcCheck, needs: 'probe', appliesTo: (config) => listConfiguredVpcs(config).length > 0 },
   { ...drillsCheck, needs: 'config', appliesTo: ({ aws }) => aws?.drills !== undefined },
   { ...recoveryTimeCheck, needs: 'config', forEach: isChainNode },
   { ...historyCheck, needs: 'probe', appliesTo: hasNode((node) => listHistoryComponents(node).length > 0) },

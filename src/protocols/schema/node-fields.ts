@@ -100,6 +100,24 @@ const VpcPlacement = z.strictObject({
 /** The VPC, subnets and security groups from which a node can be reached. */
 export type VpcPlacement = z.infer<typeof VpcPlacement>;
 
+/** The VPC of all functions that have none of their own. */
+export const FunctionVpc = z.strictObject({
+  id: VpcPlacement.shape.id,
+  subnets: VpcPlacement.shape.subnets.describe('Private subnets that reach the services in the output `Endpoints`'),
+  securityGroups: VpcPlacement.shape.securityGroups.describe('Security groups that allow outbound HTTPS'),
+});
+
+/** Existing subnets for restore tests. The stack adds its own security groups. */
+export const TestVpc = z.strictObject({
+  id: VpcPlacement.shape.id,
+  subnets: z
+    .array(defineAwsIdSchema('subnet'))
+    .min(2, { error: 'RDS needs subnets in at least two Availability Zones' })
+    .max(16)
+    .describe('Subnets in two Availability Zones, or three for Multi-AZ clusters, without a route to the live network'),
+});
+export type TestVpc = z.infer<typeof TestVpc>;
+
 export const ProbePlacement = z.strictObject({
   subnets: VpcPlacement.shape.subnets.describe('Private subnets that reach the RDS API and Secrets Manager'),
   securityGroups: VpcPlacement.shape.securityGroups.describe(

@@ -139,12 +139,9 @@ describe('a chain on AWS', () => {
     inside.hasOutput('Endpoints', { Value: endpoints.join(', ') });
   });
 
-  test('only in a VPC does a chain backup retry Lambdas that AWS reports as not ready', () => {
-    const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
-    const retries = (of: Template) =>
-      JSON.stringify(of.findResources('AWS::StepFunctions::StateMachine')).match(/Lambda\.ResourceNotReadyException/g);
-    expect(retries(appOf(chain({ vpc })).template)).toHaveLength(3);
-    expect(retries(template)).toBeNull();
+  test('each step of a chain backup retries a Lambda that AWS reports as not ready', () => {
+    const definitions = JSON.stringify(template.findResources('AWS::StepFunctions::StateMachine'));
+    expect(definitions.match(/Lambda\.ResourceNotReadyException/g)).toHaveLength(6);
   });
 
   test('a chain’s backup stack passes the AWS security linter (cdk-nag)', () => {

@@ -4,6 +4,11 @@ import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 
 const aws = { account: '111111111111', region: 'eu-central-1' };
 const vpc = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d'], securityGroups: ['sg-0a1b2c3d'] };
+const createTestVpc = (digit: string) => ({
+  id: `vpc-${digit.repeat(8)}`,
+  subnets: ['a', 'b'].map((zone) => `subnet-${digit.repeat(7)}${zone}`),
+});
+const createVpc = (digit: string) => ({ ...createTestVpc(digit), securityGroups: [`sg-${digit.repeat(8)}`] });
 const toSecretArn = (name: string) => `arn:aws:secretsmanager:eu-central-1:111111111111:secret:${name}-AbCdEf`;
 const createSecret = () => ({ secretsManager: toSecretArn(randomUUID()) });
 const createKeyArn = (place = 'eu-central-1:111111111111') => `arn:aws:kms:${place}:key/${randomUUID()}`;
@@ -160,6 +165,10 @@ export const DEPLOYABLE: readonly object[] = [
       { ...canton, components: { participant: { rds: 'one-db', masterSecret: toSecretArn('master'), inApp: true } } },
       { ...chain, restore: { genesis, image: 'hyperledger/besu:26.2.0', storeState: true } },
     ],
+  }),
+  withKeys({
+    aws: { ...aws, vpc: createVpc('1'), drills: { every: '30 days', vpc: createTestVpc('2') } },
+    secondVault: { s3, vpc: createVpc('3'), drills: { every: '30 days', vpc: createTestVpc('4') } },
   }),
   withKeys({
     secondVault: { s3: { bucket: 'other-bucket', endpoint: toUrl('s3'), credentials } },

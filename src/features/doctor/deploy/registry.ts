@@ -3,6 +3,7 @@ import { drillsCheck } from '../../checks/aws/drills.ts';
 import { lambdaConcurrencyCheck } from '../../checks/aws/lambda-concurrency.ts';
 import { rdsCheck } from '../../checks/aws/rds.ts';
 import { snapshotQuotaCheck } from '../../checks/aws/snapshot-quota.ts';
+import { vpcCheck } from '../../checks/aws/vpc.ts';
 import type { DeployCheck } from './check.ts';
 import { lifecycleCheck } from './lifecycle.ts';
 import { createRetainedObjectLockCheck } from './lock.ts';
@@ -37,6 +38,7 @@ export const DEPLOY_CHECKS: readonly DeployCheck[] = [
   secondBucketCheck,
   snapshotQuotaCheck,
   lambdaConcurrencyCheck,
+  vpcCheck,
   rdsCheck,
   drillsCheck,
 ];

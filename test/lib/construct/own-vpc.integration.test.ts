@@ -1,0 +1,103 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from '@jest/globals';
+import { App, Duration, Stack } from 'aws-cdk-lib';
+import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
+import { GatewayVpcEndpointAwsService, type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { Key } from 'aws-cdk-lib/aws-kms';
+import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
+import { Ledgerhold, type LedgerholdProps } from '../../../lib/cdk.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+
+const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-vpc-'));
+afterAll(() => rmSync(outdir, { recursive: true }));
+
+const ISOLATED = { subnetType: SubnetType.PRIVATE_ISOLATED };
+const subnetConfiguration = [SubnetType.PUBLIC, SubnetType.PRIVATE_WITH_EGRESS, SubnetType.PRIVATE_ISOLATED].map(
+  (subnetType) => ({ name: subnetType, subnetType }),
+);
+
+function createBackup(getProps: (vpc: IVpc) => Partial<LedgerholdProps>) {
+  const env = { account: '111111111111', region: 'eu-central-1' };
+  const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Mine', { env });
+  const vpc = new Vpc(stack, 'Vpc', { subnetConfiguration, restrictDefaultSecurityGroup: true }) as IVpc;
+  const participant = new DatabaseInstance(stack, 'Database', {
+    engine: DatabaseInstanceEngine.POSTGRES,
+    vpc,
+    storageEncryptionKey: new Key(stack, 'Key'),
+  });
+  const nodes = [{ name: 'one', protocol: 'canton', components: { participant } }];
+  const backup = new Ledgerhold(stack, 'Backup', { network: 'acme', nodes, ...getProps(vpc) });
+  return { stack, backup };
+}
+
+describe('with `vpc` and `testRestoreVpc`', () => {
+  const ids = { id: 'vpc-0a1b2c3d', subnets: ['subnet-0a1b2c3d', 'subnet-0a1b2c3e'] };
+  const { stack, backup } = createBackup((vpc) => ({
+    vpc,
+    testRestoreEvery: Duration.days(30),
+    testRestoreVpc: vpc,
+    secondVault: {
+      bucket: 'acme-second',
+      account: '222222222222',
+      region: 'eu-west-1',
+      vpc: { ...ids, securityGroups: ['sg-0a1b2c3d'] },
+    },
+  }));
+  const template = Template.fromStack(stack);
+  const listOutside = (of: Template) =>
+    Object.keys(of.findResources('AWS::Lambda::Function', { Properties: { VpcConfig: Match.absent() } }));
+
+  test('only the function that CDK adds for the app’s VPC is outside, and synthesis names it', () => {
+    expect(listOutside(template)).toEqual([expect.stringMatching(/^CustomVpcRestrictDefaultSG/)]);
+    expect(listOutside(Template.fromStack(backup.secondVaultStack as Stack))).toEqual([]);
+    Annotations.fromStack(stack).hasWarning(
+      '*',
+      Match.stringLikeRegexp('outside a VPC.*: Mine/Custom::VpcRestrict[^,]+\\. See'),
+    );
+  });
+
+  test('restore tests use the isolated subnets, and create no VPC', () => {
+    template.resourceCountIs('AWS::EC2::VPC', 1);
+    const isolated = { Ref: Match.stringLikeRegexp('VpcIsolatedSubnet') };
+    template.hasResourceProperties('AWS::RDS::DBSubnetGroup', {
+      DBSubnetGroupDescription: Match.stringLikeRegexp('^Ledgerhold'),
+      SubnetIds: [isolated, isolated, isolated],
+    });
+  });
+
+  test('the reader of a restore test can reach only the restored databases', () => {
+    template.hasResourceProperties('AWS::EC2::SecurityGroup', {
+      GroupDescription: 'Ledgerhold: reads restored databases',
+      SecurityGroupEgress: [Match.objectLike({ CidrIp: '127.0.0.1/32' })],
+    });
+    expect(Object.values(template.findResources('AWS::EC2::SecurityGroupEgress'))).toMatchObject([
+      { Properties: { DestinationSecurityGroupId: { 'Fn::GetAtt': [expect.stringMatching(/Databases/), 'GroupId'] } } },
+    ]);
+  });
+
+  test('the functions do not get the access that nodes give to `connections`', () => {
+    expect(backup.connections.securityGroups).toEqual([]);
+  });
+});
+
+test('isolated subnets fail the synthesis, which names the missing endpoints', () => {
+  const { stack } = createBackup((vpc) => {
+    vpc.addGatewayEndpoint('S3', { service: GatewayVpcEndpointAwsService.S3 });
+    return { vpc, vpcSubnets: ISOLATED };
+  });
+  expect(() => Template.fromStack(stack)).toThrow('VPC endpoints for kms, secretsmanager, states, rds, ec2, or choose');
+});
+
+const PUBLIC = { subnetType: SubnetType.PUBLIC };
+const testRestoreEvery = Duration.days(30);
+
+test.each<[string, (vpc: IVpc) => Partial<LedgerholdProps>]>([
+  ['functions would run in public subnets', (vpc) => ({ vpc, vpcSubnets: PUBLIC })],
+  ['`vpc` is not an `ec2.IVpc`', () => ({ vpcSubnets: ISOLATED })],
+  ['`testRestoreVpc` has no schedule', (vpc) => ({ testRestoreVpc: vpc })],
+  ['keys into public subnets', (vpc) => ({ testRestoreEvery, testRestoreVpc: vpc, testRestoreSubnets: PUBLIC })],
+])('props are refused if: %s', (message, getProps) => {
+  expect(() => createBackup(getProps)).toThrow(message);
+});
