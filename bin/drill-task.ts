@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { DrillOrder } from '../src/core/drills/task.ts';
-import { runDrillTask } from '../src/features/restore/drill/fargate-task.ts';
+import { runDrillTask, runOldestTestTask } from '../src/features/restore/drill/fargate-task.ts';
 import type { BaseContext } from '../src/features/shared/context.ts';
 import { describeError } from '../src/features/shared/errors/describe-error.ts';
 import { Interrupted } from '../src/features/shared/errors/interrupted.ts';
@@ -23,9 +23,10 @@ const base: BaseContext = {
   formatCommand: (argv) => ['ledgerhold', ...argv].join(' '),
 };
 const { DRILL_ORDER = '{}', DRILL_BY } = process.env;
-const result = await runDrillTask(base, DrillOrder.parse(JSON.parse(DRILL_ORDER)), DRILL_BY === 'person').catch(
-  (error: unknown) => ({ ok: false, error: describeError(error) }),
-);
+const order = DrillOrder.parse(JSON.parse(DRILL_ORDER));
+const testing =
+  DRILL_BY === 'oldest' ? runOldestTestTask(base, order) : runDrillTask(base, order, DRILL_BY === 'person');
+const result = await testing.catch((error: unknown) => ({ ok: false, error: describeError(error) }));
 log(result);
 await stdout.flush();
 endProcess(result.ok ? 0 : 1);

@@ -63,6 +63,11 @@ export interface LedgerholdProps extends ResourceProps {
    */
   readonly testRestoreEvery?: Duration;
   /**
+   * How often the oldest kept backup of each tested node is restored too, in whole days. A failure only notifies.
+   * @default - never
+   */
+  readonly testRestoreOldestEvery?: Duration;
+  /**
    * Extends those tests to dumps and chains, in Fargate tasks of this size. `{}` takes the defaults. It needs Docker.
    * @default - dumps and chains are not restored
    */

@@ -10,5 +10,6 @@ export const handler = serve(drillBegin, run, (env) => ({
   executions: createLambdaExecutionsClient(env.DRILL_MACHINE),
   publicKeyPem: createLambdaSigner(env.SIGNING_KEY).publicKeyPem,
   everyDays: Number(env.EVERY_DAYS),
+  oldestEveryDays: env.OLDEST_EVERY_DAYS === '' ? undefined : Number(env.OLDEST_EVERY_DAYS),
   decrypts: env.ENVELOPE_KEY !== '',
 }));

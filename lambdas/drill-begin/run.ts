@@ -4,16 +4,18 @@ import { isDrillDue } from '../../src/core/drills/due.ts';
 import { DrillRunning, NothingToDrill } from '../../src/core/drills/ports.ts';
 import { hasKind } from '../../src/core/kinds/kinds.ts';
 import { RDS } from '../../src/core/kinds/rds.ts';
-import { toInstant } from '../../src/core/names.ts';
+import { formatSetId, toInstant } from '../../src/core/names.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import { ABSENT_SUFFIX } from '../../src/core/sets/absent-identities.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
+import { NoSuchSet, readManifest } from '../../src/vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { readNewestDrillIfTrusted } from '../../src/vault/sets/drills.ts';
 import { placeRetentionHold } from '../../src/vault/sets/holds.ts';
 import { readManifestsNewestFirst } from '../../src/vault/sets/newest.ts';
+import { findOldestBackupIfDue, isOlderBackup } from '../../src/vault/sets/older-tests.ts';
 import { DrillRequest, type drillBegin } from './contract.ts';
 
 export interface DrillBeginPorts {
@@ -23,6 +25,8 @@ export interface DrillBeginPorts {
   /** The signing public key. Comes from KMS, because a key read from the vault could be forged. */
   readonly publicKeyPem: () => Promise<string>;
   readonly everyDays: number;
+  /** Undefined if the oldest backup is not tested on a schedule. */
+  readonly oldestEveryDays?: number | undefined;
   /** Whether drills may decrypt dumps and identities. */
   readonly decrypts: boolean;
 }
@@ -32,7 +36,7 @@ const NO_FAILURE = { Error: '', Cause: '' } as const;
 
 export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: DrillBeginPorts): Promise<Output> {
   await assertNoEarlierDrillRunning(asked.node, holder, ports);
-  const set = await findNewestSetIfDrillWanted(asked, ports);
+  const { set, isOlder } = await chooseSet(asked, ports);
   const now = ports.clock.now();
   if (set !== undefined) {
     // Protect the set from retention for the maximum duration of a drill.
@@ -42,6 +46,7 @@ export async function run({ asked, holder }: InputOf<typeof drillBegin>, ports: 
   return {
     wanted: set !== undefined,
     seq: set?.seq ?? 0,
+    isOlder,
     files: set?.components.filter(hasDataFilesInVault).map(({ component }) => component) ?? [],
     began: toInstant(now),
     failures: { restore: NO_FAILURE, record: NO_FAILURE },
@@ -71,6 +76,36 @@ async function assertNoEarlierDrillRunning(
 /** Snapshot references and markers for missing identities do not count as files. */
 const hasDataFilesInVault = ({ artifacts }: Manifest['components'][number]): boolean =>
   artifacts.some((artifact) => !RDS.ownsId(artifact.key) && !artifact.key.endsWith(ABSENT_SUFFIX));
+
+/** `set` is undefined if a schedule asks, and no test is due or possible. */
+async function chooseSet(
+  asked: DrillRequest,
+  ports: DrillBeginPorts,
+): Promise<{ readonly set: Manifest | undefined; readonly isOlder: boolean }> {
+  const { vault, decrypts } = ports;
+  const { node, by, seq } = asked;
+  if (by === 'oldest') return { set: await findOldestSetIfDue(node, ports), isOlder: true };
+  if (seq === undefined) return { set: await findNewestSetIfDrillWanted(asked, ports), isOlder: false };
+
+  const id = formatSetId(node, seq);
+  const set = (await readManifest(vault, node, seq))?.value;
+  if (set === undefined) throw new NoSuchSet(id, []);
+  if (!decrypts && !hasKind(set, RDS)) throw new NothingToDrill(node, `${id} has no RDS snapshot`);
+  return { set, isOlder: await isOlderBackup(vault, node, seq) };
+}
+
+async function findOldestSetIfDue(node: string, ports: DrillBeginPorts): Promise<Manifest | undefined> {
+  const { vault, clock, oldestEveryDays: everyDays, publicKeyPem } = ports;
+  if (everyDays === undefined) return undefined;
+
+  const trust = await resolveTrustedKeys(vault, [await publicKeyPem()]);
+  return findOldestBackupIfDue(vault, node, {
+    trust,
+    everyDays,
+    now: clock.now(),
+    canTest: (set) => hasKind(set, RDS),
+  });
+}
 
 /** Returns the newest set, or undefined for a scheduled request when no drill is due or possible. */
 async function findNewestSetIfDrillWanted(

@@ -20,6 +20,8 @@ export const drillCheck = defineStep({
     began: Instant,
     /** Results of `drill-open` for the set's files. May be missing in a run that started before a deployment. */
     opened: z.array(OpenedComponent).default([]),
+    /** Whether the set was not the newest. Missing in a run that an earlier release has started. */
+    isOlder: z.boolean().default(false),
     /** Why the restore failed. `Error` is empty if it did not. */
     failure: z.strictObject({ Error: z.string(), Cause: z.string() }),
   }),

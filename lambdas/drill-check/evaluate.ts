@@ -1,34 +1,19 @@
 import type { CopyReader } from '../../src/core/drills/ports.ts';
 import type { RdsTarget } from '../../src/core/restore/rds.ts';
 import type { Facts } from '../../src/core/sets/facts.ts';
-import {
-  type ComponentReading,
-  evaluateInvariants,
-  matchesRecordedReading,
-  type Reading,
-} from '../../src/core/sets/positions.ts';
+import { type ComponentReading, type Reading } from '../../src/core/sets/positions.ts';
 import { isSnapshotReferenceKey, parseComponentFromReferenceKey } from '../../src/core/snapshots/janitor.ts';
-import { getWorstFindingStatus } from '../../src/core/verify/proof.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { type StoredManifest, toRecordedPosition } from '../../src/vault/logs/manifests.ts';
+import { RestoredDiffers } from '../../src/vault/sets/restorable.ts';
+import { getAttestedPositions, type RestoredReading } from '../../src/vault/sets/restored-positions.ts';
 import type { SetStatus } from '../../src/vault/sets/status.ts';
-import type { DrillStepResult } from '../shared/drill-results.ts';
 
 /** The set under test, with the results of verifying its manifest and receipts. */
 export interface DrilledSet extends Pick<SetStatus, 'expired' | 'findings' | 'receipts'> {
   readonly manifest: StoredManifest;
   /** By component: the database that the config names. */
   readonly databases: Readonly<Record<string, string | undefined>>;
-}
-
-/** Turns the verification findings for the set's manifest and receipts into a drill step result. */
-export function evaluateSetFindings({ expired, findings }: DrilledSet): DrillStepResult {
-  if (expired) return { outcome: 'failed', text: 'retention has removed what it held' };
-  const status = getWorstFindingStatus(findings);
-  if (status === 'proven') return { outcome: 'passed', text: 'its signature, metadata and database order are valid' };
-  const level = status === 'violated' ? 'violation' : 'unknown';
-  const texts = findings.filter((finding) => finding.level === level).map(({ text }) => text);
-  return { outcome: status === 'violated' ? 'failed' : 'unknown', text: texts.join('; ') };
 }
 
 /** A component's positions as read from a restored snapshot, and the database they came from. */
@@ -115,34 +100,18 @@ function findComponentDatabase(
   return first ?? unknownReading ?? all[0] ?? none;
 }
 
-/**
- * Compares the restored readings with those recorded at capture time, then checks the ledger's invariants. Components
- * stored as files use the readings in their receipts.
- */
-export function checkRestoredPositions(
-  set: DrilledSet,
-  { laws, sameIdentity }: Protocol,
-  restoredReadings: readonly RestoredDatabaseReading[],
-): DrillStepResult {
-  const mismatches: string[] = [];
-  const readings = set.manifest.value.components.map((part): ComponentReading => {
-    const { inSnapshot: _, ...captured } = toRecordedPosition(part, set.receipts.get(part.component));
-    const now = restoredReadings.find(({ component }) => component === part.component)?.reading;
-    if (now === undefined) return captured;
-    if (now.status === 'refused') {
-      mismatches.push(`${part.component}: ${now.reason}`);
-      return captured;
-    }
-    if (captured.reading !== undefined && !matchesRecordedReading(captured.reading, now))
-      mismatches.push(`${part.component} is not what was backed up`);
-    return { ...captured, reading: now };
+/** Pairs each component's recorded reading with the restored one. A file keeps the reading of its receipt. */
+export function listRestoredReadings(set: DrilledSet, read: readonly RestoredDatabaseReading[]): RestoredReading[] {
+  return set.manifest.value.components.map((part) => {
+    const end = set.receipts.get(part.component);
+    const { inSnapshot: _, ...captured } = toRecordedPosition(part, end);
+    const restored = read.find(({ component }) => component === part.component);
+    return { ...captured, ...getAttestedPositions(end), ...(restored && { reading: requireReading(restored) }) };
   });
-  if (mismatches.length > 0) return { outcome: 'failed', text: mismatches.join('; ') };
-  const verdict = evaluateInvariants({ laws, sameIdentity, readings, allowsUnrelated: true, allowsLead: true });
-  if (verdict.status === 'violated') return { outcome: 'failed', text: verdict.violations.join('; ') };
-  if (verdict.status === 'unknown') return { outcome: 'unknown', text: verdict.reasons.join('; ') };
-  return {
-    outcome: 'passed',
-    text: `within the ledger’s consistency rules: ${verdict.comparisons.length} comparisons`,
-  };
+}
+
+/** Throws `RestoredDiffers` if the database is certainly not one of that role. */
+export function requireReading({ component, reading }: RestoredDatabaseReading): Reading {
+  if (reading.status === 'refused') throw new RestoredDiffers(component, reading.reason);
+  return reading;
 }

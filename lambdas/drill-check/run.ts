@@ -7,23 +7,29 @@ import { RDS } from '../../src/core/kinds/rds.ts';
 import { formatSetId, toInstant } from '../../src/core/names.ts';
 import type { Clock, Signer } from '../../src/core/ports.ts';
 import type { RdsTarget, SnapshotCopies } from '../../src/core/restore/rds.ts';
-import { buildDrillRecord, getOpenFilesStepName } from '../../src/core/sets/drill.ts';
+import { buildDrillRecord, CHECK_POSITIONS_STEP, getOpenFilesStepName } from '../../src/core/sets/drill.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
 import { NoSuchSet, readManifest } from '../../src/vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '../../src/vault/logs/trust.ts';
 import { recordDrill } from '../../src/vault/sets/drills.ts';
+import { recordOlderTest } from '../../src/vault/sets/older-tests.ts';
+import { assertRestoredPositions } from '../../src/vault/sets/restored-positions.ts';
 import { verifySetWithoutReadingArtifacts } from '../../src/vault/sets/status.ts';
-import { classifyTestErrorName } from '../../src/vault/sets/test-outcome.ts';
+import {
+  assertTestable,
+  classifyTestErrorName,
+  POSITIONS_MATCH,
+  VERIFY_STEP,
+} from '../../src/vault/sets/test-outcome.ts';
 import { type DrillStepResult } from '../shared/drill-results.ts';
 import { loadDrillTargets } from '../shared/drill-targets.ts';
 import type { drillCheck } from './contract.ts';
 import { readDatabaseNames } from './databases.ts';
 import {
-  checkRestoredPositions,
   type DrilledSet,
-  evaluateSetFindings,
+  listRestoredReadings,
   listSnapshotComponents,
   type RestoredDatabaseReading,
   readRestoredComponents,
@@ -47,17 +53,22 @@ export async function run(input: DrillCheckInput, ports: DrillCheckPorts): Promi
   const steps = createStepRecorder(clock);
   const since = clock.now();
   const set = await loadDrilledSet(input, ports);
-  await steps.run('verify', 'prove the set', since, async () => evaluateSetFindings(set));
+  await steps.run('verify', VERIFY_STEP.name, since, async () => {
+    assertTestable({ ...set, set: formatSetId(input.node, input.seq) });
+    return { outcome: 'passed', text: VERIFY_STEP.passed };
+  });
   await runRestoreChecks(set, input, steps, ports);
   const inRds = hasKind(set.manifest.value, RDS);
+  // The files of an expired backup are gone, which is not its fault.
+  const opened = set.expired ? [] : input.opened;
   // Files that the drill could not decrypt do not affect the outcome, unless no snapshot was restored either.
-  const { counted = [], left = [] } = Object.groupBy(input.opened.map(toFileCheckStep), ({ isLeft }) =>
+  const { counted = [], left = [] } = Object.groupBy(opened.map(toFileCheckStep), ({ isLeft }) =>
     isLeft && inRds ? 'left' : 'counted',
   );
   const deciding = [...steps.all, ...counted.map(({ step }) => step)];
   const { outcome, text } = requireDecidingStep(deciding);
   const times = { startedAt: input.began, endedAt: toInstant(clock.now()) };
-  const record = await recordDrill(vault, signer, {
+  const record = await (input.isOlder ? recordOlderTest : recordDrill)(vault, signer, {
     ...buildDrillRecord(set.manifest, { ...times, steps: deciding }, inRds ? steps.all : []),
     // Steps that decide the outcome come first, where a reader looks for the cause.
     steps: [...deciding, ...left.map(({ step }) => step)],
@@ -108,9 +119,10 @@ async function runRestoreChecks(
       return buildPassedResult(read.map(({ component, database }) => `${component}: ${database}`));
     });
   }
-  await steps.run('check', 'check positions and identity', clock.now(), async () =>
-    checkRestoredPositions(set, protocol, read),
-  );
+  await steps.run('check', CHECK_POSITIONS_STEP, clock.now(), async () => {
+    assertRestoredPositions(formatSetId(node, seq), listRestoredReadings(set, read), protocol, false);
+    return { outcome: 'passed', text: POSITIONS_MATCH };
+  });
 }
 
 /** Waits for all copies even if one fails, so that no call is left running when the workflow repeats this step. */

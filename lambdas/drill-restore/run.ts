@@ -2,12 +2,12 @@ import { buildDrillTags, DRILL_TAG, type DrillNetwork, MAX_RESTORE_HOURS } from 
 import { DrillCopyFailed, DrillSnapshotGone } from '../../src/core/drills/ports.ts';
 import type { Clock } from '../../src/core/ports.ts';
 import {
+  findSnapshotFault,
   getNextRdsRestoreStep,
-  matchesSnapshotReferenceTags,
   type RdsTarget,
   type SnapshotCopies,
 } from '../../src/core/restore/rds.ts';
-import { COPYING, isOriginalComplete } from '../../src/core/snapshots/rds.ts';
+import { COPYING } from '../../src/core/snapshots/rds.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import { loadDrillTargets } from '../shared/drill-targets.ts';
@@ -70,12 +70,9 @@ async function runNextSnapshotRestoreStep(
   }
 }
 
-async function requireSealedSnapshotStatus(target: RdsTarget, copies: SnapshotCopies): Promise<string> {
-  const { id } = target.snapshot;
+async function requireSealedSnapshotStatus(target: RdsTarget, copies: SnapshotCopies): Promise<string | undefined> {
   const found = await copies.snapshot(target);
-  if (found === undefined) throw new DrillSnapshotGone(id, 'RDS does not have it');
-  if (!isOriginalComplete(found.status)) throw new DrillSnapshotGone(id, `its status is ${found.status}`);
-  if (!matchesSnapshotReferenceTags(target, found.tags))
-    throw new DrillSnapshotGone(id, 'its tags have changed since it was stored');
-  return found.status;
+  const fault = findSnapshotFault(target, found);
+  if (fault !== undefined) throw new DrillSnapshotGone(target.snapshot.id, fault);
+  return found?.status;
 }

@@ -3,7 +3,7 @@ import { LedgerholdError } from '../../src/core/errors.ts';
 import type { DrillRecord } from '../../src/core/sets/drill.ts';
 import { RdsUnavailable } from '../../src/core/snapshots/rds.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
-import { classifyTestError } from '../../src/vault/sets/test-outcome.ts';
+import { describeTestError } from '../../src/vault/sets/test-outcome.ts';
 
 export type DrillStepResult = Pick<DrillRecord['steps'][number], 'outcome' | 'text' | 'error'>;
 
@@ -13,6 +13,5 @@ const TRANSIENT_ERRORS = [KmsUnavailable, RdsUnavailable, VaultUnavailable];
 /** Maps an error to `failed` if the set is bad, or `unknown` if the set was not checked. Rethrows transient errors. */
 export function toStepResultOrRethrow(error: unknown): DrillStepResult {
   if (!(error instanceof LedgerholdError) || TRANSIENT_ERRORS.some((each) => error instanceof each)) throw error;
-  const outcome = classifyTestError(error);
-  return { outcome, error: error.name, text: `${error.name}: ${error.message}. ${error.remedy}` };
+  return describeTestError(error);
 }

@@ -62,6 +62,8 @@ export function emitFindingCounts(
     const isUnchecked = alarm === 'IDENTITY_UNREADABLE' && !areSecretsChecked;
     gauges.set(COUNTED_ALARMS[alarm], isUnchecked ? 1 : count, { network, node: watched.node });
   }
+  if (findings.some(({ alarm }) => alarm === 'OLDER_TEST_FAILED'))
+    gauges.set('OlderTestFailed', 1, { network, node: watched.node });
 }
 
 /** Makes an age cross its threshold exactly when the checks raise its alarm. Without a value, an alarm keeps its state. */
@@ -152,6 +154,6 @@ export async function emitDrillOutcome(node: CheckedNode, inspector: Inspector, 
   if (drill.outcome !== 'unknown' && !isInFuture(new Date(drill.endedAt), now))
     gauges.set('DrillAge', getElapsedSeconds(drill.endedAt, now), { network, node: node.name });
   const hasFailed =
-    drill.outcome === 'failed' || (await inspector.readEvidence(node)).restores.at(-1)?.failure !== undefined;
+    drill.outcome === 'failed' || (await inspector.readNewestTests(node)).restores.at(-1)?.failure !== undefined;
   gauges.set('DrillFailed', Number(hasFailed), { network, node: node.name });
 }

@@ -58,6 +58,8 @@ export interface AlarmsProps {
   /** The drilled nodes, drill interval and drill workflow, for the drill alarms. Set only in the drill stack. */
   readonly drills?: {
     readonly nodes: readonly NodeName[];
+    /** The nodes whose oldest backup is tested too. */
+    readonly oldest?: readonly NodeName[];
     readonly everyDays: number;
     readonly stateMachine: IStateMachine;
   };
@@ -138,7 +140,8 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
   const { metric, each } = getCloudWatchAlarmRule(name);
   if (each === 'drilled node') {
     const everySeconds = (drills?.everyDays ?? 0) * DAY_SECONDS;
-    return (drills?.nodes ?? []).map((node) => ({
+    const tested = name === 'OLDER_TEST_FAILED' ? drills?.oldest : drills?.nodes;
+    return (tested ?? []).map((node) => ({
       about: [...about, node],
       dimensions: { network, node },
       everySeconds,

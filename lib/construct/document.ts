@@ -96,7 +96,12 @@ export function toConfigDocument(
     secondVault: secondVault && toSecondVault(secondVault, network),
     signing: earlier?.length ? { earlier } : undefined,
     aws: {
-      drills: testRestoreEvery && { every: testRestoreEvery, fargate: props.testRestoreInFargate, vpc: vpcs.tests },
+      drills: testRestoreEvery && {
+        every: testRestoreEvery,
+        oldestEvery: props.testRestoreOldestEvery,
+        fargate: props.testRestoreInFargate,
+        vpc: vpcs.tests,
+      },
       vpc: vpcs.functions,
       recoveryWorkflow: props.recoveryWorkflow,
       snapshotQuota: props.snapshotQuota,

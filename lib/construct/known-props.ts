@@ -4,7 +4,7 @@ import { PropsInvalid } from '../props-invalid.ts';
 import { isChain, isPlainObject } from './document.ts';
 
 const RESOURCES = { alarmTopic: 0, pagerTopic: 0, bucket: 0, encryptionKey: 0, signingKey: 0 };
-const TEST_OPTIONS = { testRestoreInFargate: 0, testRestoreVpc: 0, testRestoreSubnets: 0 };
+const TEST_OPTIONS = { testRestoreOldestEvery: 0, testRestoreInFargate: 0, testRestoreVpc: 0, testRestoreSubnets: 0 };
 const TESTS = { testRestoreEvery: 0, testRestoreStack: 0, ...TEST_OPTIONS };
 const BACKUPS = { recipients: 0, retention: 0, ...TESTS, secondVault: 0, members: 0, timeZone: 0 };
 const RECOVERY = { earlierKeys: 0, retained: 0, adoptedVault: 0, otherRegion: 0, recoveryWorkflow: 0 };

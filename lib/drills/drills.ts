@@ -3,10 +3,11 @@ import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { DrillRequest } from '../../lambdas/drill-begin/contract.ts';
-import { type DrilledNode, getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
+import { type DrilledNode, getDrilledNodes, listOldestTested } from '../../src/config/aws/drilled-nodes.ts';
 import type { TestVpc } from '../../src/config/nodes.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { getDrillMachineName } from '../../src/core/aws/deployed-names.ts';
+import type { NodeName } from '../../src/core/names.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import type { Watch } from '../alarms/watch.ts';
 import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../app/aws-target.ts';
@@ -23,6 +24,8 @@ export interface DrillsProps {
   readonly watch: Watch;
   readonly nodes: readonly DrilledNode[];
   readonly everyDays: number;
+  /** The days between two tests of a node's oldest kept backup. Default: it is not tested. */
+  readonly oldestEveryDays?: number | undefined;
   /** Whether drills may decrypt dumps and identities. Default: no. */
   readonly decrypts?: boolean;
   /** Existing subnets for the restored databases. Default: a new VPC. */
@@ -39,6 +42,7 @@ export function buildDrillsProps(config: Config): Omit<DrillsProps, 'storage' | 
   return {
     nodes,
     everyDays: drills.every,
+    oldestEveryDays: drills.oldestEvery,
     decrypts: drills.open ?? false,
     testVpc: drills.vpc,
     aws: getAwsTarget(config),
@@ -49,11 +53,7 @@ const DAY_MINUTES = 1440;
 /** 01:00 UTC, when the backups of midnight have usually ended. */
 const FIRST_START_MINUTE = 60;
 
-/** Spreads the nodes over the day: each drill restores databases, and an account may have only 40 by default. */
-function buildDailyCron(index: number, count: number): string {
-  const minute = (FIRST_START_MINUTE + Math.floor((index * DAY_MINUTES) / count)) % DAY_MINUTES;
-  return `cron(${minute % 60} ${Math.floor(minute / 60)} * * ? *)`;
-}
+const buildDailyCron = (minute: number): string => `cron(${minute % 60} ${Math.floor(minute / 60) % 24} * * ? *)`;
 
 /** Drills on AWS: the isolated network, the steps, the state machine, a schedule for each node, and alarms. */
 export class Drills extends Construct {
@@ -64,41 +64,48 @@ export class Drills extends Construct {
 
   constructor(scope: Construct, id: string, props: DrillsProps) {
     super(scope, id);
-    const { storage, watch, nodes, everyDays, decrypts = false } = props;
+    const { storage, watch, nodes, everyDays, oldestEveryDays, decrypts = false } = props;
     applyAwsTarget(this, props.aws);
     markPartAdded(storage, 'drills');
     const zones = nodes.some(({ clusters }) => clusters) ? 3 : 2;
     this.network = new IsolatedNetwork(this, 'Network', { zones, existing: props.testVpc });
-    this.steps = new DrillSteps(this, 'Steps', { storage, network: this.network, everyDays, decrypts });
+    this.steps = new DrillSteps(this, 'Steps', {
+      storage,
+      network: this.network,
+      everyDays,
+      oldestEveryDays,
+      decrypts,
+    });
     this.workflow = createDrillWorkflow(this, this.steps, getDrillMachineName(storage.network));
     const { stateMachine } = this.workflow;
-    scheduleDailyDrills(this, stateMachine, storage.network, nodes);
+    const tested = { nodes: nodes.map(({ node }) => node), oldest: listOldestTested(nodes, oldestEveryDays) };
+    scheduleDailyDrills(this, stateMachine, storage.network, tested);
     this.alarms = new Alarms(this, 'Alarms', {
       network: storage.network,
       topics: watch.topics,
       nodes: [],
-      drills: { nodes: nodes.map(({ node }) => node), everyDays, stateMachine },
+      drills: { ...tested, everyDays, stateMachine },
     });
     new CfnOutput(this, 'Arn', { value: stateMachine.stateMachineArn });
   }
 }
 
+/** `oldest`: the nodes whose oldest backup is tested too. */
 export function scheduleDailyDrills(
   scope: Construct,
   stateMachine: StateMachine,
   network: string,
-  nodes: readonly Pick<DrilledNode, 'node'>[],
+  { nodes, oldest }: { readonly nodes: readonly NodeName[]; readonly oldest: readonly NodeName[] },
 ): void {
   const role = createScheduleRole(scope, {
     because: 'The schedules start drills.',
     actions: ['states:StartExecution'],
     resources: [stateMachine.stateMachineArn],
   });
-  for (const [index, { node }] of nodes.entries()) {
-    const asked: DrillRequest = { node, by: 'schedule' };
-    new CfnSchedule(scope, `Schedule-${node}`, {
-      description: `Ledgerhold: drills of ${node} in ${network}. It asks every day whether one is due`,
-      scheduleExpression: buildDailyCron(index, nodes.length),
+  const addSchedule = (id: string, what: string, asked: DrillRequest, minute: number) =>
+    new CfnSchedule(scope, `${id}-${asked.node}`, {
+      description: `Ledgerhold: ${what} of ${asked.node} in ${network}. It asks every day whether one is due`,
+      scheduleExpression: buildDailyCron(minute),
       flexibleTimeWindow: { mode: 'OFF' },
       target: {
         arn: stateMachine.stateMachineArn,
@@ -107,5 +114,13 @@ export function scheduleDailyDrills(
         retryPolicy: { maximumRetryAttempts: 10, maximumEventAgeInSeconds: 3600 },
       },
     });
+
+  for (const [index, node] of nodes.entries()) {
+    // Spreads the nodes over the day: each drill restores databases, and an account may have only 40 by default.
+    const minute = FIRST_START_MINUTE + Math.floor((index * DAY_MINUTES) / nodes.length);
+    addSchedule('Schedule', 'drills', { node, by: 'schedule' }, minute);
+    // Half a day later, because two tests of a node's snapshots cannot run together.
+    if (oldest.includes(node))
+      addSchedule('OldestSchedule', 'tests of the oldest backup', { node, by: 'oldest' }, minute + DAY_MINUTES / 2);
   }
 }

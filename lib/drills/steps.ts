@@ -7,6 +7,7 @@ import { drillOpen } from '../../lambdas/drill-open/contract.ts';
 import { drillRead } from '../../lambdas/drill-read/contract.ts';
 import { drillRestore } from '../../lambdas/drill-restore/contract.ts';
 import { getDrillMachineName } from '../../src/core/aws/deployed-names.ts';
+import { OLDER_TESTS_PREFIX } from '../../src/core/sets/drill.ts';
 import { addRolePermission, allowInvoking, getStackMachineArn } from '../permissions/grants.ts';
 import { StepLambda, type StepOf } from '../steps/step-lambda.ts';
 import { allowReadingPublicKey, getSigningEnvironment, type Storage } from '../storage/storage.ts';
@@ -18,6 +19,7 @@ export interface DrillStepsProps {
   readonly storage: Storage;
   readonly network: IsolatedNetwork;
   readonly everyDays: number;
+  readonly oldestEveryDays?: number | undefined;
   /** Whether drills may decrypt dumps and identities. */
   readonly decrypts: boolean;
 }
@@ -31,8 +33,9 @@ export class DrillSteps extends Construct {
   readonly read: StepLambda<typeof drillRead>;
   readonly check: StepLambda<typeof drillCheck>;
 
-  constructor(scope: Construct, id: string, { storage, network, everyDays, decrypts }: DrillStepsProps) {
+  constructor(scope: Construct, id: string, props: DrillStepsProps) {
     super(scope, id);
+    const { storage, network, everyDays, oldestEveryDays, decrypts } = props;
     const machine = getStackMachineArn(this, getDrillMachineName(storage.network));
     const { subnetGroup, securityGroup } = network.databases;
     this.begin = new StepLambda(this, 'DrillBegin', {
@@ -42,6 +45,7 @@ export class DrillSteps extends Construct {
         ...getSigningEnvironment(storage),
         DRILL_MACHINE: machine,
         EVERY_DAYS: String(everyDays),
+        OLDEST_EVERY_DAYS: String(oldestEveryDays ?? ''),
         ENVELOPE_KEY: decrypts ? storage.envelopeKey.keyArn : '',
       },
       grant: (role) => {
@@ -116,7 +120,8 @@ export class DrillSteps extends Construct {
         DRILL_READER: this.read.lambda.functionName,
       },
       grant: (role) => {
-        storage.grant(role, { read: DOCUMENTS, writeOnce: ['keys/*', 'drills/*', 'evidence/*'] });
+        const records = ['keys/*', 'drills/*', 'evidence/*', `${OLDER_TESTS_PREFIX}*`];
+        storage.grant(role, { read: DOCUMENTS, writeOnce: records });
         storage.grantSigning(role, 'It signs the drill’s record, and checks the set with the public key from KMS.');
         allowPreparingCopies(role, storage.network);
         const because = 'It calls the Lambda in the isolated network, which reads the restored databases.';

@@ -3,6 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Choice, Condition, CustomState, Fail, type StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { DrillTaskPlan, TaskNode } from '../../src/config/aws/drill-tasks.ts';
+import { listOldestTested } from '../../src/config/aws/drilled-nodes.ts';
 import { listTestTaskServices } from '../../src/config/aws/vpc-needs.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { MAX_TASK_HOURS } from '../../src/core/drills/limits.ts';
@@ -29,7 +30,7 @@ const CONTAINER = 'drill';
 
 /** Creates a task for each node, the state machine that runs one and waits for it, and the schedules. */
 export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): StateMachine {
-  const { network, nodes, everyDays, vault, stateMachineName } = props;
+  const { network, nodes, everyDays, oldestEveryDays, vault, stateMachineName } = props;
   const stack = Stack.of(scope);
   const cluster = createCluster(scope);
   const flow = new Choice(scope, 'ChooseNode');
@@ -43,6 +44,7 @@ export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): 
       node,
       isChain: image !== undefined,
       everyDays,
+      oldestEveryDays,
       vault,
       account,
       ...(each.storesState && { stateTask }),
@@ -91,7 +93,8 @@ export function createTaskWorkflow(scope: Construct, props: TaskWorkflowProps): 
     actions: ['events:PutTargets', 'events:PutRule', 'events:DescribeRule'],
     resources: [formatArn(scope, 'events', 'rule/StepFunctionsGetEventsForECSTaskRule')],
   });
-  scheduleDailyDrills(scope, machine, network, nodes);
+  const tested = { nodes: nodes.map(({ node }) => node), oldest: listOldestTested(nodes, oldestEveryDays) };
+  scheduleDailyDrills(scope, machine, network, tested);
   if (props.testVpc !== undefined && props.ownVpc !== undefined)
     addStackOutput(
       scope,

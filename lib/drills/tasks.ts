@@ -2,8 +2,10 @@ import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { type DrillTaskPlan, planDrillTasks, type TaskNode } from '../../src/config/aws/drill-tasks.ts';
+import { listOldestTested } from '../../src/config/aws/drilled-nodes.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { getDrillTaskMachineName } from '../../src/core/aws/deployed-names.ts';
+import { OLDER_TESTS_PREFIX } from '../../src/core/sets/drill.ts';
 import { Alarms } from '../alarms/alarms.ts';
 import { applyAwsTarget, getAwsTarget } from '../app/aws-target.ts';
 import { loadEarlierKeyFingerprints } from '../app/earlier-keys.ts';
@@ -35,6 +37,7 @@ export class DrillTasks extends Construct {
     markPartAdded(storage, 'drill-tasks');
     const { network, lock } = storage;
     const { account, region } = Stack.of(this);
+    const oldest = listOldestTested(plan.nodes, plan.oldestEveryDays);
     const stateMachine = createTaskWorkflow(this, {
       ...plan,
       network,
@@ -49,18 +52,19 @@ export class DrillTasks extends Construct {
       },
       getAccount: () => ({ signing: { kms: storage.signingKey.keyArn, earlier: [...earlierKeys] }, lock }),
       ownVpc: plan.nodes.every(({ vpc }) => vpc) ? undefined : new TaskNetwork(this, 'Network', 2, plan.testVpc).reader,
-      grant: (role, node) => allowTesting(role, storage, node),
+      grant: (role, node) => allowTesting(role, storage, node, oldest.includes(node.node)),
     });
-    const drills = { nodes: plan.nodes.map(({ node }) => node), everyDays: plan.everyDays, stateMachine };
+    const drills = { nodes: plan.nodes.map(({ node }) => node), oldest, everyDays: plan.everyDays, stateMachine };
     new Alarms(this, 'Alarms', { network, topics: watch.topics, nodes: [], drills, part: ['Fargate'] });
   }
 }
 
-function allowTesting(role: Role, storage: Storage, tested: TaskNode): void {
+function allowTesting(role: Role, storage: Storage, tested: TaskNode, testsOldest: boolean): void {
   const { node, hasEncryptedFiles = false, storesState = false } = tested;
   const records = ['drills', 'evidence', 'holds', ...(storesState ? ['states'] : [])].map(
     (folder) => `${folder}/${node}/*`,
   );
+  if (testsOldest) records.push(`${OLDER_TESTS_PREFIX}${node}/*`);
   storage.grant(role, { read: [...DOCUMENTS, ...listFilePatterns(tested)], writeOnce: ['keys/*', ...records] });
   if (storesState) storage.grantStateRemoval(role, node);
   storage.grantSigning(role, 'It signs the test’s record, and checks the backup with the public key from KMS.');

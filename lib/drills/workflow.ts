@@ -48,7 +48,7 @@ const BUSY_RETRY = {
 const FILE_CONCURRENCY = 8;
 
 /**
- * Opens the files of a node's newest set, restores its snapshots into the isolated network, checks both, and removes
+ * Opens the files of one of a node's sets, restores its snapshots into the isolated network, checks both, and removes
  * the copies. Each run first removes any leftovers of earlier runs, even if no drill is due.
  */
 export const createDrillWorkflow = (scope: Construct, steps: DrillSteps, stateMachineName: string): Workflow =>
@@ -77,7 +77,7 @@ function buildOpenArtifactsMapState(scope: Construct, { open }: DrillSteps) {
 function buildDrillFlow(scope: Construct, steps: DrillSteps): IChainable {
   const { begin, clean, restore, check } = steps;
   const { node } = asked;
-  const { seq, began, failures } = drillBegin;
+  const { seq, began, isOlder, failures } = drillBegin;
   const done = new Succeed(scope, 'Done');
   /** Repeats the cleanup step until no copy is left. */
   const buildCleanupLoop = (phaseLabel: string, next: IChainable) => {
@@ -93,7 +93,7 @@ function buildDrillFlow(scope: Construct, steps: DrillSteps): IChainable {
   const after = buildCleanupLoop('AfterTest', isRecorded);
 
   const record = check.task('CheckAndRecordResult', {
-    input: { node, seq, began, opened, failure: failures.restore },
+    input: { node, seq, began, isOlder, opened, failure: failures.restore },
     retries: [VAULT_RETRY, KMS_RETRY, RDS_RETRY, BUSY_RETRY],
   });
   record.addCatch(after, buildCatchAllProps(failures.record));

@@ -219,6 +219,7 @@ const Aws = z.strictObject({
   drills: z
     .strictObject({
       every: Days,
+      oldestEvery: Days.optional().describe('Also restores each node’s oldest kept backup, such as every 90 days'),
       fargate: DrillTaskSize.optional().describe('Also restores dumps and chains, in Fargate tasks of this size'),
       vpc: TestVpc.optional().describe('Existing subnets for the tests. Default: the stack creates a VPC'),
       open: z

@@ -73,6 +73,7 @@ const environment = {
   DELIVERY_ROLE: 'arn:aws:iam::111111111111:role/delivery',
   DRILL_MACHINE: 'arn:aws:states:eu-central-1:111111111111:stateMachine:x',
   EVERY_DAYS: '30',
+  OLDEST_EVERY_DAYS: '',
   SUBNET_GROUP: 'isolated',
   SECURITY_GROUP: 'sg-isolated',
   DRILL_READER: 'reader',

@@ -9,7 +9,7 @@ import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../from-aws.ts
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { planDrillTasks } from './drill-tasks.ts';
-import { getDrilledNodes } from './drilled-nodes.ts';
+import { getDrilledNodes, listOldestTested } from './drilled-nodes.ts';
 import { groupNodesIntoStacks, type NodeGroup } from './node-groups.ts';
 import { hasKeysInDump } from './watched-nodes.ts';
 
@@ -25,6 +25,8 @@ interface MonitoredStack {
   readonly chain?: true;
   /** Number of nodes that this stack runs drills for. */
   readonly drilled?: number;
+  /** Number of those whose oldest backup is tested too. */
+  readonly oldest?: number;
   /** Alarms and alarm scopes that exist once in this stack, rather than once per node. */
   readonly has: ReadonlySet<AwsRule['each'] | AwsAlarm>;
 }
@@ -38,7 +40,6 @@ export function countDeployedResources(config: Config): Deployed {
   const sources = groups.flatMap(({ captures }) => Object.values(captures).flatMap((each) => Object.values(each)));
   const chains = config.nodes.filter(isChainNode).length;
   const members = (config.members ?? []).some((member) => 'account' in member);
-  const tested = [getDrilledNodes(config).length, planDrillTasks(config)?.nodes.length ?? 0];
   const hasSecond = isSecondVaultCopiedOnAws(config);
   const stacks: readonly MonitoredStack[] = [
     ...groups.map((group, index) => ({
@@ -48,7 +49,7 @@ export function countDeployedResources(config: Config): Deployed {
     ...Array.from({ length: chains }, () => CHAIN),
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
     ...(config.aws?.objectLock?.renew === true ? [LOCKS, ...(hasSecond ? [LOCKS] : [])] : []),
-    ...tested.flatMap((drilled) => (drilled > 0 ? [{ nodes: [], drilled, has: new Set(['drills'] as const) }] : [])),
+    ...listTestStacks(config),
     ...(hasSecond && config.secondVault?.retention ? [{ nodes: [], has: new Set(['RETENTION_FAILED'] as const) }] : []),
   ];
   const alarms = sum(stacks, (stack) => sum(awsAlarms, (name) => countAlarms(name, stack)));
@@ -73,6 +74,17 @@ export function countDeployedResources(config: Config): Deployed {
     secrets: secrets + sum(groups, (group) => listNodesWithTokenSecret(group.nodes, group.captures).length),
   };
 }
+
+/** The tests by Lambdas and those in Fargate each have their own alarms. */
+const listTestStacks = (config: Config): MonitoredStack[] =>
+  [getDrilledNodes(config), planDrillTasks(config)?.nodes ?? []]
+    .filter((tested) => tested.length > 0)
+    .map((tested) => ({
+      nodes: [],
+      drilled: tested.length,
+      oldest: listOldestTested(tested, config.aws?.drills?.oldestEvery).length,
+      has: new Set(['drills']),
+    }));
 
 /** Whether the source is node identities or keys, which are copied to Secrets Manager. */
 export const isStoredAsSecret = (source: CaptureSource): boolean => 'identities' in source || 'fetched' in source;
@@ -116,7 +128,7 @@ function getOncePerStackAlarms(
   return has;
 }
 
-function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: MonitoredStack): number {
+function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, oldest = 0, has }: MonitoredStack): number {
   const { each, metric } = getCloudWatchAlarmRule(name);
   const watched = nodes.filter(({ checksIdentities, secrets }) => {
     if (name === 'IDENTITIES_MISSING') return checksIdentities;
@@ -126,7 +138,7 @@ function countAlarms(name: AwsAlarm, { nodes, chain, drilled = 0, has }: Monitor
   if (name === 'WATCHDOG_SILENT' && nodes.length > 0) return 1;
   if (each === 'component') return sum(watched, ({ components }) => components);
   if (each === 'node') return watched.length;
-  if (each === 'drilled node') return drilled;
+  if (each === 'drilled node') return name === 'OLDER_TEST_FAILED' ? oldest : drilled;
   if (each === 'replicated node') return nodes.filter(({ replicated }) => replicated === true).length;
   if (each === 'chain') return chain === true ? nodes.length : 0;
   return has.has(each) || has.has(name) ? ('names' in metric ? metric.names.length : 1) : 0;
@@ -147,6 +159,7 @@ const countGaugesWithDimension = (dimension: Dimension): number =>
         'HistoryGaps',
         'PolicyWaits',
         'ReadBackWaits',
+        'OlderTestFailed',
         'WatchdogRuns',
       ].includes(name),
   ).length;

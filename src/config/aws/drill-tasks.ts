@@ -25,6 +25,8 @@ export interface TaskNode {
 export interface DrillTaskPlan {
   readonly nodes: readonly TaskNode[];
   readonly everyDays: number;
+  /** The days between two tests of a node's oldest kept backup. Default: it is not tested. */
+  readonly oldestEveryDays?: number | undefined;
   readonly size: DrillTaskSize;
   /** Existing subnets for the nodes without `vpc`. Default: a new VPC. */
   readonly testVpc?: TestVpc | undefined;
@@ -60,11 +62,12 @@ function listTaskNodes(config: Config): TaskNode[] {
 /** In the first account, Lambdas test the nodes that have snapshots. Archives are tested in Fargate unasked. */
 export function planDrillTasks(config: Config): DrillTaskPlan | undefined {
   if (config.aws?.drills === undefined) return undefined;
-  const { every: everyDays, fargate: size, vpc: testVpc } = config.aws.drills;
+  const { every: everyDays, oldestEvery: oldestEveryDays, fargate: size, vpc: testVpc } = config.aws.drills;
+  const settings = { everyDays, oldestEveryDays, testVpc };
   const nodes = listTaskNodes(config).filter(({ hasSnapshots }) => hasSnapshots !== true);
-  if (size !== undefined) return { everyDays, size, nodes, testVpc };
+  if (size !== undefined) return { ...settings, size, nodes };
   const archives = nodes.filter(({ node }) => config.nodes.some((each) => each.name === node && isArchive(each)));
-  return archives.length === 0 ? undefined : { everyDays, size: DrillTaskSize.parse({}), nodes: archives, testVpc };
+  return archives.length === 0 ? undefined : { ...settings, size: DrillTaskSize.parse({}), nodes: archives };
 }
 
 /** The second account has none of the nodes' networks. */

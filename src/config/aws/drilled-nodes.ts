@@ -31,3 +31,12 @@ export function getDrilledNodes(config: Config): DrilledNode[] {
       return enabled && (restores || opens) ? [{ node, restores, clusters }] : [];
     });
 }
+
+/** The nodes whose oldest backup is tested too. That needs a restore, and a chain has no separate backups. */
+export function listOldestTested(
+  nodes: readonly { readonly node: NodeName; readonly restores?: boolean; readonly image?: string }[],
+  oldestEveryDays: number | undefined,
+): NodeName[] {
+  if (oldestEveryDays === undefined) return [];
+  return nodes.filter(({ restores, image }) => restores !== false && image === undefined).map(({ node }) => node);
+}

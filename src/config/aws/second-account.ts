@@ -37,9 +37,12 @@ export function moveToSecondAccount(config: Pick<Config, 'network' | 'aws' | 'se
 }
 
 /** A VPC belongs to one account and Region, so those of the second vault replace the first account's. */
-function getSecondAccountVpcs({ drills }: NonNullable<Config['aws']>, secondVault: Config['secondVault']) {
+function getSecondAccountVpcs(
+  { drills }: NonNullable<Config['aws']>,
+  secondVault: Config['secondVault'],
+): Pick<NonNullable<Config['aws']>, 'vpc' | 'drills'> {
   const ofFunctions = secondVault?.vpc && { vpc: secondVault.vpc };
-  if (drills === undefined) return ofFunctions;
+  if (drills === undefined) return { ...ofFunctions };
 
   const { vpc: _, ...settings } = drills;
   const vpc = secondVault?.drills?.vpc;

@@ -388,6 +388,13 @@ export const ALARMS = {
       missing: 'breaching',
     },
   },
+  OLDER_TEST_FAILED: {
+    level: 'notify',
+    means: 'the restore test of an older backup has failed or could not finish; newer backups may not be affected',
+    serve: true,
+    // Only the nodes whose oldest backup is tested on a schedule have this alarm.
+    aws: { ...eventCountRule, metric: createGaugeMetric('OlderTestFailed'), each: 'drilled node', periodSeconds: 3600 },
+  },
   DRILL_UNFINISHED: {
     level: 'notify',
     means:

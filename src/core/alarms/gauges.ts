@@ -41,6 +41,8 @@ export const GAUGES = {
   DrillAge: { unit: 'Seconds', of: ['network', 'node'] },
   /** 1 if the newest recorded drill has failed. */
   DrillFailed: { unit: 'Count', of: ['network', 'node'] },
+  /** 1 while the test of an older backup has not passed. Otherwise it has no value. */
+  OlderTestFailed: { unit: 'Count', of: ['network', 'node'] },
   /** Databases in RDS that do not replicate as the config declares. Only for nodes that declare it. */
   ReplicationFaults: { unit: 'Count', of: ['network', 'node'] },
   /** Keys that backups need and that are disabled or scheduled for deletion. */

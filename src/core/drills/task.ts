@@ -19,6 +19,7 @@ export const DrillOrder = z.strictObject({
     })
     .optional(),
   everyDays: z.int().min(1),
+  oldestEveryDays: z.int().min(1).optional(),
   vault: z.strictObject({
     bucket: z.string(),
     prefix: z.string(),

@@ -12,7 +12,7 @@ const parseOldStep = ({ name, text }: Step): Pick<Step, 'kind' | 'error'> => ({
 });
 
 /** After `RestoreIncomplete` all rows are back, so a plan must not lose them for an older backup. The drill's record alarms. */
-const NOT_TO_BLAME = [...DAMAGE_ERRORS, 'DrillSnapshotGone', 'RestoreIncomplete'];
+const NOT_TO_BLAME = [...DAMAGE_ERRORS, 'DrillSnapshotGone', 'SnapshotGone', 'RestoreIncomplete'];
 
 /** What a drill says about its backup. A damaged file is no failed restore: it is mended by putting the file back. */
 export function toRestoreResults(drill: Omit<DrillRecord, 'signer'>): Extract<Result, { kind: 'restore' }>[] {

@@ -1,4 +1,4 @@
-import { ANSWERING_STATUSES, BUSY_STATUSES, READY_STATUSES } from '../snapshots/rds.ts';
+import { ANSWERING_STATUSES, BUSY_STATUSES, isOriginalComplete, READY_STATUSES } from '../snapshots/rds.ts';
 import { type SnapshotKind, TAG } from '../snapshots/snapshots.ts';
 import type { RestorePlan, Target } from './plan.ts';
 
@@ -120,6 +120,13 @@ export const matchesSnapshotReferenceTags = (
   tags: Readonly<Record<string, string>>,
 ): boolean =>
   [...Object.values(TAG), ...Object.keys(snapshot.tags)].every((name) => tags[name] === snapshot.tags[name]);
+
+/** Why the snapshot that RDS has is not the one of the backup. Undefined if it is. */
+export function findSnapshotFault(target: RdsTarget, found: SnapshotState | undefined): string | undefined {
+  if (found === undefined) return 'RDS does not have it';
+  if (!isOriginalComplete(found.status)) return `its status is ${found.status}`;
+  return matchesSnapshotReferenceTags(target, found.tags) ? undefined : 'its tags have changed since it was stored';
+}
 
 /** A snapshot as RDS has it now. */
 interface SnapshotState {

@@ -53,6 +53,12 @@ export type DrillRecord = z.infer<typeof DrillRecord>;
 export const CopyDrillRecord = DrillRecord.omit({ signer: true });
 export type CopyDrillRecord = z.infer<typeof CopyDrillRecord>;
 
+/**
+ * The tests of backups that were not the newest: `<prefix><node>/<n>.json`. Earlier releases take the last record in
+ * `drills/` for a test of the newest backup. Below `ledgers/`, they copy and accept records that they do not know.
+ */
+export const OLDER_TESTS_PREFIX = 'ledgers/all/older-tests/';
+
 type Step = DrillRecord['steps'][number];
 
 /** The step that decides how a drill has ended: the first that failed, else the first that is unknown, else the last one. */

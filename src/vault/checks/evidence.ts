@@ -17,7 +17,7 @@ import {
   type TaskFailure,
 } from '../../core/evidence/record.ts';
 import { isInRepository } from '../../core/kinds/kinds.ts';
-import { formatSetId } from '../../core/names.ts';
+import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import { isLossAccepted } from '../../core/sets/accepted-loss.ts';
 import { findDecidingStep } from '../../core/sets/drill.ts';
 import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
@@ -25,12 +25,13 @@ import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isBlockDamage } from '../chain/block-evidence.ts';
 import { readAcceptedLosses, selectInForce } from '../sets/accepted-losses.ts';
+import { findUnpassedOlderTest } from '../sets/older-tests.ts';
 import { describeUnreadable, getTestGraceSeconds } from './confirmations.ts';
 import type { Inspector, VaultCheck } from './inspect.ts';
 import type { CheckedNode } from './ports.ts';
 
-const formatTestCommand = ({ name }: CheckedNode, { keyConfirmed }: Recovery): string =>
-  `\`ledgerhold restore test --node ${name}${keyConfirmed === undefined ? '' : ' --identity FILE'}\``;
+const formatTestCommand = ({ name }: CheckedNode, { keyConfirmed }: Recovery, options = ''): string =>
+  `\`ledgerhold restore test --node ${name}${options}${keyConfirmed === undefined ? '' : ' --identity FILE'}\``;
 
 /** Each backup's first damaged file, or a chain's first few. */
 const MAX_DAMAGES_SHOWN = 20;
@@ -143,12 +144,13 @@ export const restoreTestCheck: VaultCheck = {
   run: async (node, inspector) => [
     ...(await checkNewestTest(node, inspector)),
     ...(await checkTestDue(node, inspector)),
+    ...(await checkOlderTest(node, inspector)),
   ],
 };
 
 async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
   const { key, record: drill } = (await inspector.readDrill(node)) ?? {};
-  const { seq = 0, failure, at = '' } = (await inspector.readEvidence(node)).restores.at(-1) ?? {};
+  const { seq = 0, failure, at = '' } = (await inspector.readNewestTests(node)).restores.at(-1) ?? {};
   const command = formatTestCommand(node, await inspector.readRecovery(node));
   const remedy = `Fix the cause, then run ${command}.`;
   const toFinding = (set: string, why: string) =>
@@ -172,6 +174,22 @@ async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise
   if (key === undefined || drill !== undefined) return [];
   const unknown = `the result of the newest restore test is unknown: ${key} is unreadable, or not signed by a trusted key`;
   return [toWarnFinding('RESTORE_TEST_UNKNOWN', unknown, `Run ${command}. \`ledgerhold verify\` shows the cause.`)];
+}
+
+async function checkOlderTest(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
+  if (node.kind !== 'sets') return [];
+  const test = await findUnpassedOlderTest(inspector.vault, node.name, await inspector.readTrust());
+  if (test === undefined) return [];
+
+  const { name = 'no step', text = '' } = findDecidingStep(test.steps) ?? {};
+  const hasFailed = test.outcome === 'failed';
+  const command = formatTestCommand(node, await inspector.readRecovery(node), ` --set ${parseSetSeq(test.set)}`);
+  const finding = toWarnFinding(
+    hasFailed ? 'OLDER_TEST_FAILED' : 'OLDER_TEST_UNFINISHED',
+    `the older backup ${test.set} ${hasFailed ? 'failed its restore test' : 'was not tested'}: ${getStepLabel(name)}: ${text}`,
+    `Fix the cause, then run ${command}. If that is not possible, test the next kept backup.`,
+  );
+  return [{ ...finding, alarm: 'OLDER_TEST_FAILED', occurrence: `${test.set} ${test.outcome}` }];
 }
 
 /** Tests that were just turned on get the time for their first run. */

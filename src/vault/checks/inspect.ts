@@ -15,9 +15,10 @@ import { readNewestStoredSettings } from '../chain/settings.ts';
 import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../logs/trust.ts';
 import { type ReadCoverage, readCoverage } from '../read-back/coverage.ts';
-import { readEvidence } from '../records/evidence.ts';
+import { readEvidence, type StoredEvidence } from '../records/evidence.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
+import { omitOlderFailures } from '../sets/older-tests.ts';
 import type { SetStatus } from '../sets/status.ts';
 import { readChainBackups } from './chain.ts';
 import { addConfirmations, addDrill } from './confirmations.ts';
@@ -49,6 +50,8 @@ export interface Inspector extends InspectorPorts {
   readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
   readRestoreLog(node: CheckedNode): Promise<RestoreEntry[]>;
   readDrill(node: CheckedNode): Promise<StoredDrill | undefined>;
+  /** The evidence by which DRILL_FAILED and DRILL_OVERDUE are judged. The test of an older backup does not change them. */
+  readNewestTests(node: CheckedNode): Promise<StoredEvidence>;
   readCopies(node: CheckedNode): Promise<readonly JudgedCopy[]>;
   readCoverage(node: CheckedNode): Promise<ReadCoverage>;
   /** A finding for each synchronizer of the node whose live generation is in no backup. */
@@ -150,6 +153,9 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     }),
     readRestoreLog: (node) => getSets(node).readRestoreLog(),
     readDrill: ({ name }) => readDrill(name),
+    readNewestTests: memoize(async ({ name }: CheckedNode) =>
+      omitOlderFailures(await readNodeEvidence(name), vault, name, await readTrust()),
+    ),
     readCopies: memoize(async (node: CheckedNode) => judgeLedgerCopies(node, await readBackups(node), ports)),
     readCoverage: memoize(async (node: CheckedNode) => {
       const { name, hasSecondVault, isReadBackOff, schedule } = node;
@@ -174,7 +180,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       const backup = backups.fitting ?? backups.usable;
       const answer = { ...recovery, ...(await readNextRun(node, inspector)) };
       if (backup === undefined) return answer;
-      const confirmed = addConfirmations(answer, node, backup, await ports.readEvidence(node), now);
+      const confirmed = addConfirmations(answer, node, backup, await inspector.readNewestTests(node), now);
       const tested = addFailedRebuild(confirmed, (await readDrill(node.name))?.record);
       const whole = addMissingGenerations(tested, await inspector.readMissingGenerations(node));
       const counterparties = await countAnswersAfterRecovery(node, ports, () => inspector.readRestoreLog(node));

@@ -11,6 +11,10 @@ const getCopyDrillLog = (node: string) => toLog(`${COPY_DRILLS_PREFIX}${node}/`)
 export const recordCopyDrill = async (second: Vault, drill: CopyDrillRecord): Promise<string> =>
   (await appendRecord(second, getCopyDrillLog(drill.node), () => drill)).key;
 
+/** The same for a backup that was not the newest. No node has a dot in its name, so no reader takes it for the last test. */
+export const recordOlderCopyTest = async (second: Vault, test: CopyDrillRecord): Promise<string> =>
+  (await appendRecord(second, getCopyDrillLog(`${test.node}.older`), () => test)).key;
+
 /** Yields the tests that have passed or failed, newest first. `record` is undefined if it is damaged. */
 export async function* readCopyDrillsNewestFirst(second: Vault, node: string) {
   for (const key of (await listKeys(second, getCopyDrillLog(node).prefix)).reverse()) {

@@ -37,16 +37,32 @@ describe('recorded results of commands', () => {
     );
   });
 
-  test('the restore test of an expired backup is refused, and raises no alarm', async () => {
+  test('an expired backup is not tested, and raises no alarm', async () => {
     await using site = await openFakeSite();
     await site.backUpNodes((await site.backUpUsers()).node);
     await site.configure({ retention: '{ keepLast: 1 }' });
     expect((await site.cli('prune', '--json')).json()).toMatchObject({ nodes: [{ expired: ['users/1'] }] });
 
-    const refused = await site.cli('restore', 'test', '--set', '1');
+    const untested = await site.cli('restore', 'test', '--set', '1');
 
-    expect(refused).toMatchObject({ exit: 2, stderr: expect.stringContaining('users/1 has expired in this vault') });
+    expect(untested).toMatchObject({ exit: 3, stdout: expect.stringContaining('users/1 has expired in this vault') });
     expect(await readStatus(site)).toMatchObject({ exit: 0, restoreTested: { state: 'never' }, alarms: [] });
+  });
+
+  test('the failed test of an older backup only notifies, and a pass does not count for the newest', async () => {
+    await using site = await openFakeSite();
+    const { node } = await site.backUpUsers();
+    await site.backUpNodes(node);
+    await site.backUpNodes(node);
+    await rm(await findVaultFile(site, /^sets\/users\/manifests\/0+1-.*\.sig$/));
+
+    const failed = await site.cli('restore', 'test', '--set', '1');
+    expect(failed).toMatchObject({ exit: 1, stdout: expect.stringContaining('older-test-failed.md') });
+    expect(await readStatus(site)).toMatchObject({ restorable: 'yes', alarms: ['OLDER_TEST_FAILED'] });
+
+    const passed = await site.cli('restore', 'test', '--set', '2', '--json');
+    expect(passed.json()).toMatchObject({ outcome: 'passed', isOlder: true });
+    expect(await readStatus(site)).toMatchObject({ restoreTested: { state: 'never' }, alarms: [] });
   });
 
   test('`status` and `doctor` print what is wrong, and what is fine only with --verbose', async () => {

@@ -145,18 +145,33 @@ test('aborting a restore test on AWS gives an error that says to run the restore
   });
 });
 
-test('a local restore test refuses a backup made of RDS snapshots, and says how to test it on AWS', async () => {
+async function storeSnapshotBackups(...days: string[]): Promise<void> {
   const fixture = createDrillFixture();
-  await fixture.seal('2026-11-01T00:00:00Z');
+  for (const day of days) await fixture.seal(`2026-11-${day}T00:00:00Z`);
   const vault = createFolderVault(join(folder, 'vault'));
   for await (const { key } of fixture.vault.list(''))
     await vault.putOnce(key, (await fixture.vault.get(key)) ?? new Uint8Array());
+}
+
+test('`--set` asks AWS for an older backup by its number, which the stack of an earlier release refuses', async () => {
+  await storeSnapshotBackups('01', '02');
+  const readAsked = () => JSON.parse([...fake.executions.values()].at(-1)?.input ?? '').asked;
+  fake.onStart = (execution) => execution.fail('ContractBroken', '{"errorMessage":"unknown key"}');
+
+  await expect(drilled({ set: '1' })).rejects.toMatchObject({ remedy: expect.stringContaining('Deploy this release') });
+  expect(readAsked()).toEqual({ node: 'toy-1', by: 'person', seq: 1 });
+
+  fake.executions.clear();
+  await expect(drilled({ set: 'toy-1/2' })).rejects.toMatchObject({ name: 'ContractBroken' });
+  expect(readAsked()).toEqual({ node: 'toy-1', by: 'person' });
+});
+
+test('a local restore test refuses a backup made of RDS snapshots, and says how to test it on AWS', async () => {
+  await storeSnapshotBackups('01');
   const refused = {
     name: 'UsageError',
     message: expect.stringContaining('toy-1/1 has snapshots of RDS (app, ledger)'),
   };
-  const here = { remedy: expect.stringContaining('`ledgerhold restore test --node toy-1`') };
-  await expect(drilled({ set: 'toy-1/1' })).rejects.toMatchObject({ ...refused, ...here });
   await expect(drilled({ vault: './vault' })).rejects.toMatchObject(refused);
   await writeFile(join(folder, 'ledgerhold.yaml'), configOf(''));
   await expect(drilled()).rejects.toMatchObject({ ...refused, remedy: expect.stringContaining('aws.drills') });

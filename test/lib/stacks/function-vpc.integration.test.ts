@@ -112,6 +112,20 @@ test('a node keeps its own VPC, and tests in existing subnets get no VPC, gatewa
   expect(readEndpoints(stacks.at(-1), 'TestEndpoints')).toContain('com.amazonaws.eu-west-1.ecr.dkr');
 });
 
+test('`oldestEvery` adds a schedule half a day after the usual one, and an alarm that does not page', () => {
+  const list = (drills: object) => {
+    const template = Template.fromStack(createApp({ aws: { ...aws, drills }, nodes: [inRds] }).stacks[1] as Stack);
+    return new Map(Object.entries<{ Properties: Record<string, unknown> }>(template.toJSON()['Resources']));
+  };
+  const usual = list({ every: '30 days' });
+  const added = [...list({ every: '30 days', oldestEvery: '90 days' })].filter(([id]) => !usual.has(id));
+
+  expect(added.map(([, { Properties }]) => Properties)).toMatchObject([
+    { ScheduleExpression: 'cron(0 13 * * ? *)', Target: { Input: '{"asked":{"node":"one","by":"oldest"}}' } },
+    { AlarmName: 'ledgerhold-acme_one_OLDER_TEST_FAILED', AlarmActions: [expect.anything()] },
+  ]);
+});
+
 test('after a take-over, the functions run in the second account’s VPC, and tests leave the lost one', () => {
   const moved = moveToSecondAccount(full.config)?.aws;
   expect(moved?.vpc).toEqual(createVpc('3'));

@@ -20,6 +20,7 @@ import { toRetentionFailure } from '../../../src/vault/retention/results.ts';
 import { recordDrill } from '../../../src/vault/sets/drills.ts';
 import { findNewestManifest } from '../../../src/vault/sets/newest.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+import { FAKE_VPC, serveFakeVpc } from '../../fakes/aws/vpc.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
 import type { NodeOptions } from '../../fakes/multichain/node.ts';
@@ -471,6 +472,16 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       process.env['AWS_ENDPOINT_URL_LAMBDA'] = lambda.origin;
     },
     message: /can run 10 Lambda invocations at once/,
+    refusal: ON_AWS,
+  },
+  vpc: {
+    cause: async (site) => {
+      await site.backUpRds();
+      await site.configure({ aws: `{ ${AWS_ACCOUNT}, vpc: ${JSON.stringify(FAKE_VPC)} }` });
+      const { origin } = site.keep(await serveFakeVpc('111111111111', {}));
+      Object.assign(process.env, { AWS_ENDPOINT_URL_EC2: origin, AWS_ENDPOINT_URL_STS: origin });
+    },
+    message: /subnet-0000000b cannot reach/,
     refusal: ON_AWS,
   },
   drills: {

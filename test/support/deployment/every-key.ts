@@ -135,7 +135,7 @@ export const DEPLOYABLE: readonly object[] = [
   withKeys({
     aws: {
       ...aws,
-      drills: { every: '30 days', open: true },
+      drills: { every: '30 days', oldestEvery: '90 days', open: true },
       retained: {
         bucket: 'earlier-vault',
         accessLogs: 'earlier-logs',

@@ -13,12 +13,18 @@ import { createDrillJanitor } from '../../../src/aws/drills/janitor.ts';
 import { createSnapshotRestorer } from '../../../src/aws/snapshots/restores.ts';
 import type { Execution } from '../../../src/core/aws/executions.ts';
 import { CopyBusy, CopyUnreadable } from '../../../src/core/drills/ports.ts';
+import { toInstant } from '../../../src/core/names.ts';
 import type { ByteFilter } from '../../../src/core/ports.ts';
-import type { DrillRecord } from '../../../src/core/sets/drill.ts';
+import { DrillRecord, OLDER_TESTS_PREFIX } from '../../../src/core/sets/drill.ts';
 import type { Facts } from '../../../src/core/sets/facts.ts';
+import { Tombstone } from '../../../src/core/sets/manifest.ts';
 import type { LocalStep } from '../../../src/features/backup/runtime/local-step.ts';
 import { createLocalWorkflowRuntime, defineLocalStep } from '../../../src/features/backup/runtime/runtime.ts';
 import type { Protocol } from '../../../src/protocols/protocol.ts';
+import { getTombstoneKey } from '../../../src/vault/layout/layout.ts';
+import { putDocumentIfAbsent } from '../../../src/vault/logs/documents.ts';
+import { readManifest } from '../../../src/vault/logs/manifests.ts';
+import { readLog } from '../../../src/vault/logs/numbered.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { readNewestDrillIfTrusted } from '../../../src/vault/sets/drills.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -54,8 +60,29 @@ const buildHeightFacts = (height: number): Facts => ({
 export const DRILL_SUBNET = { subnetGroup: 'isolated', securityGroup: 'sg-isolated' };
 const DAY = 86_400_000;
 
+/** Leaves of a backup what retention leaves in the vault. */
+async function expireBackup(vault: MemoryVault, seq: number, now: Date): Promise<void> {
+  const manifest = await readManifest(vault, 'toy-1', seq);
+  if (manifest === undefined) throw new Error(`there is no backup ${seq}`);
+
+  const { network, node, components, signer } = manifest.value;
+  const removed = components.flatMap(({ artifacts }) =>
+    artifacts.map(({ key, size, sha256 }) => ({ key, size, sha256 })),
+  );
+  const about = { network, node, seq, manifest: manifest.sha256, expiredAt: toInstant(now), reasons: ['old'] };
+  const tombstone = Tombstone.parse({ format: 'ledgerhold/tombstone/1', ...about, removed, signer });
+  await putDocumentIfAbsent(vault, getTombstoneKey(node, seq), tombstone, keys.signer);
+  for (const { key } of removed) await vault.remove(key);
+}
+
+interface FixtureOptions {
+  readonly everyDays?: number;
+  readonly oldestEveryDays?: number;
+  readonly decrypt?: ByteFilter;
+}
+
 /** The real restore test workflow, over snapshots of an RDS instance (`app`) and an Aurora cluster (`ledger`). */
-export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: number; decrypt?: ByteFilter } = {}) {
+export function createDrillFixture({ everyDays = 30, oldestEveryDays, decrypt }: FixtureOptions = {}) {
   let time = Date.parse('2026-11-01T00:00:00Z');
   const now = () => new Date(time);
   const clock = { now };
@@ -89,6 +116,7 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
     lookupProtocol: () => protocol,
     janitor: createDrillJanitor(client, 'toy-net', clock),
     everyDays,
+    oldestEveryDays,
     publicKeyPem,
     decrypts: decrypt !== undefined,
     ...(decrypt && { decrypt }),
@@ -147,16 +175,18 @@ export function createDrillFixture({ everyDays = 30, decrypt }: { everyDays?: nu
     passwords,
     days: (count: number) => void (time += count * DAY),
     seal: (slot: string) => seal(slot, { here, vault, now, kmsKey: KEY }),
+    expire: (seq: number) => expireBackup(vault, seq, now()),
     /** All that exists in RDS besides the node's own databases. */
     left: () => [...here.state.instances.keys(), ...here.state.clusters.keys()].filter((id) => !id.startsWith('db-')),
-    drill: (by: 'schedule' | 'person' = 'schedule', node = 'toy-1') => {
+    drill: (by: 'schedule' | 'person' | 'oldest' = 'schedule', node = 'toy-1', seq?: number) => {
       const id = `drill-${time}`;
       running(id, node);
-      const asked = { asked: { node, by } };
+      const asked = { asked: { node, by, ...(seq !== undefined && { seq }) } };
       return createLocalWorkflowRuntime({ definition: loadBuiltWorkflow('drill'), steps })
         .run(asked, { executionId: id })
         .finally(() => executions.delete(id));
     },
+    older: async () => (await readLog(vault, OLDER_TESTS_PREFIX, DrillRecord)).map(({ value }) => value),
     newest: async (): Promise<DrillRecord | undefined> =>
       readNewestDrillIfTrusted(vault, 'toy-1', await resolveTrustedKeys(vault, [keys.publicKey])),
   };

@@ -1,3 +1,4 @@
+import { getRunbookPath } from '../../../core/alarms/alarms.ts';
 import { describeComparison } from '../../../core/sets/comparison.ts';
 import {
   CHECK_POSITIONS_STEP,
@@ -29,7 +30,7 @@ const OMISSIONS: Readonly<Record<string, string>> = {
 
 /** Unless `isVerbose`, a test that passed shows only the wait for a block, and its last step if that is not the routine check of positions. */
 export function formatDrillReport(
-  { result, record, unrecorded, execution }: DrillReport,
+  { result, record, unrecorded, execution, isOlder }: DrillReport,
   isVerbose: boolean,
   render: RenderAdvice,
 ): string[] {
@@ -60,7 +61,12 @@ export function formatDrillReport(
     ...(isVerbose && coverage ? [`Of the recovery’s steps, it ${describeCoverage(coverage)}.`] : []),
     ...omitted.flatMap((id) => OMISSIONS[id] ?? []),
     ...(unopened.length > 0 ? [`Not opened, so not tested: ${unopened.join(' and ')}.`] : []),
-    ...(outcome === 'failed' ? [render('What to do: docs/runbooks/drill-failed.md')] : []),
+    ...(outcome === 'failed'
+      ? [render(`What to do: ${getRunbookPath(isOlder ? 'OLDER_TEST_FAILED' : 'DRILL_FAILED')}`)]
+      : []),
+    ...(isOlder && outcome === 'passed'
+      ? ['It is an older backup, so this does not replace a test of the newest one.']
+      : []),
     outcome === 'passed' ? `${formatRecoveryTime(rtoMilliseconds, where)} ${saved}` : saved,
   ];
 }

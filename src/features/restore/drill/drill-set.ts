@@ -13,8 +13,8 @@ import { parseMajorVersion } from '../../../io/postgres/tool-folder.ts';
 import { listBackedUpParts } from '../../../protocols/canton/orderer/outlook.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { NO_HISTORY } from '../../../vault/sets/catalogue.ts';
+import { assertTestable, POSITIONS_MATCH, VERIFY_STEP } from '../../../vault/sets/test-outcome.ts';
 import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
-import { UsageError } from '../../shared/usage-error.ts';
 import { TESTED } from '../contracts/recovery.ts';
 import type { DrillOptions, SetTest, TestPart } from '../contracts/set-test.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
@@ -34,22 +34,21 @@ import { runNodeSteps, STAY_HEALTHY_STEP } from './start-node.ts';
 /**
  * Runs a set's recovery into temporary servers, and checks that it is what was captured. The times of the steps add up to the
  * recovery time. A failed step ends the drill. Rejects only if the drill says nothing about the set: with `NoSuchSet`,
- * `IdentityNeeded`, `ColdObject`, `UsageError` if it has expired, the reason of `signal`, or a bug.
+ * `IdentityNeeded`, `ColdObject`, the reason of `signal`, or a bug.
  */
 export async function drillSet(node: string, seq: number, options: DrillOptions): Promise<DrillResult> {
   const startedAt = toInstant(options.clock.now());
   const began = options.elapsed();
   const set = await readTestedSet(node, seq, options);
-  assertNotExpired(set);
-  await assertSetThawed(options.vault, set, set.proof.artifacts);
+  if (!set.report.expired) await assertSetThawed(options.vault, set, set.proof.artifacts);
 
   const steps: DrillStep[] = [];
   const runStep = createTimedStepRunner(steps, options);
-  const runSetValidationStep = async () => ({
-    value: requireProtocolOfValidSet(set, false),
-    text: 'its signature, metadata and database order are valid',
-  });
-  const protocol = await runStep('prove the set', runSetValidationStep, { kind: 'verify', began });
+  const runSetValidationStep = async () => {
+    assertTestable(set.report);
+    return { value: requireProtocolOfValidSet(set, false), text: VERIFY_STEP.passed };
+  };
+  const protocol = await runStep(VERIFY_STEP.name, runSetValidationStep, { kind: 'verify', began });
   const compared = protocol && (await testRecovery({ ...set, protocol }, steps, options));
   steps.push(...(RESTORE_LEDGERS[set.manifest.value.protocol]?.listUnreached?.(set.manifest.value, steps) ?? []));
   const timed = steps.filter(({ name }) => name !== STAY_HEALTHY_STEP);
@@ -67,16 +66,6 @@ async function readTestedSet(node: string, seq: number, options: DrillOptions): 
   const replaced = getIfChecked(backup?.replaced);
   if (replaced !== undefined) options.warn?.(`a recovery would not choose ${id}: ${replaced}`);
   return toVerifiedSet(id, backup?.status);
-}
-
-/** An expiry is no fault of the backup, so it must not be recorded as a failed test. */
-function assertNotExpired({ report }: VerifiedSet): void {
-  if (!report.expired) return;
-
-  throw new UsageError(
-    `${report.set} has expired in this vault, so there is nothing to test`,
-    'Choose a backup from `ledgerhold list --kept`. If a second vault still has this one, add --vault with its address.',
-  );
 }
 
 /** Resolves to what it has compared, provided that all steps have passed. */
@@ -171,7 +160,7 @@ function openTemporaryServers(
   const restored: RestoredReading[] = [];
   const compare = async () => {
     assertRestoredPositions(plan.set, restored, set.protocol, false);
-    return { value: undefined, text: 'as recorded in the backup, and within the ledger’s consistency rules' };
+    return { value: undefined, text: POSITIONS_MATCH };
   };
   const restore = async (some: typeof parts): Promise<typeof TESTED> => {
     for (const part of some)

@@ -4,12 +4,16 @@ import { readSecretValue } from '../../../aws/secrets/read-secret.ts';
 import type { Config } from '../../../config/schema.ts';
 import { isDrillDue } from '../../../core/drills/due.ts';
 import type { DrillOrder } from '../../../core/drills/task.ts';
+import { listData } from '../../../core/kinds/kinds.ts';
+import { formatSetId } from '../../../core/names.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
 import { createAgeDecryption } from '../../../io/crypto/age.ts';
 import { readCopyDrillsNewestFirst } from '../../../vault/copies/copy-drills.ts';
 import { findHeadSeq, HISTORY } from '../../../vault/logs/manifest-log.ts';
 import { findNewestSetSeq } from '../../../vault/logs/manifests.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { readNewestDrill, type StoredDrill } from '../../../vault/sets/drills.ts';
+import { findOldestBackupIfDue } from '../../../vault/sets/older-tests.ts';
 import { type BaseContext, type Context, createContext } from '../../shared/context.ts';
 import { formatVaultLocation, openVault } from '../../shared/vaults.ts';
 import { testRestore } from './keyless-test.ts';
@@ -47,6 +51,23 @@ export async function runDrillTask(base: BaseContext, order: DrillOrder, isAsked
   const request = { node, drillNetwork, isFresh: order.isChain, ...(decrypt && { decrypt }) };
   const { result, ...stored } = await runDrill(ctx, request);
   return { ...result, ...stored, ok: result.outcome === 'passed' && stored.record !== null };
+}
+
+/** Tests a node's oldest kept backup if that is due. The watchdog reports a recorded failure. */
+export async function runOldestTestTask(base: BaseContext, order: DrillOrder): Promise<DrillTaskResult> {
+  const { node, oldestEveryDays: everyDays } = order;
+  if (everyDays === undefined) return { ok: true, outcome: 'not due' };
+
+  const ctx = await openTaskContext(base, order);
+  const vault = await ctx.openVault();
+  const trust = await resolveTrustedKeys(vault, await ctx.readTrustedKeys());
+  const canTest = (manifest: Manifest) => listData(manifest, 'aws').length === 0;
+  const oldest = await findOldestBackupIfDue(vault, node, { trust, everyDays, now: ctx.clock.now(), canTest });
+  if (oldest === undefined) return { ok: true, outcome: 'not due' };
+
+  const request = { node, set: formatSetId(node, oldest.seq), decrypt: createDrillKmsDecryption() };
+  const { result, ...stored } = await runDrill(ctx, request);
+  return { ...result, ...stored, ok: stored.record !== null };
 }
 
 /** The config has no nodes: like a restore on a new machine, the test takes all about a node from the vault. */

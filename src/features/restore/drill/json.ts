@@ -8,6 +8,8 @@ export const DrillJson = DrillRecord.omit({ format: true, network: true, node: t
   coverage: Coverage.optional(),
   /** What a passed test of databases has compared with the backup. */
   compared: Comparison.optional(),
+  /** The node had a newer backup, so this test neither raises nor ends DRILL_FAILED and DRILL_OVERDUE. */
+  isOlder: z.literal(true).optional(),
   record: z.string().nullable(),
   unrecorded: z.string().optional(),
   execution: z.string().optional(),
@@ -15,7 +17,14 @@ export const DrillJson = DrillRecord.omit({ format: true, network: true, node: t
   gaps: z.array(z.object({ text: z.string(), remedy: z.string(), isBlocking: z.boolean().optional() })).optional(),
 });
 
-export const toDrillJson = ({ result, record, unrecorded, execution, gaps }: DrillReport): Json<typeof DrillJson> => ({
+export const toDrillJson = ({
+  result,
+  record,
+  unrecorded,
+  execution,
+  gaps,
+  isOlder,
+}: DrillReport): Json<typeof DrillJson> => ({
   set: result.set,
   manifest: result.manifest,
   outcome: result.outcome,
@@ -24,6 +33,7 @@ export const toDrillJson = ({ result, record, unrecorded, execution, gaps }: Dri
   rtoMilliseconds: result.rtoMilliseconds,
   startedAt: result.startedAt,
   endedAt: result.endedAt,
+  ...(isOlder && { isOlder }),
   record,
   ...(gaps && { gaps: [...gaps] }),
   ...(unrecorded && { unrecorded: unrecorded.reason }),

@@ -2,10 +2,12 @@ import { stat } from 'node:fs/promises';
 import { type ErrorKind, LedgerholdError } from '../../../core/errors.ts';
 import { getKindOfId, listData } from '../../../core/kinds/kinds.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
+import type { Vault } from '../../../core/vault.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
-import { recordCopyDrill } from '../../../vault/copies/copy-drills.ts';
+import { recordCopyDrill, recordOlderCopyTest } from '../../../vault/copies/copy-drills.ts';
 import { requireSetBySelector } from '../../../vault/logs/manifests.ts';
 import { recordDrill } from '../../../vault/sets/drills.ts';
+import { isOlderBackup, recordOlderTest } from '../../../vault/sets/older-tests.ts';
 import { withSetProtectedFromRetention } from '../../backup/hold-set.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { BaseContext, VaultContext } from '../../shared/context.ts';
@@ -30,6 +32,8 @@ import { resolveStartOptions } from './start-options.ts';
 
 export interface DrillReport {
   readonly result: DrillResult;
+  /** Set if the node had a newer backup. Such a test neither raises nor ends DRILL_FAILED and DRILL_OVERDUE. */
+  readonly isOlder?: true;
   /** The vault key of the record. Null if there is none. */
   readonly record: string | null;
   /** Why there is no record. `kind` is present if writing it failed. */
@@ -76,9 +80,23 @@ async function runRecordedDrill(ctx: VaultContext, request: DrillRequest): Promi
   };
   const resolved = { ...request, ...(node !== undefined && { node }), ...(dir !== undefined && { dir }) };
   const own = await findOwnBackup(vault, resolved);
+  const isOlder = own === undefined && (await namesOlderBackup(vault, resolved));
   const result = await (own?.test(ctx, resolved, options) ?? runSetDrill(ctx, resolved, options, second));
-  const stored = await tryWriteDrillRecord(ctx, result, second !== undefined);
-  return { result, ...stored, ...(second && { gaps: await reportRecoveryGaps(ctx, result.node) }) };
+  const stored = await tryWriteDrillRecord(ctx, result, { isSecondAccount: second !== undefined, isOlder });
+  return {
+    result,
+    ...stored,
+    ...(isOlder && { isOlder }),
+    ...(second && { gaps: await reportRecoveryGaps(ctx, result.node) }),
+  };
+}
+
+/** A scheduled test names its backup too, and still counts if the next one is stored before it starts. */
+async function namesOlderBackup(vault: Vault, { set = 'latest', node, isFresh }: DrillRequest): Promise<boolean> {
+  if (set === 'latest' || isFresh === true) return false;
+
+  const { value } = (await requireSetBySelector(vault, set, node)).manifest;
+  return isOlderBackup(vault, value.node, value.seq);
 }
 
 /** Makes the folder for restored data absolute. Rejects with `UsageError` if it is not a folder. */
@@ -142,19 +160,25 @@ async function runSetDrill(
 async function tryWriteDrillRecord(
   ctx: VaultContext,
   result: DrillResult,
-  isSecondAccount: boolean,
+  { isSecondAccount, isOlder }: { readonly isSecondAccount: boolean; readonly isOlder: boolean },
 ): Promise<Pick<DrillReport, 'record' | 'unrecorded'>> {
   if (ctx.access.record === false) return { record: null, unrecorded: { reason: '--no-record was given' } };
   const config = ctx.access.vault === undefined ? ctx.findConfig() : undefined;
   try {
-    if (isSecondAccount) return { record: await recordCopyDrill(await ctx.openVault(), result) };
+    if (isSecondAccount)
+      return { record: await (isOlder ? recordOlderCopyTest : recordCopyDrill)(await ctx.openVault(), result) };
     if (config === undefined) return { record: null, unrecorded: { reason: 'only the config’s key can sign it' } };
     const own = await openOwnTests(config, result.node);
     if (own === undefined && config.config.vault.readOnly === true)
       return { record: null, unrecorded: { reason: 'the vault is only read' } };
     const vault = own ?? (await ctx.openVault());
     return {
-      record: await recordDrill(vault, await openSigner(config), result, await ctx.readTrustedKeys()),
+      record: await (isOlder ? recordOlderTest : recordDrill)(
+        vault,
+        await openSigner(config),
+        result,
+        await ctx.readTrustedKeys(),
+      ),
     };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;

@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { DrillRecord } from '../../../core/sets/drill.ts';
-import { classifyTestError } from '../../../vault/sets/test-outcome.ts';
+import { describeTestError } from '../../../vault/sets/test-outcome.ts';
 import { IdentityNeeded } from '../../../vault/transfer/artifact.ts';
 
 /** The record of a drill, before it is signed. */
@@ -60,9 +60,8 @@ export function createTimedStepRunner(steps: DrillStep[], { elapsed, onStep, sig
       signal?.throwIfAborted();
       // A missing decryption key says nothing about the set.
       if (!(error instanceof LedgerholdError) || error instanceof IdentityNeeded) throw error;
-      const outcome = classifyTestError(error);
-      const remedy = outcome === 'unknown' ? `. ${error.remedy}` : '';
-      recordStepOutcome(outcome, `${error.name}: ${error.message}${remedy}`, error.name);
+      const { outcome, text } = describeTestError(error);
+      recordStepOutcome(outcome, text, error.name);
       return undefined;
     }
   };

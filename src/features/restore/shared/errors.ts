@@ -2,10 +2,15 @@ import { defineError } from '../../../core/errors.ts';
 import type { LeftOut } from '../../../core/restore/left-out.ts';
 import type { FenceEvidence, Statement } from '../../../core/restore/takeover.ts';
 import { CHOOSE_ANOTHER_CLASS } from '../../../core/snapshots/rds.ts';
-import type { Finding } from '../../../core/verify/proof.ts';
 import type { Ownership } from '../../../io/postgres/servers/database-properties.ts';
-import { UNKNOWN_SIGNER_REMEDY } from '../../../vault/logs/trust.ts';
-import { SIGNER_UNTRUSTED } from '../../../vault/logs/verify-log.ts';
+
+export {
+  assertKnownSigner,
+  RestoredDiffers,
+  SetNotProven,
+  SetNotSound,
+  SignerUnknown,
+} from '../../../vault/sets/restorable.ts';
 
 /** Nobody has confirmed that the node is stopped. */
 export const FenceMissing = defineError('FenceMissing', 'refused', (node: string, unproved: readonly string[] = []) => [
@@ -108,48 +113,6 @@ export const RestoreRunning = defineError('RestoreRunning', 'refused', (node: st
   `another restore of ${node} is running`,
   'Wait until it ends, or stop it.',
 ]);
-
-/** The set is damaged, or violates its ledger's rules. */
-export const SetNotSound = defineError('SetNotSound', 'violation', (set: string, findings: readonly string[]) => [
-  `backup ${set} must not be restored: ${findings.join('; ')}`,
-  'Use another backup: `ledgerhold restore plan` skips backups like this one.',
-]);
-
-/** The only violation is that an unknown key has signed. */
-export const SignerUnknown = defineError('SignerUnknown', 'unknown', (what: string, why: string) => [
-  `${what} cannot be verified: ${why}`,
-  UNKNOWN_SIGNER_REMEDY,
-]);
-
-/** Throws `SignerUnknown` if every violation is a signature by an unknown key. */
-export function assertKnownSigner(signedItemLabel: string, findings: readonly Finding[]): void {
-  const violations = findings.filter(({ level }) => level === 'violation');
-  const [first] = violations;
-  if (first !== undefined && violations.every(({ code }) => code === SIGNER_UNTRUSTED)) {
-    throw new SignerUnknown(signedItemLabel, first.text);
-  }
-}
-
-/** The set could not be verified, and the plan does not accept that. */
-export const SetNotProven = defineError(
-  'SetNotProven',
-  'unknown',
-  (set: string, findings: readonly string[], advice: string = 'Give the public key with --public-key') => [
-    `backup ${set} cannot be verified: ${findings.join('; ')}`,
-    `${advice}, or make a plan that accepts it: restore plan --accept unproven.`,
-  ],
-);
-
-/** The restored data differs from what was captured. */
-export const RestoredDiffers = defineError(
-  'RestoredDiffers',
-  'violation',
-  (what: string, why: string, cause?: Error) => [
-    `the restored ${what} is not what was backed up: ${why}`,
-    'Use another backup. The node’s databases have not changed.',
-    cause && { cause },
-  ],
-);
 
 /** The snapshot of a set is missing or has changed. */
 export const SnapshotGone = defineError('SnapshotGone', 'violation', (id: string, why: string) => [

@@ -16,9 +16,10 @@ import { assertThawed } from '../../../vault/access/cold.ts';
 import { listArtifactsWithTheirChunks } from '../../../vault/files/verify-files.ts';
 import { NotADocument } from '../../../vault/logs/documents.ts';
 import { listManifestSeqsNewestFirst, readManifest } from '../../../vault/logs/manifests.ts';
+import { assertNoViolations } from '../../../vault/sets/restorable.ts';
 import { loadCheckedSet, type VerifiedSet, type VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import type { VaultContext } from '../../shared/context.ts';
-import { assertKnownSigner, PlanOutdated, SetNotProven, SetNotSound } from './errors.ts';
+import { PlanOutdated, SetNotProven, SetNotSound } from './errors.ts';
 import type { RestoreProtocol } from './reading.ts';
 
 export type RestorableSet = VerifiedSet & { readonly protocol: RestoreProtocol };
@@ -103,9 +104,7 @@ export function assertNotTooOld(plan: RestorePlan, set: VerifiedSet, now: Date):
 export function assertValidSet(set: VerifiedSet): void {
   const { report } = set;
   if (report.expired) throw new SetNotSound(report.set, ['retention has removed its files']);
-  assertKnownSigner(`backup ${report.set}`, report.findings);
-  const violations = listFindingTexts(set, 'violation');
-  if (violations.length > 0) throw new SetNotSound(report.set, violations);
+  assertNoViolations(report.set, report.findings);
 }
 
 /** The protocol of a valid set. Throws `SetNotSound`, or `SetNotProven` if it is unverified and that is not accepted. */

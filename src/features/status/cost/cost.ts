@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { countDeployedResources } from '../../../config/aws/deployed.ts';
 import { planCopyDrillTasks, planDrillTasks } from '../../../config/aws/drill-tasks.ts';
-import { getDrilledNodes } from '../../../config/aws/drilled-nodes.ts';
+import { getDrilledNodes, listOldestTested } from '../../../config/aws/drilled-nodes.ts';
 import {
   getDeploymentIfChainRunsOnAws,
   isSecondVaultCopiedOnAws,
@@ -99,8 +99,11 @@ export async function estimateNetworkCost(
   const second = config.secondVault?.s3;
   const secondVault = second && (second.region === region ? 'same Region' : 'other Region');
   const names = [...nodes.map(({ prepared }) => prepared), ...chains].map(({ node }) => node.name);
-  const drillTasks = [planDrillTasks(config), planCopyDrillTasks(config)].flatMap(
-    (plan) => plan?.nodes.filter(({ node }) => names.includes(node)).map(() => plan) ?? [],
+  const drillTasks = [planDrillTasks(config), planCopyDrillTasks(config)].flatMap((plan) =>
+    names.flatMap((name) => {
+      const everyDays = plan && getMeanTestDays(plan.nodes, name, plan.everyDays, plan.oldestEveryDays);
+      return plan === undefined || everyDays === undefined ? [] : { everyDays, size: plan.size };
+    }),
   );
   const getLoad = (days: number): Load => ({
     days,
@@ -177,8 +180,27 @@ async function estimateNodeCostInputs(
     ...countSets(config, { keep, everySeconds, maxGapHours }, days),
     dumpTasks: node.archiveOf === undefined ? undefined : node.fargate && { ...node.fargate, count: dumped },
     copyDrillDays: config.secondVault?.drills?.every,
-    drillDays: getDrilledNodes(config).some((each) => each.node === node.name) ? config.aws?.drills?.every : undefined,
+    drillDays: getMeanTestDays(
+      getDrilledNodes(config),
+      node.name,
+      config.aws?.drills?.every,
+      config.aws?.drills?.oldestEvery,
+    ),
   });
+}
+
+/** The mean time between two tests of a node, of its newest or its oldest backup. Undefined if it is not among `tested`. */
+function getMeanTestDays(
+  tested: Parameters<typeof listOldestTested>[0],
+  name: string,
+  everyDays: number | undefined,
+  oldestEveryDays: number | undefined,
+): number | undefined {
+  const own = tested.filter(({ node }) => node === name);
+  if (own.length === 0 || everyDays === undefined) return undefined;
+
+  const testsOldest = oldestEveryDays !== undefined && listOldestTested(own, oldestEveryDays).length > 0;
+  return testsOldest ? 1 / (1 / everyDays + 1 / oldestEveryDays) : everyDays;
 }
 
 async function estimateChainCostInputs(

@@ -6,9 +6,9 @@ import {
   buildRestoreTags,
   type CopyStep,
   type FoundCopy,
+  findSnapshotFault,
   getNextRdsRestoreStep,
   listRdsTargets,
-  matchesSnapshotReferenceTags,
   type RdsEndpoint,
   type RdsTarget,
   type SnapshotCopies,
@@ -20,7 +20,7 @@ import {
 } from '../../../../core/restore/rds-settings.ts';
 import type { Facts } from '../../../../core/sets/facts.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
-import { COPYING, isOriginalComplete } from '../../../../core/snapshots/rds.ts';
+import { COPYING } from '../../../../core/snapshots/rds.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { getStepMemory, getWaitStart, type Invocation } from '../../../shared/system/invocation.ts';
 import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from '../../shared/errors.ts';
@@ -151,12 +151,8 @@ async function assertSourceAvailable(target: RdsTarget, { copies, readLogWindow 
     if ((await copies.find(target)) === undefined) await assertTimeWithinLogWindow(target, target.log, readLogWindow);
     return;
   }
-  const { id } = target.snapshot;
-  const found = await copies.snapshot(target);
-  if (found === undefined) throw new SnapshotGone(id, 'RDS does not have it');
-  if (!isOriginalComplete(found.status)) throw new SnapshotGone(id, `its status is ${found.status}`);
-  if (!matchesSnapshotReferenceTags(target, found.tags))
-    throw new SnapshotGone(id, 'its tags have changed since it was stored');
+  const fault = findSnapshotFault(target, await copies.snapshot(target));
+  if (fault !== undefined) throw new SnapshotGone(target.snapshot.id, fault);
 }
 
 async function assertTimeWithinLogWindow(

@@ -1,4 +1,4 @@
-import { readRestoredComponents } from '../../../../../lambdas/drill-check/evaluate.ts';
+import { readRestoredComponents, requireReading } from '../../../../../lambdas/drill-check/evaluate.ts';
 import { run as query } from '../../../../../lambdas/drill-read/run.ts';
 import { createDrillJanitor } from '../../../../aws/drills/janitor.ts';
 import { createRestoredDatabaseReader } from '../../../../aws/drills/reader.ts';
@@ -24,7 +24,6 @@ import type { Context } from '../../../shared/context.ts';
 import { findRdsTarget } from '../../../shared/databases/rds-database.ts';
 import type { KindTest, SecondAccount, SetTest, TestPart } from '../../contracts/set-test.ts';
 import { createTestContext, NeedMissing } from '../../loop/run-list.ts';
-import { RestoredDiffers } from '../../shared/errors.ts';
 import { planRdsNeeds } from './needs.ts';
 import { findCrossRegionSnapshotCopies, placeCopy } from './other-region.ts';
 import { openRdsClientInPlanRegion, readRdsWindow } from './plan.ts';
@@ -64,8 +63,7 @@ export async function prepareCopiesTest(test: SetTest, second: SecondAccount): P
     const [found] = await retryWhileBusy(ctx, () =>
       readRestoredComponents(reader, target, [{ ...part, database }], set.protocol),
     );
-    if (found?.reading.status === 'refused') throw new RestoredDiffers(part.component, found.reading.reason);
-    return { value: found?.reading, text: `from ${target.snapshot.id}` };
+    return { value: found && requireReading(found), text: `from ${target.snapshot.id}` };
   };
   return { restore: (part) => runStep(`restore ${part.component}`, () => read(part), { kind: 'load' }) };
 }
