@@ -407,7 +407,7 @@ export interface SecondVaultProps {
    */
   readonly snapshotQuota?: number;
   /**
-   * Lets snapshots under `aws/rds` reach another account, through a temporary full copy under a new KMS key.
+   * Lets snapshots under `aws/rds` reach another account, through an intermediate copy under a new KMS key.
    * @default false
    */
   readonly intermediateCopies?: boolean;

@@ -1,4 +1,5 @@
 import { LambdaClient } from '@aws-sdk/client-lambda';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
 import { createRestoredDatabaseReader } from '../../src/aws/drills/reader.ts';
 import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
@@ -19,7 +20,7 @@ export const handler = serve(drillCheck, run, (env) => {
     // No retries: a second invocation would read everything again while the first is still running.
     reader: createRestoredDatabaseReader({
       rds,
-      lambda: new LambdaClient({ maxAttempts: 1 }),
+      lambda: createAwsClient(LambdaClient, { maxAttempts: 1 }),
       reader: env.DRILL_READER,
     }),
     place: { subnetGroup: env.SUBNET_GROUP, securityGroup: env.SECURITY_GROUP },

@@ -289,7 +289,7 @@ const Parts = z.strictObject({
     intermediateCopies: z
       .boolean()
       .describe(
-        'On AWS: snapshots under `aws/rds` reach another account through a temporary full copy under a new KMS key. Default: false',
+        'On AWS: snapshots under `aws/rds` reach another account through an intermediate copy under a new KMS key. Default: false',
       ),
     vpc: FunctionVpc.describe('On AWS: runs the functions of the second vault’s stack in this VPC of its account'),
     drills: CopyDrills.describe('On AWS: the second account tests restores of its copies, in Fargate'),
