@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { LIST_FILE } from '../../src/core/members/list.ts';
 import type { Journal } from '../../src/core/ports.ts';
 import { createKeccak256 } from '../../src/protocols/ethereum/blocks/keccak.ts';
+import { readGenesisRules } from '../../src/protocols/ethereum/genesis/rules.ts';
 import { describeGenesisFormError, parseConsensus } from '../../src/protocols/ethereum/seals/consensus.ts';
 import { createSealRules } from '../../src/protocols/ethereum/seals/seal-check.ts';
 import { findGenesisProblems } from '../../src/protocols/ethereum/seals/verify-genesis.ts';
@@ -23,12 +24,11 @@ export function withBundledGenesis(openChain: ChainOpener, folder: string, journ
     const why =
       describeGenesisFormError(parsed) ??
       (await findGenesisProblems(parsed, source.monitor.streamBlocks(0, 0)))[0]?.text;
-    if (why === undefined)
-      return {
-        ...source,
-        genesis,
-        sealRules: consensus && (await createSealRules(await createKeccak256(), consensus)),
-      };
+    if (why === undefined) {
+      const sealRules = consensus && (await createSealRules(await createKeccak256(), consensus));
+      const headerRules = readGenesisRules(source.client, genesis);
+      return { ...source, genesis, sealRules: sealRules && { ...sealRules, headerRules } };
+    }
     journal.note('seals are not checked, and the genesis is not stored', { node, why });
     return source;
   };

@@ -68,6 +68,15 @@ export const ChainRestorePlan = z.strictObject({
   genesis: z.string().optional(),
   /** The network's original genesis file, if `genesis` is a copy that was changed for the import. */
   networkGenesis: z.string().optional(),
+  /** Present if the client would refuse the blocks with the network's genesis. `file` has the same block 0. */
+  correctedGenesis: z
+    .strictObject({
+      file: z.string(),
+      changes: z.array(z.string()),
+      /** Whether the nodes should run with it. Otherwise it is only for the import. */
+      isForNodes: z.boolean(),
+    })
+    .optional(),
   binary: z.string().optional(),
   /** Arguments that this client always needs. */
   args: z.array(z.string()),

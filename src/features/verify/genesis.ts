@@ -7,6 +7,7 @@ import { describeJsonError, tryParseJson } from '../../core/parsing/json.ts';
 import type { Vault } from '../../core/vault.ts';
 import { readTextFile } from '../../io/system/text-file.ts';
 import { createKeccak256 } from '../../protocols/ethereum/blocks/keccak.ts';
+import { readGenesisRules } from '../../protocols/ethereum/genesis/rules.ts';
 import type { ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
 import { pickStorageArgs } from '../../protocols/ethereum/restore/storage.ts';
 import { type Consensus, describeGenesisFormError, parseConsensus } from '../../protocols/ethereum/seals/consensus.ts';
@@ -121,7 +122,8 @@ export async function addConfiguredGenesis(
     if (!isGenesisStorable(genesis)) warn('the genesis is too large to be backed up. Keep a copy on another machine.');
     const { createSealRules } = await import('../../protocols/ethereum/seals/seal-check.ts');
     const sealRules = await createSealRules(await createKeccak256(), consensus, createSealThreadOptions());
-    return { ...source, genesis, sealRules, storageArgs: pickStorageArgs(restore.args) };
+    const headerRules = readGenesisRules(source.client, genesis);
+    return { ...source, genesis, sealRules: { ...sealRules, headerRules }, storageArgs: pickStorageArgs(restore.args) };
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     warn(`the blocks’ signatures are not checked: ${error.message}`);

@@ -6,6 +6,7 @@ import type { Keccak } from './blocks/keccak.ts';
 import { MAX_BLOCK_BYTES } from './blocks/splitter.ts';
 import { type BlockFindings, createBlockVerifier, type OnHeader } from './blocks/verify-blocks.ts';
 import { BlockDamaged, ChainBroken, describeUncertainHash, HashRuleUnclear } from './errors.ts';
+import type { GenesisRules } from './genesis/rules.ts';
 import type { ChainProblem, FirstBlock } from './report.ts';
 import { feedVerifier } from './verify-file.ts';
 
@@ -53,6 +54,8 @@ export interface SealRules {
   readonly digest: string;
   /** `earlier` is the state as of the block before the first. Without it, the first header's validators are trusted. */
   createCheck(earlier: ValidatorState | undefined): SealCheck;
+  /** The other rules of the same genesis that headers show. A block that breaks one is stored all the same. */
+  readonly headerRules?: GenesisRules | undefined;
 }
 
 const BLOCK_LIMIT: SizeLimit = {

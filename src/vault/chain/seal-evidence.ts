@@ -5,6 +5,7 @@ import type { SealRules } from '../../protocols/ethereum/export-range.ts';
 import { getChainPrefix } from '../layout/layout.ts';
 import { resolveTrustedKeys, type SigningPorts } from '../logs/trust.ts';
 import { readEvidenceWithKeys, recordResults } from '../records/evidence.ts';
+import { recordGenesisCheck } from './record-genesis-check.ts';
 import { readValidatorState, replayHistory } from './validator-states.ts';
 
 export interface SealEvidencePorts extends SigningPorts {
@@ -19,21 +20,37 @@ const REPLAY_MS = 5 * 60_000;
 
 const getSubject = (node: string): string => `${getChainPrefix(node)}seals`;
 
-/** Records it if the genesis does not explain the blocks up to a stored manifest. Usually takes one request. */
+/** Records it if the genesis does not explain the blocks up to a stored manifest. Usually reads no block. */
 export async function recordSealEvidence(
-  { network, node, head, signer }: ChainManifest,
+  manifest: ChainManifest,
   rules: SealRules | undefined,
   ports: SealEvidencePorts,
 ): Promise<void> {
-  if (rules === undefined || head === null) return;
-  const { vault, clock, signal } = ports;
+  if (rules === undefined) return;
+  const { clock, signal } = ports;
+  const deadline = clock.now().getTime() + REPLAY_MS;
+  const hasTime = () => signal?.aborted !== true && clock.now().getTime() < deadline;
+
+  await Promise.all([
+    recordValidatorEvidence(manifest, rules, ports, hasTime),
+    rules.headerRules && recordGenesisCheck(manifest, rules.headerRules, ports, hasTime),
+  ]);
+}
+
+async function recordValidatorEvidence(
+  { network, node, head, signer }: ChainManifest,
+  rules: SealRules,
+  ports: SealEvidencePorts,
+  hasTime: () => boolean,
+): Promise<void> {
+  if (head === null) return;
+  const { vault } = ports;
   const chain = { vault, node, rules };
   const file = getSubject(node);
   const results: Result[] = [];
   let state = await readValidatorState(chain, head.hash);
   if (state === undefined) {
-    const deadline = clock.now().getTime() + REPLAY_MS;
-    const replayed = await replayHistory(chain, () => signal?.aborted !== true && clock.now().getTime() < deadline);
+    const replayed = await replayHistory(chain, hasTime);
     state = replayed.state;
     // Only blocks that were read again end a finding, because stored states are not signed.
     if (replayed.next > head.number) results.push({ kind: 'passed', file });

@@ -11,10 +11,12 @@ import {
   type SealRules,
   verifyRangeFile,
 } from '../../protocols/ethereum/export-range.ts';
+import { createHeaderObserver, type HeaderObserver } from '../../protocols/ethereum/genesis/observe.ts';
 import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { getValidatorStateKey } from '../layout/layout.ts';
 import { putDocumentIfAbsent, readIfIntact } from '../logs/documents.ts';
 import { openChainFile } from './file.ts';
+import { putHeaderFindings, readHeaderFindings } from './header-findings.ts';
 import { getCanonicalRecords, readHistory } from './history.ts';
 
 interface SealedChain {
@@ -31,18 +33,58 @@ export interface FileSeals {
 }
 
 /**
- * Takes one request. A state is stored only if it follows from block 0 on. Without one, the file is checked by its own
+ * Also compares the headers with the genesis. A state is stored only if it follows from block 0 on. Without one, the file is checked by its own
  * first header, and `replayHistory` closes the gap.
  */
 export async function openFileSeals(chain: SealedChain, range: ExpectedRange): Promise<FileSeals> {
   const { start, parentHash, endHash } = range;
-  const earlier = start === 0 || parentHash === undefined ? undefined : await readValidatorState(chain, parentHash);
+  const [earlier, headers] = await Promise.all([
+    start === 0 || parentHash === undefined ? undefined : readValidatorState(chain, parentHash),
+    openFileHeaders(chain, range),
+  ]);
+  const observers = new WeakMap<SealCheck, HeaderObserver>();
+
   return {
-    createCheck: () => chain.rules.createCheck(earlier),
+    createCheck() {
+      const seals = chain.rules.createCheck(earlier);
+      const observer = headers?.createObserver();
+      if (observer === undefined) return seals;
+
+      const check: SealCheck = {
+        ...seals,
+        onHeader(bytes, layout) {
+          seals.onHeader(bytes, layout);
+          observer.onHeader(bytes, layout);
+        },
+      };
+      observers.set(check, observer);
+      return check;
+    },
     async finish(check) {
       check.assertSealed();
-      if (start === 0 || earlier !== undefined) await putState(chain, endHash, check.getState());
+      const observer = observers.get(check);
+      await Promise.all([
+        (start === 0 || earlier !== undefined) && putState(chain, endHash, check.getState()),
+        observer && headers?.store(observer),
+      ]);
     },
+  };
+}
+
+/** Undefined unless the findings of all earlier blocks are stored. `scanHeaders` then closes the gap. */
+async function openFileHeaders(
+  { vault, node, rules: { headerRules: rules } }: SealedChain,
+  { start, parentHash, endHash }: ExpectedRange,
+) {
+  if (rules === undefined) return undefined;
+
+  const chain = { vault, node, rules };
+  const earlier = start === 0 || parentHash === undefined ? undefined : await readHeaderFindings(chain, parentHash);
+  if (start > 0 && earlier === undefined) return undefined;
+
+  return {
+    createObserver: () => createHeaderObserver(rules.schedule, earlier),
+    store: (observer: HeaderObserver) => putHeaderFindings(chain, endHash, observer.getFindings()),
   };
 }
 

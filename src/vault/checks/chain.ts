@@ -1,4 +1,5 @@
 import { type ChainManifest, ChainRecord, HistoryDamaged, hasReachedFilesPerRunLimit } from '../../core/chain/chain.ts';
+import { rulesOutRestore } from '../../core/chain/genesis-check.ts';
 import { getRecoveryPointTime } from '../../core/chain/observations.ts';
 import { formatSetId } from '../../core/names.ts';
 import { listChainFaults } from '../../core/restore/faults.ts';
@@ -8,6 +9,7 @@ import type { Vault } from '../../core/vault.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
 import { createViolation, type Finding } from '../../core/verify/proof.ts';
 import { toColdFindings } from '../access/cold.ts';
+import { readGenesisCheck } from '../chain/genesis-checks.ts';
 import { readHistory } from '../chain/history.ts';
 import { readChainManifestsNewestFirst } from '../chain/newest-history.ts';
 import { readAgreementTime, readObservations } from '../chain/observations.ts';
@@ -26,6 +28,7 @@ import { readDocument } from '../logs/documents.ts';
 import { findNewestNumber, toLog } from '../logs/numbered.ts';
 import { isSignedByTrustedKey } from '../logs/trust.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
+import { judgeGenesis } from './genesis.ts';
 import type { InspectorPorts, NodeBackups, VaultCheckPorts } from './ports.ts';
 
 /** The name of a chain's only component in metrics. */
@@ -57,9 +60,18 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
     sealedAt: signed && new Date(signed.value.sealedAt),
     findings: [...new Set([...findings, ...damage])],
   };
-  const faults = listChainFaults(await ports.readEvidence({ name: node }), damage, archived);
+  const [evidence, genesisCheck] = await Promise.all([
+    ports.readEvidence({ name: node }),
+    readGenesisCheck(vault, node, trust),
+  ]);
+  const faults = listChainFaults(evidence, damage, archived);
   if (signed === undefined || faults.length > 0)
     return { newest, rejections: faults.map(({ cause, text }) => ({ cause, text: `${id}: ${text}` })) };
+
+  const genesis = judgeGenesis(genesisCheck, evidence);
+  if (genesis !== undefined && rulesOutRestore(genesis))
+    return { newest, rejections: [{ cause: 'genesis', text: `${id}: ${genesis.text}` }] };
+
   const { head } = signed.value;
   const isCredible = ({ sealedAt }: ChainManifest) => !isInFuture(new Date(sealedAt), now);
   const dated = isCredible(signed.value) ? signed : await findNewestSigned(isCredible);
@@ -71,7 +83,9 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
       ...(head && { head: head.number }),
       capturedAt: new Map(run && [[CHAIN_COMPONENT, run.recoveryPoint]]),
       ...(run && { runSeconds: run.seconds }),
+      ...(genesis?.outcome === 'estimated' && { needsTest: 'its genesis needs a correction that is not tested' }),
     },
+    genesis,
     rejections: [],
     standstill: await findChainStandstill(vault, signed.value, ports.readChainState),
     isCatchingUp: hasReachedFilesPerRunLimit(signed.value),

@@ -38,7 +38,7 @@ const NO_COPY: Confirmation = { state: 'never', text: 'not copied: the config ha
 export function addConfirmations(
   recovery: Recovery,
   node: CheckedNode,
-  { id, set, head }: UsableBackup,
+  { id, set, head, needsTest }: UsableBackup,
   evidence: StoredEvidence,
   now: Date,
 ): Recovery {
@@ -73,6 +73,7 @@ export function addConfirmations(
     evidence.unreadable && describeUnreadable(evidence.unreadable),
     keyConfirmed?.state === 'bad' && keyConfirmed.text,
     failed && `it is not tested, and ${formatSetId(node.name, failed.seq)} failed its restore test`,
+    needsTest,
   ].find((text) => typeof text === 'string');
   return {
     ...recovery,

@@ -24,6 +24,7 @@ import { findLastFailure } from '../sets/newest-attempt.ts';
 import { readOpenRollbacks } from '../sets/rollbacks.ts';
 import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
+import { adviseOnRefusedGenesis, toGenesisFindings } from './genesis.ts';
 import { identitiesCheck } from './identities.ts';
 import { getLossSeconds, type Inspector, NOT_SEEN_FROM_AWS, type VaultCheck } from './inspect.ts';
 import { toCopyFindings } from './ledger-copies.ts';
@@ -46,6 +47,7 @@ const formatBackupRemedy = (node: string): string =>
 
 /** A new run mends neither a chain's history nor a fork. */
 function formatRejectionRemedy({ name, kind }: CheckedNode, rejection: Rejection | undefined): string {
+  if (rejection?.cause === 'genesis') return adviseOnRefusedGenesis(name);
   if (kind === 'chain' && rejection?.cause === 'damaged') return VERIFY_REMEDY;
   if (rejection?.cause === 'archived')
     return `\`ledgerhold restore plan --node ${name}\` prints the command that thaws it. Change the lifecycle rule, so that the newest backup stays readable.`;
@@ -75,7 +77,7 @@ export const restorableCheck: VaultCheck = {
     const { now } = inspector;
     const { name } = node;
     const schedule = await inspector.readSchedule(node);
-    const { newest, usable, fitting, rejections, doubt, isCatchingUp } = await inspector.readBackups(node);
+    const { newest, usable, fitting, rejections, doubt, genesis, isCatchingUp } = await inspector.readBackups(node);
     const [rejection] = rejections;
     const standstills = await listStandstills(node, inspector);
     const remedy = standstills.length > 0 ? STANDSTILL_REMEDY : formatRejectionRemedy(node, rejection);
@@ -118,6 +120,7 @@ export const restorableCheck: VaultCheck = {
       ...(await inspector.readMissingGenerations(node)),
       isOverdue ? toProblem('LOSS_OVER_LIMIT', [text, ...ofLimit, ...standstills].join('; ')) : toOkFinding(text),
       ...(rejection?.cause === 'other-source' ? [toOtherSourceFinding(name, rejection.text)] : []),
+      ...toGenesisFindings(name, genesis),
       ...(rejection?.cause === 'archived' ? [toWarnFinding('BACKUP_ARCHIVED', rejection.text, remedy)] : []),
       ...(rejection?.cause === 'discarded' ? [toWarnFinding('BACKUP_DISCARDED', rejection.text, remedy)] : []),
       ...(doubt === undefined

@@ -1,3 +1,4 @@
+import type { GenesisVerdict } from '../../core/chain/genesis-check.ts';
 import type { Setting } from '../../core/checks/remedy.ts';
 import type { Fault } from '../../core/restore/faults.ts';
 import type { ChooseSetOptions } from '../../core/restore/objections.ts';
@@ -137,6 +138,8 @@ export interface NodeBackups {
   readonly doubt?: string;
   /** The newest run of a chain found no new block, although it should have. */
   readonly standstill?: Standstill | undefined;
+  /** How a chain's genesis fits its headers, if a backup has compared them. */
+  readonly genesis?: GenesisVerdict | undefined;
   /** The newest run of a chain reached its limit of files, and the next one continues at once. */
   readonly isCatchingUp?: boolean;
 }
@@ -151,10 +154,12 @@ export interface UsableBackup {
   readonly set?: SetStatus;
   /** How long its captures took together, or a chain's export. */
   readonly runSeconds?: number;
+  /** Why only a restore test can show that it restores. */
+  readonly needsTest?: string;
 }
 
 export interface Rejection {
-  readonly cause: Fault['cause'] | 'conflict' | 'not-fitting';
+  readonly cause: Fault['cause'] | 'conflict' | 'not-fitting' | 'genesis';
   readonly text: string;
   /** The time of the backup's state, if its documents can be read. */
   readonly takenAt?: Date | undefined;

@@ -16,6 +16,7 @@ export const isChainKey = (node: string, key: string): boolean =>
 /** Observations, validators and the genesis are part of a chain's folder, but no manifest cites them. */
 const isNeverCited = (key: string): boolean =>
   isGenesisKey(key) ||
+  /^chain\/[^/]+\/genesis\/checks\/\d{8}(\.json|-[0-9a-f]{64}\.sig)$/.test(key) ||
   /^chain\/[^/]+\/(runs\/[^/]+\/\d+\/observations|validators\/0x[0-9a-f]{64}_[0-9a-f]{16})\.json$/.test(key);
 
 /** Whether a key can belong to a vault. */

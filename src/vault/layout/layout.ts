@@ -83,10 +83,11 @@ export const getChainRunsPrefix = (node: string, slot: string): string => `${get
 /** Key of the document that records up to which block an attempt exports, as agreed by the validators beforehand. */
 export const getAgreementKey = (run: Attempt): string =>
   `${getChainRunsPrefix(run.node, run.slot)}${run.fence}/agreement.json`;
-/** The validators after a block, by the rules of one genesis. */
+/** The validators after a block, or the findings in the headers up to it, by the rules of one genesis. */
 export const getValidatorStateKey = (node: string, blockHash: string, rulesDigest: string): string =>
   `${getChainPrefix(node)}validators/${blockHash}_${rulesDigest.slice(0, 16)}.json`;
 export const getGenesisPrefix = (node: string): string => `${getChainPrefix(node)}genesis/`;
+export const getGenesisChecksPrefix = (node: string): string => `${getGenesisPrefix(node)}checks/`;
 /** The digest is in the name for the same reason as in a config's. */
 export const getGenesisKey = (node: string, version: number, digest: string): string =>
   `${getGenesisPrefix(node)}${padToEightDigits(version)}_${digest.slice(0, 16)}.json`;

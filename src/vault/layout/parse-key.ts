@@ -20,6 +20,7 @@ type OtherKind =
   | 'chain file'
   | 'chain record'
   | 'genesis'
+  | 'genesis check'
   | 'validators'
   // Below `leases/<node>/<slot>/seen/`:
   | 'progress'
@@ -109,6 +110,7 @@ function parseChainPath(node: string, path: readonly string[]): KeyDetails {
   if (section === 'manifests') return parseBackupRecord('manifest', rest) ?? { kind: 'other' };
   if (section === 'runs') return parseAttemptPath('chain run', node, rest);
   if (section === 'records') return { kind: 'chain record' };
+  if (section === 'genesis' && rest[0] === 'checks') return { kind: 'genesis check' };
   if (section === 'genesis' || section === 'validators') return { kind: section };
   return { kind: 'other' };
 }

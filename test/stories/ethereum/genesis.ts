@@ -68,7 +68,7 @@ function buildExtraData({ consensus, validators, contract }: GenesisSpec): Uint8
  * A contract whose storage is its reply to `getValidators()`: an offset, a count, the addresses. A call with two words
  * stores the second under the first.
  */
-function buildContract(validators: readonly string[]): object {
+export function buildContract(validators: readonly string[]): object {
   const reply = [32, validators.length, ...validators];
   const push = (byte: number): string => `60${byte.toString(16).padStart(2, '0')}`;
   // CALLDATASIZE 4 EQ 15 JUMPI, 32 CALLDATALOAD 0 CALLDATALOAD SSTORE STOP, JUMPDEST

@@ -1,4 +1,5 @@
 import { type ChainManifest, describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
+import { type GenesisCheck, rulesOutRestore } from '../../../core/chain/genesis-check.ts';
 import {
   type Backlog,
   describeBacklog,
@@ -9,6 +10,7 @@ import {
   toReplacement,
 } from '../../../core/chain/observations.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { readGenesisCheck } from '../../../vault/chain/genesis-checks.ts';
 import { readAgreement } from '../../../vault/chain/history.ts';
 import { readObservations } from '../../../vault/chain/observations.ts';
 import { readSealFinding } from '../../../vault/chain/seal-evidence.ts';
@@ -28,10 +30,14 @@ export async function readRunWarnings(vault: Vault, manifest: ChainManifest): Pr
   const replaced = blocks && toReplacement(manifest, blocks);
   const evidence = (await readAgreement(vault, manifest))?.value.evidence;
   const isHeldBack = backlog !== undefined && backlog.causes.length > 0;
-  const finding = await readSealFinding(vault, manifest);
+  const [finding, genesisCheck] = await Promise.all([
+    readSealFinding(vault, manifest),
+    readGenesisCheck(vault, manifest.node, { publicKeys: [manifest.signer] }),
+  ]);
   const standstill = await findChainStandstill(vault, manifest);
   const warnings = [
     ...(finding === undefined ? [] : [`the blocks are saved, but may not restore: ${finding}. ${UPDATE_GENESIS}`]),
+    ...(genesisCheck === undefined ? [] : describeGenesisCheck(genesisCheck, manifest)),
     ...(replaced === undefined
       ? []
       : [`${describeReplacedFinalBlocks(replaced)}. See docs/runbooks/blocks-replaced.md`]),
@@ -41,6 +47,15 @@ export async function readRunWarnings(vault: Vault, manifest: ChainManifest): Pr
     ...(standstill === undefined ? [] : [standstill.text]),
   ];
   return { warnings, backlog, replaced };
+}
+
+/** What needs no action is reported only by the backup that has found it. `status` continues to show it. */
+function describeGenesisCheck({ seq, verdict }: GenesisCheck, manifest: ChainManifest): string[] {
+  if (rulesOutRestore(verdict)) return [`the blocks are saved, but ${verdict.text}. ${UPDATE_GENESIS}`];
+  if (verdict.outcome === 'fits' || seq !== manifest.seq) return [];
+
+  const isCorrected = verdict.outcome !== 'unchecked';
+  return [isCorrected ? `${verdict.text}. \`ledgerhold restore plan\` writes a corrected genesis` : verdict.text];
 }
 
 /** Describes each validator that did not agree on the end block, which the `agreement` setting tolerated. */

@@ -4,6 +4,9 @@ import { getLowercasedGenesisConfig } from './rules.ts';
 /** From this version on, every command of Besu refuses a chain that still seals with Clique. */
 const FIRST_BESU_WITHOUT_CLIQUE = '26.4.0';
 
+/** Earlier versions read a transition by time only when they validate a block, and not when they make one. */
+export const FIRST_BESU_WITH_TIMED_TRANSITIONS = '26.4.0';
+
 export function sealsWithClique(genesis: unknown): boolean {
   const rules = getLowercasedGenesisConfig(genesis);
   return 'clique' in rules && !('terminaltotaldifficulty' in rules);

@@ -59,7 +59,7 @@ export function findGenesisDifferences(genesis: object, block: Uint8Array, kecca
 }
 
 /** The state root of the accounts in a genesis. Undefined if it has no accounts, or if their form is unknown. */
-function computeStateRoot(alloc: unknown, keccak: Keccak): string | undefined {
+export function computeStateRoot(alloc: unknown, keccak: Keccak): string | undefined {
   const accounts = Alloc.safeParse(alloc);
   if (!accounts.success) return undefined;
   const emptyStorageRoot = computeStorageRoot({}, keccak);

@@ -36,11 +36,12 @@ const CLIQUE_DEFAULTS: Rules = { epochlength: 30_000, blockperiodseconds: 15, cr
 
 /**
  * Describes the rules of a running node (`config` in its `admin_nodeInfo`) that are missing or different in a genesis
- * file. The config is not part of block 0, so no hash reveals such a difference.
+ * file. The config is not part of block 0, so no hash reveals such a difference. With the node's `head`, the periods of
+ * past blocks may differ, as they do in a corrected genesis: the headers decide about those.
  */
-export function findLiveRulesDifferingFromGenesis(genesis: unknown, reported: unknown): string[] {
+export function findLiveRulesDifferingFromGenesis(genesis: unknown, reported: unknown, head?: number): string[] {
   const written = getLowercasedGenesisConfig(genesis);
-  const live = normalizeRules(reported);
+  const live = head === undefined ? normalizeRules(reported) : omitPastPeriods(normalizeRules(reported), written, head);
   // Besu knows the Petersburg fork by two names.
   const file: Rules = { petersburgblock: written['constantinoplefixblock'], ...written };
   const general = Object.entries(live).filter(
@@ -51,6 +52,31 @@ export function findLiveRulesDifferingFromGenesis(genesis: unknown, reported: un
     ...ENGINES.flatMap((engine) => listDifferingEngineSettings(engine, file, live)),
     ...listLiveTransitionsMissingFromFile(readTransitions(file), readTransitions(live)),
   ];
+}
+
+/** Removes the node's block periods up to `head`, if the file has the same period for the next block. */
+function omitPastPeriods(live: Rules, file: Rules, head: number): Rules {
+  const engine = ENGINES.find((name) => name in live);
+  if (engine === undefined) return live;
+
+  const isPast = ({ block }: Rules) => Number(block) <= head + 1;
+  const findPeriod = (rules: Rules, transitions: readonly Rules[]): string => {
+    const periods = [normalizeRules(rules[engine]), ...transitions].map(({ blockperiodseconds }) => blockperiodseconds);
+    return toCanonicalConfigText(periods.findLast(isNonZeroConfigValue));
+  };
+
+  // Besu reports only the period of the engine's section. In the file, a corrected one has moved to a transition.
+  const ofBesu = readTransitions({ transitions: normalizeRules(file['transitions'])[engine] });
+  const filePeriod = findPeriod(file, [...readTransitions(file).filter(isPast), ...ofBesu]);
+  if (findPeriod(live, readTransitions(live).filter(isPast)) !== filePeriod) return live;
+
+  const omitPeriod = ({ blockperiodseconds: _, ...rest }: Rules): Rules => rest;
+  const transitions = readTransitions(live)
+    .map((transition) => (isPast(transition) ? omitPeriod(transition) : transition))
+    .filter(({ block: _, ...rest }) =>
+      Object.values(rest).some((value) => isNonZeroConfigValue(value) || value === false),
+    );
+  return { ...live, [engine]: omitPeriod(normalizeRules(live[engine])), transitions };
 }
 
 function listDifferingEngineSettings(engine: string, file: Rules, live: Rules): string[] {

@@ -7,7 +7,7 @@ import {
   parseHeaderOffsetsIntoLayout,
 } from '../blocks/layout.ts';
 import { encodeRlp } from '../blocks/rlp-write.ts';
-import { type Fork, listForks } from './forks.ts';
+import { FIRST_TIMESTAMP, type Fork, listForks } from './forks.ts';
 import { readListedValidators } from './read-seals.ts';
 
 /** What a genesis file says about the validators, as plain data for threads. Lists are sorted by block. */
@@ -214,14 +214,22 @@ export function startsEpoch(consensus: Consensus, number: number): boolean {
   return (number - origin) % length === 0;
 }
 
-/** On a chain with time-based forks, Besu reads a transition's `block` as a timestamp. This threshold is in 2001. */
-const FIRST_TIMESTAMP = 1_000_000_000;
-
-/** Whether the genesis lets a contract name the validators of a block. GoQuorum switches one block later than Besu. */
-export function allowsContractSelectedValidators({ contracts }: Consensus, number: number, timestamp: number): boolean {
+/**
+ * Whether the genesis lets a contract name the validators of a block. GoQuorum switches one block later than Besu.
+ * Once a fork by time is active, Besu applies a transition before the block that it names. That is no fault of the
+ * blocks: `genesis/verdict.ts` says whether they import.
+ */
+export function allowsContractSelectedValidators(
+  { contracts, forks }: Consensus,
+  number: number,
+  timestamp: number,
+): boolean {
   const isContractActive = (blockNumber: number) =>
-    contracts.findLast(({ block }) => block <= (block < FIRST_TIMESTAMP ? blockNumber : timestamp))?.on;
-  return isContractActive(number) === true || isContractActive(number - 1) === true;
+    contracts.findLast(({ block }) => block <= (block < FIRST_TIMESTAMP ? blockNumber : timestamp))?.on === true;
+  if (isContractActive(number) || isContractActive(number - 1)) return true;
+
+  const isTimed = forks.some(({ by, from }) => by === 'time' && from <= timestamp);
+  return isTimed && contracts.some(({ block, on }) => on && block > number && block < FIRST_TIMESTAMP);
 }
 
 /** Whether Besu drops all votes before this block, because the genesis sets the validators, even to the same ones. */

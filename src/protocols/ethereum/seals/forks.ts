@@ -17,6 +17,9 @@ const HEADER_FORKS = [
 ] as const;
 const FIRST_FIELDS = 15;
 
+/** A transition's `block` from this number on is meant as a timestamp. It is a day in 2001. */
+export const FIRST_TIMESTAMP = 1_000_000_000;
+
 /** `config` is that of a genesis, with names in lower case. */
 export function listForks(config: Readonly<Record<string, unknown>>): Fork[] {
   return Object.entries(config).flatMap(([name, from]): Fork[] => {

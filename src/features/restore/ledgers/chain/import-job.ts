@@ -14,12 +14,14 @@ import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/s
 import type { BaseContext } from '../../../shared/context.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import { type ChainClient, initChain } from './client.ts';
+import { assessGenesisFile, describeChanges } from './corrected-genesis.ts';
 import { readMark, updateMark } from './datadir.ts';
 import type { StateSource } from './state-source.ts';
 
 /** A data directory, and the blocks that it is to have. */
 export interface ChainRestore extends ChainClient {
   readonly vault: Vault;
+  readonly publicKeys: readonly string[];
   /** Without orphaned blocks, in order, from genesis on. */
   readonly records: readonly ChainRecord[];
   /** The survivors' blocks that follow the records. */
@@ -43,25 +45,41 @@ export interface PreparedImport extends ChainRestore {
 }
 
 export async function prepareImport(job: ChainRestore): Promise<PreparedImport> {
-  const genesis = job.client === 'quorum' ? await readGenesisJson(job.places.genesis) : undefined;
-  const places = { ...job.places, genesis: await ensurePlainUtf8Genesis(job) };
-  const method = chooseImportMethod(job.client, genesis);
   const target = job.saved?.last ?? getEndBlock(job.records.at(-1));
   if (target === null) throw new TypeError('a chain without records has nothing to restore');
-  const isRaft = isQuorumWithoutConsensusEngine(job.client, genesis);
+
+  const files = await prepareGenesisFiles(job);
+  const genesis = job.client === 'quorum' ? await readGenesisJson(files.network) : undefined;
+  const method = chooseImportMethod(job.client, genesis);
   const prepared = {
     ...job,
-    places,
+    places: { ...job.places, genesis: files.network },
     genesis,
     method: method.kind,
-    isRaft,
+    isRaft: isQuorumWithoutConsensusEngine(job.client, genesis),
     target,
     report: omitRepeatedWarnings(job.report),
   };
-  if (method.kind === 'running' || method.genesis === undefined) return { ...prepared, importGenesis: places.genesis };
+  if (method.kind === 'running' || method.genesis === undefined) return { ...prepared, importGenesis: files.forImport };
+
   const importGenesis = join(job.work, 'import-genesis.json');
   await writeFile(importGenesis, JSON.stringify(method.genesis, undefined, 2));
   return { ...prepared, importGenesis };
+}
+
+/** The genesis that the database ends with, and the one for the import. Both are corrected if the blocks require it. */
+async function prepareGenesisFiles(job: ChainRestore): Promise<{ network: string; forImport: string }> {
+  const original = await ensurePlainUtf8Genesis(job);
+  const { correction } = (await assessGenesisFile(job.client, original, job)) ?? {};
+  if (correction === undefined) return { network: original, forImport: original };
+
+  const corrected = join(job.work, 'corrected-genesis.json');
+  await writeFile(corrected, correction.text);
+  job.report?.({
+    type: 'progress',
+    message: `the import uses a corrected genesis, in which ${describeChanges(correction)}`,
+  });
+  return { network: correction.isOnlyForImport ? original : corrected, forImport: corrected };
 }
 
 /** Each batch would give the same ones. */

@@ -75,7 +75,12 @@ export async function prepareJob(
     plan: { ...plan, client, binary, args: [...args] },
     file,
     genesis: storedGenesis === undefined ? await readGenesisJson(requireGenesis(settings)) : JSON.parse(storedGenesis),
-    paths: { binary, args, datadir, genesis: plan.networkGenesis ?? plan.genesis ?? 'GENESIS' },
+    paths: {
+      binary,
+      args,
+      datadir,
+      genesis: plan.correctedGenesis?.file ?? plan.networkGenesis ?? plan.genesis ?? 'GENESIS',
+    },
     needsTessera: config.components !== undefined && detectTesseraLinkSetting(client, args, {}) === 'unset',
     imported: last && locateSavedBlocks({ ctx, plan, file }, last),
     options,

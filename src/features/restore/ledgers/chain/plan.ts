@@ -7,6 +7,7 @@ import type { ChainRestorePlan, PlannedChainFile } from '../../../../core/restor
 import { type ListedStep, toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/text/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
+import type { Correction } from '../../../../protocols/ethereum/genesis/correct.ts';
 import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { chooseImportMethod, type ImportMethod } from '../../../../protocols/ethereum/restore/import-method.ts';
 import { detectTesseraLinkSetting } from '../../../../protocols/ethereum/restore/private-state.ts';
@@ -26,6 +27,7 @@ import type { RestorePlanRequest } from '../../contracts/request.ts';
 import { pickAccessBeyondPlan } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
 import { askClientIfInstalled } from './compatible-client.ts';
+import { assessGenesisFile, explainAssessment, isCorrectionForNodes } from './corrected-genesis.ts';
 import { allowDamageInPlan } from './covered-damage.ts';
 import { findOwnNode, type Job, NO_DATADIR } from './job.ts';
 import { listPlanHazards } from './plan-hazards.ts';
@@ -82,6 +84,11 @@ interface PlannedImport {
   readonly importGenesis: string | undefined;
   /** The network's genesis file, if the import uses another. */
   readonly networkGenesis: string | undefined;
+  /** The genesis that a second `init` sets after the import. */
+  readonly finalGenesis: string | undefined;
+  readonly correctedGenesis: ChainRestorePlan['correctedGenesis'];
+  /** What the comparison of the genesis with the headers has found. */
+  readonly genesisHazards: readonly string[];
   readonly paths: ClientPaths;
   readonly hasTessera: boolean;
   readonly needsTessera: boolean;
@@ -109,7 +116,7 @@ export async function planChainRestore(
 
   const planning = await startPlanning(ctx, request, node, vault, set);
   const survey = await surveySurvivors(planning);
-  const plannedImport = await planImport(planning);
+  const plannedImport = await planImport(planning, survey);
   const plan = await buildPlan(planning, survey, plannedImport);
 
   const { file, genesis } = planning;
@@ -175,15 +182,31 @@ async function surveySurvivors({ ctx, request, configured, chain, file, genesis 
   };
 }
 
-async function planImport(planning: Planning): Promise<PlannedImport> {
+async function planImport(planning: Planning, { saved }: Survey): Promise<PlannedImport> {
   const { ctx, configured, chain, file, settings, genesis } = planning;
   const { client, binary, args } = settings;
 
-  const method = genesis === undefined ? undefined : chooseImportMethod(client, genesis);
+  const blocks = { ...chain, saved, signal: ctx.signal, report: ctx.report };
+  const assessment =
+    settings.genesis === undefined ? undefined : await assessGenesisFile(client, settings.genesis, blocks);
+  const { correction } = assessment ?? {};
+  const usedGenesis: unknown = correction === undefined ? genesis : JSON.parse(correction.text);
+
+  const method = usedGenesis === undefined ? undefined : chooseImportMethod(client, usedGenesis);
   const changedGenesisFile = ctx.resolvePath(`${file.replace(/\.json$/, '')}-genesis.json`);
-  const changedGenesis = await writeImportGenesisIfNeeded(method, changedGenesisFile);
+  const changedGenesis = await writeImportGenesisIfNeeded(method, correction, changedGenesisFile);
   const importGenesis = changedGenesis ?? settings.genesis;
   const networkGenesis = changedGenesis === undefined ? undefined : settings.genesis;
+  // GoQuorum refuses a second `init` that changes a past transition.
+  const finalGenesis = correction === undefined || correction.isOnlyForImport ? networkGenesis : undefined;
+
+  const files = { original: settings.genesis, corrected: changedGenesis };
+  const genesisHazards = assessment === undefined ? [] : explainAssessment(assessment, files, settings);
+  const correctedGenesis = correction && {
+    file: changedGenesisFile,
+    changes: [...correction.changes],
+    isForNodes: isCorrectionForNodes(correction, settings.version),
+  };
 
   const config = findChainConfig(configured, chain);
   const hasTessera = (await hasPayloadSets(chain.vault, chain.node)) || config?.components !== undefined;
@@ -193,7 +216,8 @@ async function planImport(planning: Planning): Promise<PlannedImport> {
   const paths = { binary, datadir, genesis: importGenesis ?? 'GENESIS', args };
   const apply = formatApplyCommand(planning, datadir);
 
-  return { method, changedGenesis, importGenesis, networkGenesis, paths, hasTessera, needsTessera, apply };
+  const geneses = { changedGenesis, importGenesis, networkGenesis, finalGenesis, correctedGenesis, genesisHazards };
+  return { method, ...geneses, paths, hasTessera, needsTessera, apply };
 }
 
 function chooseDatadir({ request, configured, chain }: Planning): string {
@@ -207,7 +231,7 @@ function chooseDatadir({ request, configured, chain }: Planning): string {
 async function buildPlan(planning: Planning, survey: Survey, plannedImport: PlannedImport): Promise<ChainRestorePlan> {
   const { ctx, history, chain, isEarlierBranch, settings, genesis } = planning;
   const { survivors, saved, conflicts } = survey;
-  const { method, importGenesis, networkGenesis, paths, hasTessera } = plannedImport;
+  const { method, importGenesis, networkGenesis, correctedGenesis, genesisHazards, paths, hasTessera } = plannedImport;
   const { client, version, binary, args } = settings;
   const { vault, node } = chain;
 
@@ -224,10 +248,14 @@ async function buildPlan(planning: Planning, survey: Survey, plannedImport: Plan
     ...(version !== undefined && { clientVersion: version }),
     ...(importGenesis !== undefined && { genesis: importGenesis }),
     ...(networkGenesis !== undefined && { networkGenesis }),
+    ...(correctedGenesis && { correctedGenesis }),
     binary,
     args: [...args],
     steps: listManualSteps(planning, plannedImport, described.files),
-    hazards: await listPlanHazards({ ...planning, method, datadir: paths.datadir, hasTessera, installed }),
+    hazards: [
+      ...genesisHazards,
+      ...(await listPlanHazards({ ...planning, method, datadir: paths.datadir, hasTessera, installed })),
+    ],
     notInFiles: listFilesOutsideBackup({ client, clientVersion: version }, genesis),
     after: [...CLIENT_COMMANDS[client].after],
     survivors,
@@ -241,7 +269,7 @@ async function buildPlan(planning: Planning, survey: Survey, plannedImport: Plan
 
 function listManualSteps(
   { chain, settings }: Planning,
-  { method, paths, networkGenesis, needsTessera, apply }: PlannedImport,
+  { method, paths, finalGenesis, needsTessera, apply }: PlannedImport,
   files: readonly PlannedChainFile[],
 ): ChainRestorePlan['steps'] {
   if (method?.kind === 'running')
@@ -251,7 +279,7 @@ function listManualSteps(
     client: settings.client,
     needsTessera,
     paths,
-    networkGenesis,
+    networkGenesis: finalGenesis,
     work: `${paths.datadir}-work`,
     getObjectLocation: createObjectLocator(chain.vault.url),
     getDownloadCommand,
@@ -292,10 +320,14 @@ async function readGenesisIfUsable({ client, genesis }: ClientSettings, override
 /** If the import needs a modified genesis, writes it to `outputPath` and resolves to that path. */
 async function writeImportGenesisIfNeeded(
   method: ImportMethod | undefined,
+  correction: Correction | undefined,
   outputPath: string,
 ): Promise<string | undefined> {
-  if (method?.kind !== 'offline' || method.genesis === undefined) return undefined;
-  await writeNewFile(outputPath, `${JSON.stringify(method.genesis, undefined, 2)}\n`);
+  const converted = method?.kind === 'offline' ? method.genesis : undefined;
+  const text = converted === undefined ? correction?.text : `${JSON.stringify(converted, undefined, 2)}\n`;
+  if (text === undefined) return undefined;
+
+  await writeNewFile(outputPath, text);
   return outputPath;
 }
 

@@ -154,11 +154,13 @@ export async function compareGenesisWithNodeRules(
 ): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
   const reports = await mapConcurrent(nodes, async ({ name, open }) => {
     const node = await ignoreNodeError(open());
-    return { name, config: await node?.readConfig() };
+    const config = await node?.readConfig();
+    const hasDifferences = findLiveRulesDifferingFromGenesis(genesis, config).length > 0;
+    return { name, config, head: node && hasDifferences ? await ignoreNodeError(node.readHead()) : undefined };
   });
   const shown = reports.filter(({ config }) => config !== undefined);
-  const problems = shown.flatMap(({ name, config }) => {
-    const missing = findLiveRulesDifferingFromGenesis(genesis, config);
+  const problems = shown.flatMap(({ name, config, head }) => {
+    const missing = findLiveRulesDifferingFromGenesis(genesis, config, head);
     return missing.length === 0 ? [] : [`lacks rules that ${name} runs with: ${missing.join(', ')}`];
   });
   return { compared: shown.length, problem: problems[0] };

@@ -63,6 +63,7 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
   // other nodes may be parties to private transactions.
   const needsTessera = privateState !== 'none' && detectTesseraLinkSetting(client, plan.args, {}) === 'unset';
   const file = job.request.planFile;
+  const paths = { ...places, genesis: plan.correctedGenesis?.file ?? places.genesis };
   return {
     kind: 'chain-restored',
     status: 'restored',
@@ -73,7 +74,7 @@ async function applyChain(job: ChainJob): Promise<ChainRestored> {
     survivors,
     conflicts,
     after: CLIENT_COMMANDS[client].after,
-    start: toStartCommands({ ctx, plan: { ...plan, survivors }, file, genesis, paths: places, needsTessera }),
+    start: toStartCommands({ ctx, plan: { ...plan, survivors }, file, genesis, paths, needsTessera }),
   };
 }
 

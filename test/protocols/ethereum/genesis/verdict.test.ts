@@ -1,0 +1,100 @@
+import { type Input, RLP } from '@ethereumjs/rlp';
+import { describe, expect, test } from '@jest/globals';
+import { FIELD } from '../../../../src/protocols/ethereum/blocks/layout.ts';
+import { findLiveRulesDifferingFromGenesis } from '../../../../src/protocols/ethereum/restore/rules.ts';
+import { assessBlocks, RAISED, RULE_CASES, SHANGHAI, withQbft } from '../../../support/chain/rule-cases.ts';
+import { buildRuleChain, type Config, type History, START } from '../../../support/chain/rule-chain.ts';
+
+async function assessOnBesu(config: Config, history: History, change = (blocks: Uint8Array[]) => blocks) {
+  const { genesis, blocks } = buildRuleChain(config, history);
+  const { verdict, correction } = await assessBlocks('besu', JSON.stringify(genesis), change(blocks));
+  return { ...verdict, correction, config: correction && JSON.parse(correction.text).config };
+}
+
+test.each(RULE_CASES)('$client, $name: $outcome', async ({ client, config, history, outcome, refuses }) => {
+  const { genesis, blocks } = buildRuleChain(config, history);
+  const { verdict, correction } = await assessBlocks(client, JSON.stringify(genesis), blocks);
+
+  const text = refuses === undefined ? '' : expect.stringContaining(`refuse to import block ${refuses} `);
+  expect(verdict).toEqual({ outcome, text });
+
+  const afterwards = correction && (await assessBlocks(client, correction.text, blocks)).verdict.outcome;
+  expect(afterwards).toBe(outcome === 'corrected' || outcome === 'outdated' ? 'fits' : undefined);
+});
+
+describe('a corrected genesis', () => {
+  test('has the transition at the time after the last block that breaks it, and keeps its other settings', async () => {
+    const transition = { block: 18, blockPeriodSeconds: 3, requesttimeoutseconds: 9 };
+    const { config, correction } = await assessOnBesu(withQbft(SHANGHAI, transition), RAISED);
+
+    expect(config.transitions.qbft).toEqual([
+      { block: 18, requesttimeoutseconds: 9 },
+      { block: START + 5, blockperiodseconds: 3 },
+    ]);
+    expect(correction).toMatchObject({ usesTime: true, isOutdated: false });
+  });
+
+  test('keeps the newest period of several transitions, and those that are still to come', async () => {
+    const later = { block: START + 1000, blockperiodseconds: 9 };
+    const transitions = [{ block: 18, blockperiodseconds: 5 }, { block: 40, blockperiodseconds: 2 }, later];
+    const { config } = await assessOnBesu(withQbft(SHANGHAI, ...transitions), { gaps: [1, 1, 5, 5, 2, 2] });
+
+    expect(config.transitions.qbft).toEqual([{ block: START + 3, blockperiodseconds: 2 }, later]);
+  });
+
+  test('keeps a balance that JavaScript would round', async () => {
+    const { genesis, blocks } = buildRuleChain({ qbft: { blockperiodseconds: 3 } }, RAISED);
+    const text = JSON.stringify(genesis).replace('"balance":"0x0"', '"balance":90000000000000000000001');
+
+    expect((await assessBlocks('besu', text, blocks)).correction?.text).toContain('90000000000000000000001');
+  });
+
+  test('is an estimate at the longest pause if transactions hide where a reward began', async () => {
+    const addTransactions = (blocks: Uint8Array[]) =>
+      blocks.map((block, number) => {
+        const [header, ...body] = RLP.decode(block) as Input[][];
+        const busy = header?.with(FIELD.transactionsRoot, new Uint8Array(32));
+        return number >= 3 && number <= 6 ? RLP.encode([busy, ...body]) : block;
+      });
+    const history = { gaps: [1, 1, 1, 1, 20, 1, 1, 1], rewardFrom: 5 };
+    const found = await assessOnBesu(withQbft(SHANGHAI, { block: 18, blockreward: '5' }), history, addTransactions);
+
+    expect(found.outcome).toBe('estimated');
+    expect(found.config.transitions.qbft).toEqual([{ block: START + 5, blockreward: '5' }]);
+  });
+
+  test('does not exist for blocks in the same second', async () => {
+    expect(await assessOnBesu({ qbft: {} }, { gaps: [1, 0, 1, 1, 1] })).toMatchObject({ outcome: 'refused' });
+    expect(await assessOnBesu({ qbft: { xblockperiodmilliseconds: 500 } }, { gaps: [1, 0] })).toMatchObject({
+      outcome: 'fits',
+    });
+  });
+
+  test('differs from the rules of a node with the original only if the next block is affected', () => {
+    const moved = [{ block: 5, blockperiodseconds: 3 }];
+    const corrected = { config: { qbft: { blockperiodseconds: 1 }, transitions: moved } };
+    const onBesu = { config: { ...corrected.config, transitions: { qbft: moved } } };
+    const live = { qbft: { blockPeriodSeconds: 3 } };
+
+    expect(findLiveRulesDifferingFromGenesis(corrected, live, 8)).toEqual([]);
+    expect(findLiveRulesDifferingFromGenesis(onBesu, live, 8)).toEqual([]);
+    expect(findLiveRulesDifferingFromGenesis({ config: live }, corrected.config, 8)).toEqual([]);
+    expect(findLiveRulesDifferingFromGenesis(corrected, live, 2)).toEqual(['qbft.blockperiodseconds 3']);
+  });
+});
+
+test.each([
+  ['an unknown setting', { block: START + 5, slotseconds: 3 }, '`slotseconds` is not a known setting'],
+  ['a period that is no number', { block: 5, blockperiodseconds: 'long' }, 'is not a whole number'],
+  ['a block that is no number', { block: 'soon', blockperiodseconds: 3 }, 'no number as its `block`'],
+  [
+    'a beneficiary that Besu applies early',
+    { block: 18, miningbeneficiary: `0x${'ab'.repeat(20)}` },
+    'from block 1 on',
+  ],
+])('a transition with %s is not checked', async (_, transition, why) => {
+  expect(await assessOnBesu(withQbft(SHANGHAI, transition), RAISED)).toMatchObject({
+    outcome: 'unchecked',
+    text: expect.stringContaining(why),
+  });
+});
