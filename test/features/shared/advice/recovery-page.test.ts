@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { NetworkName } from '../../../../src/core/names.ts';
 import {
   formatRecoveryPage,
   type PageSource,
@@ -10,7 +11,13 @@ const formatPage = (encryption: PageSource['config']['encryption']): Promise<str
     configFile: 'ledgerhold.yaml',
     path: (path) => path,
     fingerprint: 'f'.repeat(64),
-    config: { network: 'acme', vault: { folder: '/vault' }, encryption, signing: { keyFile: 'key.pem' }, nodes: [] },
+    config: {
+      network: NetworkName.parse('acme'),
+      vault: { folder: '/vault' },
+      encryption,
+      signing: { keyFile: 'key.pem' },
+      nodes: [],
+    },
   });
 
 test('the recovery page says that standard tools can restore the backups', async () => {
