@@ -272,6 +272,16 @@ groups:
           summary: DRILL_OVERDUE for {{ $labels.subject }} ({{ $labels.network }})
           description: the last restore test of a node is more than a day late, or there is none
           runbook: docs/runbooks/drill-overdue.md
+      - alert: LedgerholdOlderTestFailed
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="OLDER_TEST_FAILED"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: OLDER_TEST_FAILED
+        annotations:
+          summary: OLDER_TEST_FAILED for {{ $labels.subject }} ({{ $labels.network }})
+          description: the restore test of an older backup has failed or could not finish; newer backups may not be affected
+          runbook: docs/runbooks/older-test-failed.md
       - alert: LedgerholdClockWrong
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="CLOCK_WRONG"}) == 1
         labels:

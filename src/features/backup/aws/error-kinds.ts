@@ -31,10 +31,10 @@ export const ERROR_NAMES_BY_KIND = {
     TarEntryRefused TimeRefused TooOldToRollForward ToolOlderThanServer UnknownComponent UnknownNode UnknownProtocol
     UnsafeAuthRefused UsageError WatchRefused WrongChainName WrongIdentity WrongPassword`,
   unknown: `
-    BlockNotRebuilt DatabaseUnseen DumpTaskUnknown HashRuleUnclear HealthAddressInUse KeptSettingMissing NoNewBlock
-    NodeNotStarted NotADump OptionsLeftOut PositionUnread RestoreUntested RowCountDiffers SetNotProven SignerUnknown
-    TablespaceNotMoved TestStopped TestUnfinished TimesNotShown UnknownFormat UnknownStatus UnsupportedDump
-    ValidatorsUnknown WindowTooLarge`,
+    BackupExpired BlockNotRebuilt DatabaseUnseen DumpTaskUnknown HashRuleUnclear HealthAddressInUse
+    KeptSettingMissing NoNewBlock NodeNotStarted NotADump OptionsLeftOut PositionUnread RestoreUntested
+    RowCountDiffers SetNotProven SignerUnknown TablespaceNotMoved TestStopped TestUnfinished TimesNotShown
+    UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
   refused: `
     ActionNotAllowed AddressRefused AncientFolderNotEmpty AnotherChain ApprovalMissing ArchiveTargetMissing
     BootVolume CannotStop ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed
