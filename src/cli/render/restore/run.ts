@@ -1,7 +1,8 @@
 import { describeEnd, UNCHECKED_TITLE } from '../../../core/restore/outcome.ts';
+import type { Command } from '../../../core/restore/plan.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
 import { isPausingBackups } from '../../../core/restore/run-record.ts';
-import type { CheckedStep, ListedStep } from '../../../core/restore/steps.ts';
+import type { CheckedStep } from '../../../core/restore/steps.ts';
 import { isByHand, toListedStep } from '../../../core/restore/steps.ts';
 import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
 import type { StepEvent } from '../../../features/restore/loop/loop.ts';
@@ -40,7 +41,11 @@ const OUTCOMES = { ran: '', seen: '', earlier: 'done earlier', confirmed: 'confi
 /** Before the directions of a conditional step, which would otherwise read as if they were always needed. */
 const CONDITION = '  If none were added, there is nothing to do. Otherwise, do the following before the usual start:';
 
-const formatStepDirections = (step: Pick<ListedStep, 'directions'>, isConditional: boolean, render: RenderAdvice) => [
+const formatStepDirections = (
+  step: { readonly directions: readonly Command[] },
+  isConditional: boolean,
+  render: RenderAdvice,
+): string[] => [
   ...(isConditional ? [CONDITION] : []),
   ...formatDirections(step, render),
 ];
