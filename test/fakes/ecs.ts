@@ -8,6 +8,11 @@ export interface FakeService {
   /** A task that the service does not count any more, but that has not stopped. */
   isDraining?: boolean;
   isDaemon?: boolean;
+  /**
+   * Set it to make the count of tasks follow the desired count only after the next description. In Cloud Custodian's
+   * recordings of ECS, it lags in both directions, with no task pending.
+   */
+  running?: number;
   tags?: Record<string, string>;
   /** The `SuspendedState` of its scalable target, whose minimum capacity is 1. Undefined without autoscaling. */
   suspended?: Record<string, boolean>;
@@ -51,12 +56,14 @@ export async function startFakeEcs({ services, onChange, isDenied }: FakeEcsOpti
   const actions: Record<string, (request: Request) => unknown> = {
     DescribeServices: ({ cluster, services: [name] }) => {
       if (!(name in services)) return { services: [], failures: [{ reason: 'MISSING' }] };
-      const { desired, isDaemon, tags = {} } = get(name);
+      const { desired, running, isDaemon, tags = {} } = get(name);
+      if (running !== undefined) get(name).running = desired;
       const service = {
         serviceArn: `arn:aws:ecs:us-east-1:111111111111:service/${cluster}/${name}`,
         status: 'ACTIVE',
         desiredCount: desired,
-        runningCount: desired,
+        runningCount: running ?? desired,
+        pendingCount: 0,
         schedulingStrategy: isDaemon ? 'DAEMON' : 'REPLICA',
         tags: Object.entries(tags).map(([key, value]) => ({ key, value })),
       };

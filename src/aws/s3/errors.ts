@@ -59,7 +59,10 @@ const remedies: Readonly<Record<string, string>> = {
   EntityTooLarge: 'Give this server smaller objects, or use one that takes 50 TB as S3 does.',
   NoSuchUpload: 'Run again. A sweep removed this upload while it was being written: let sweeps remove only older ones.',
   InvalidRequest: 'See what the message names; a vault on AWS needs a bucket with versioning and Object Lock.',
-  KMSInvalidStateException: 'Enable the KMS key of the vault.',
+  // S3 puts a prefix before the codes of KMS.
+  'KMS.DisabledException': 'Enable the KMS key of the vault.',
+  'KMS.KMSInvalidStateException': 'Cancel the deletion of the vault’s KMS key, and enable it.',
+  'KMS.NotFoundException': 'Check that the KMS key of the vault exists in the bucket’s Region.',
   ENOTFOUND: NETWORK_REMEDY,
   EAI_AGAIN: NETWORK_REMEDY,
   ECONNREFUSED: NETWORK_REMEDY,

@@ -275,6 +275,8 @@ describe('a request that S3 refuses', () => {
   test.each([
     [404, 'NoSuchBucket', 'Create the bucket'],
     [403, 'AccessDenied', `account ${OWNER} owns it`],
+    [400, 'KMS.DisabledException', 'Enable the KMS key'],
+    [400, 'KMS.KMSInvalidStateException', 'Cancel the deletion'],
     [403, 'InvalidAccessKeyId', 'credentials'],
     [403, 'RequestTimeTooSkewed', 'clock'],
     [301, 'PermanentRedirect', 'region'],

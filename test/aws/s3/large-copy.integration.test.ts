@@ -66,7 +66,7 @@ describe('a server-side copy of a large S3 object', () => {
         'x-amz-copy-source': 'first/first/a/b%2Bc',
         'x-amz-source-expected-bucket-owner': OWNER,
         'x-amz-expected-bucket-owner': OWNER,
-        'x-amz-copy-source-if-match': `"${createHash('md5').update(body).digest('hex')}"`,
+        'x-amz-copy-source-if-match': `"${createHash('md5').update(body).digest('hex')}-4"`,
       });
     }
     expect(seen('CompleteMultipartUpload').map(({ headers }) => headers['if-none-match'])).toEqual(['*']);

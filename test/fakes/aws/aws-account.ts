@@ -56,8 +56,10 @@ function handleAction(account: AwsAccount, action: string, input: Record<string,
   if (key === undefined) return buildErrorResponse('NotFoundException');
   if (action === 'DescribeKey') {
     const deletion = key.deletion === undefined ? {} : { DeletionDate: key.deletion.getTime() / 1000 };
-    return { status: 200, json: { KeyMetadata: { KeyId: input['KeyId'], KeyState: key.state, ...deletion } } };
+    const names = { Arn: input['KeyId'], KeyId: input['KeyId']?.split('/').at(-1) };
+    return { status: 200, json: { KeyMetadata: { ...names, KeyState: key.state, ...deletion } } };
   }
+  if (key.state === 'Disabled') return buildErrorResponse('DisabledException');
   if (key.state !== 'Enabled') return buildErrorResponse('KMSInvalidStateException');
   const PublicKey = key.publicKey?.toString('base64');
   return { status: 200, json: { KeyId: input['KeyId'], KeySpec: 'ECC_NIST_P256', PublicKey } };

@@ -50,6 +50,8 @@ interface Stored {
   readonly sha256?: string | undefined;
   /** The full-object CRC-32 with which an upload in parts was completed. */
   readonly crc32?: string | undefined;
+  /** The number of parts, if it was uploaded in parts. */
+  readonly partCount?: number;
   /** The size to report instead of the body's, so that tests need not allocate 5 GiB. */
   readonly claims?: number;
 }
@@ -162,7 +164,7 @@ const operations: Readonly<Record<Operation, Run>> = {
   },
   GetObject: ({ objects }, { key, headers }) => {
     const found = objects.get(key);
-    return found === undefined ? buildS3Error(404, 'NoSuchKey') : buildGetResponse(found.body, headers);
+    return found === undefined ? buildS3Error(404, 'NoSuchKey') : buildGetResponse(found, headers);
   },
   HeadObject: ({ objects, bucket }, { key }) => {
     const found = objects.get(key);
@@ -170,7 +172,13 @@ const operations: Readonly<Record<Operation, Run>> = {
     const { metadata, body, sha256, crc32: crc, claims = body.length } = found;
     const digest = sha256 && { 'x-amz-checksum-sha256': sha256, 'x-amz-checksum-type': 'FULL_OBJECT' };
     const whole = crc && { 'x-amz-checksum-crc32': crc, 'x-amz-checksum-type': 'FULL_OBJECT' };
-    const headers = { ...metadata, ...digest, ...whole, etag: computeEtag(body), 'content-length': String(claims) };
+    const headers = {
+      ...metadata,
+      ...digest,
+      ...whole,
+      etag: computeObjectEtag(found),
+      'content-length': String(claims),
+    };
     return { status: 200, headers };
   },
   DeleteObject: ({ objects }, { key }) => {
@@ -207,7 +215,10 @@ const operations: Readonly<Record<Operation, Run>> = {
     const id = request.query.get('uploadId') ?? '';
     const upload = memory.uploads.get(id);
     if (upload === undefined) return buildS3Error(404, 'NoSuchUpload');
-    const numbers = [...request.body.toString().matchAll(/<PartNumber>(\d+)</g)].map((match) => Number(match[1]));
+    const refusal = findCompletionRefusal(upload, request);
+    if (refusal !== undefined) return buildS3Error(400, refusal);
+
+    const numbers = listCitedParts(request).map(({ number }) => number);
     const checksums = request.body.toString().match(/<ChecksumCRC64NVME>/g) ?? [];
     if (upload.algorithm === 'crc64nvme' && checksums.length < numbers.length)
       return buildS3Error(400, 'InvalidRequest');
@@ -216,7 +227,7 @@ const operations: Readonly<Record<Operation, Run>> = {
     const needed = upload.algorithm === 'crc32' && numbers.length > 1;
     const cited = request.headers['x-amz-checksum-crc32'] ?? (needed ? 'missing' : undefined);
     if (cited !== undefined && cited !== computeCrc32Base64(body)) return buildS3Error(400, 'BadDigest');
-    const answer = publish(memory, request, { ...upload, body, crc32: cited }, upload.begun);
+    const answer = publish(memory, request, { ...upload, body, crc32: cited, partCount: numbers.length }, upload.begun);
     if (answer.status !== 200) return answer;
     memory.uploads.delete(id);
     const crc64 = `<ChecksumCRC64NVME>${computeCrc64Base64(body)}</ChecksumCRC64NVME>`;
@@ -256,6 +267,36 @@ const operations: Readonly<Record<Operation, Run>> = {
       : buildS3Error(404, 'ObjectLockConfigurationNotFoundError'),
 };
 
+function listCitedParts({ body }: S3Request) {
+  return [...body.toString().matchAll(/<Part>(.*?)<\/Part>/gs)].map(([, part = '']) => ({
+    number: Number(/<PartNumber>(\d+)</.exec(part)?.[1]),
+    md5: /<ETag>.*?([0-9a-f]{32})/.exec(part)?.[1],
+    crc32: /<ChecksumCRC32>(.*?)</.exec(part)?.[1],
+  }));
+}
+
+/** The code with which S3 refuses a request to complete an upload, if it does. */
+function findCompletionRefusal({ parts, begun }: Upload, request: S3Request): string | undefined {
+  const cited = listCitedParts(request);
+  const { 'x-amz-checksum-type': type, 'x-amz-mp-object-size': size } = request.headers;
+  if (cited.length === 0) return 'InvalidRequest';
+  if (cited.some(({ number }, index) => number <= (cited[index - 1]?.number ?? 0))) return 'InvalidPartOrder';
+  if (type === 'FULL_OBJECT' && begun.headers['x-amz-checksum-type'] !== type) return 'InvalidRequest';
+
+  const bodies: Buffer[] = [];
+  for (const { number, md5, crc32: crc } of cited) {
+    const body = parts.get(number);
+    if (body === undefined || `"${md5}"` !== computeEtag(body)) return 'InvalidPart';
+    if (crc !== undefined && crc !== computeCrc32Base64(body)) return 'InvalidPart';
+    bodies.push(body);
+  }
+
+  // The parts of an object that only claims its size are ranges in words.
+  const isClaimed = bodies.some((body) => body.subarray(0, 7).toString() === '[bytes=');
+  const total = bodies.reduce((sum, { length }) => sum + length, 0);
+  return size === undefined || isClaimed || Number(size) === total ? undefined : 'InvalidRequest';
+}
+
 export const buildS3Error = (status: number, code: string, message = `the fake says ${code}`): S3Response => ({
   status,
   body: `<Error><Code>${code}</Code><Message>${message}</Message></Error>`,
@@ -266,7 +307,7 @@ function publish({ objects, encrypts }: S3State, request: S3Request, object: Sto
   if (headers['if-none-match'] === '*' && objects.has(key)) return buildS3Error(412, 'PreconditionFailed');
   objects.set(key, object);
   const version = { 'x-amz-version-id': `version-of-${computeEtag(object.body).slice(1, 9)}` };
-  return { status: 200, headers: { etag: computeEtag(object.body), ...version, ...encrypts(begun) } };
+  return { status: 200, headers: { etag: computeObjectEtag(object), ...version, ...encrypts(begun) } };
 }
 
 function readObjectMetadata({ headers }: S3Request): Omit<Stored, 'body'> {
@@ -299,9 +340,10 @@ function isIntact({ operation, headers, body }: S3Request): boolean {
   return /^[0-9a-f]{64}$/.test(headers['x-amz-content-sha256'] ?? '');
 }
 
-function buildGetResponse(body: Buffer, { range, 'if-match': match }: S3Request['headers']): S3Response {
+function buildGetResponse(found: Stored, { range, 'if-match': match }: S3Request['headers']): S3Response {
   const [, from, to] = /^bytes=(\d+)-(\d*)$/.exec(range ?? '') ?? [];
-  const headers = { etag: computeEtag(body) };
+  const { body } = found;
+  const headers = { etag: computeObjectEtag(found) };
   if (match !== undefined && match !== headers.etag) return buildS3Error(412, 'PreconditionFailed');
   if (from === undefined) return { status: 200, headers: { ...headers, ...buildCrcHeaders(body) }, body };
   if (Number(from) >= body.length) return buildS3Error(416, 'InvalidRange');
@@ -320,7 +362,7 @@ function readCopySource(memory: S3State, headers: S3Request['headers']): Buffer 
   const found = memory.objects.get(decodeURIComponent(path.join('/')));
   if (found === undefined) return buildS3Error(404, 'NoSuchKey');
   const match = headers['x-amz-copy-source-if-match'];
-  if (match !== undefined && match !== computeEtag(found.body)) return buildS3Error(412, 'PreconditionFailed');
+  if (match !== undefined && match !== computeObjectEtag(found)) return buildS3Error(412, 'PreconditionFailed');
   const { body, claims = body.length } = found;
   const range = headers['x-amz-copy-source-range'];
   if (range === undefined) return claims > FIVE_GIB ? buildS3Error(400, 'InvalidRequest') : body;
@@ -350,6 +392,9 @@ const buildXmlBody = (root: string, inside: string) => ({ body: `<${root}>${insi
 const buildXmlResponse = (root: string, inside: string): S3Response => ({ status: 200, ...buildXmlBody(root, inside) });
 const escapeXml = (text: string): string => text.replace(/[&<>"']/g, (letter) => `&#${letter.charCodeAt(0)};`);
 const computeEtag = (body: Buffer): string => `"${createHash('md5').update(body).digest('hex')}"`;
+/** The ETag of an upload in parts ends in their number, so it differs from that of the same bytes in one request. */
+const computeObjectEtag = ({ body, partCount }: Stored): string =>
+  partCount === undefined ? computeEtag(body) : computeEtag(body).replace(/"$/, `-${partCount}"`);
 const buildCrcHeaders = (body: Buffer) => ({
   'x-amz-checksum-crc32': computeCrc32Base64(body),
   'x-amz-checksum-type': 'FULL_OBJECT',

@@ -44,6 +44,7 @@ export function createFakeSecretsManager() {
   mock.on(DescribeSecretCommand).callsFake(({ SecretId }) => {
     const staged = [...getVersions(SecretId)].filter(([, { stages }]) => stages.size > 0);
     const gone = deleted.has(SecretId) ? { DeletedDate: new Date(0) } : {};
+    if (staged.length === 0) return gone;
     return { ...gone, VersionIdsToStages: Object.fromEntries(staged.map(([id, { stages }]) => [id, [...stages]])) };
   });
   mock.on(UpdateSecretVersionStageCommand).callsFake((input) => {

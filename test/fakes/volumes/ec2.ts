@@ -49,7 +49,7 @@ export function createFakeEc2() {
     const snapshotId = `snap-${String(made).padStart(8, '0')}`;
     const tags = Object.fromEntries(Tag.map(({ Key, Value }) => [Key, Value]));
     snapshots.set(snapshotId, { volume, tags, course: [...fixture.course] });
-    return { snapshotId, volumeId: volume, status: 'pending', state: 'pending' };
+    return { snapshotId, volumeId: volume, status: 'pending', state: 'pending', progress: '' };
   };
   const calls: Readonly<Record<string, (params: Params) => object>> = {
     DescribeVolumes: ({ VolumeId = [] }) => ({
@@ -137,7 +137,7 @@ function describeVolume(volumeId: string, volumes: ReadonlyMap<string, FakeVolum
     volumeId,
     size: 500,
     availabilityZone: 'eu-central-1a',
-    status: 'in-use',
+    status: instance === undefined ? 'available' : 'in-use',
     volumeType: type,
     iops: 3000,
     ...(type === 'gp3' && { throughput: 125 }),
@@ -149,7 +149,7 @@ function describeVolume(volumeId: string, volumes: ReadonlyMap<string, FakeVolum
 function pollSnapshot({ volume, tags, course }: FakeSnapshot): object {
   const look = course.length > 1 ? course.shift() : course[0];
   const tagSet = Object.entries(tags).map(([key, value]) => ({ key, value }));
-  return { volumeId: volume, tagSet, ...look };
+  return { volumeId: volume, ...(tagSet.length > 0 && { tagSet }), ...look };
 }
 
 const encodeXml = (value: unknown): string => {
