@@ -4,7 +4,7 @@ import { type DumpTaskPlacement } from '../../src/aws/sets/dump-captures.ts';
 import { type LambdaStorage } from '../../src/aws/sets/lambda-captures.ts';
 import type { RdsDeps } from '../../src/aws/snapshots/source.ts';
 import type { Probe } from '../../src/core/aws/probe.ts';
-import type { CaptureOrder } from '../../src/core/ports.ts';
+import type { CaptureOrder, Journal } from '../../src/core/ports.ts';
 import { type Http, type HttpSettings } from '../../src/io/http/http.ts';
 import type { OutboundAllowlist } from '../../src/io/http/http-guard.ts';
 import type { TokenCache } from '../../src/io/http/token-cache.ts';
@@ -19,6 +19,8 @@ export interface CaptureDeps extends LambdaStorage, RdsDeps {
   /** Default: each capture requests its own token. */
   readonly getTokenCache?: (order: CaptureOrder) => TokenCache;
   readonly ecs: ECSClient;
+  /** For the failures that do not fail the capture. */
+  readonly journal?: Journal;
   /** Where the node's dump tasks run. Undefined if it has none. */
   readonly place: DumpTaskPlacement | undefined;
 }

@@ -24,7 +24,7 @@ import { createNodeTokenCaches } from './tokens.ts';
 /** Enough for a cold start and the 10 s after which the probe reports an unreachable database. */
 const PROBE_TIMEOUT_SECONDS = 20;
 
-export const handler = serve(startCapture, run, (env): StartCapturePorts => {
+export const handler = serve(startCapture, run, (env, journal): StartCapturePorts => {
   const ports = createVaultPorts(env);
   const sources = CaptureSources.parse(JSON.parse(env.CAPTURES));
   const placements = DumpPlacements.parse(JSON.parse(env.DUMP_PLACES));
@@ -39,6 +39,7 @@ export const handler = serve(startCapture, run, (env): StartCapturePorts => {
   const deps = {
     ...ports,
     findProbe,
+    journal,
     rds: createWorkflowRdsClient(),
     ownerTags: tags,
     ecs,

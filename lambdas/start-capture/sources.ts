@@ -1,4 +1,3 @@
-import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
 import { ENDED } from '../../src/aws/sets/deployed-captures.ts';
 import type { DeployedSource } from '../../src/aws/sets/deployed-source.ts';
@@ -48,13 +47,13 @@ export function createCaptureSourceByKind(
   const { identities } = source;
   const at = getIdentitiesEndpoint(identities);
   const getSecretId = ({ network, node }: CaptureOrder) => getIdentitiesSecretName(network, node);
-  const take = withSecretCopy(deps.secrets, getSecretId, (...args) => captureNodeIdentities(identities, deps, ...args));
+  const take = withSecretCopy(deps, getSecretId, (...args) => captureNodeIdentities(identities, deps, ...args));
   return createLambdaSource({ kind: 'identities', at, take }, deps);
 }
 
 function createHttpCaptureSource(source: FetchedSource, deps: CaptureDeps): DeployedSource {
   const getSecretId = ({ network, node, component }: CaptureOrder) => getComponentSecretName(network, node, component);
-  const take = withSecretCopy(deps.secrets, getSecretId, (...args) => captureComponentOverHttp(source, deps, ...args));
+  const take = withSecretCopy(deps, getSecretId, (...args) => captureComponentOverHttp(source, deps, ...args));
   return { ...createLambdaSource({ kind: source.protocol, at: source.at, take }, deps), end: ENDED };
 }
 
@@ -117,15 +116,17 @@ type Take = LambdaSource['take'];
  * `promote-identities` promotes only that one.
  */
 const withSecretCopy =
-  (secrets: SecretsManagerClient, getSecretId: (order: CaptureOrder) => string, take: Take): Take =>
+  ({ secrets, journal }: CaptureDeps, getSecretId: (order: CaptureOrder) => string, take: Take): Take =>
   async (store, order) => {
     const secretId = getSecretId(order);
     let stored: StoredSecret | undefined;
     const captured = await take(async (bytes, form) => {
       const artifact = await store(bytes, form);
-      stored = await storeCandidateSecretVersion(secrets, secretId, order, bytes, artifact).catch(
-        ignorePermanentSecretError,
-      );
+      stored = await storeCandidateSecretVersion(secrets, secretId, order, bytes, artifact).catch((error: unknown) => {
+        ignorePermanentSecretError(error);
+        journal?.failure('secret not updated', { node: order.node, component: order.component }, error);
+        return undefined;
+      });
       return artifact;
     }, order);
     return stored === undefined ? captured : { ...captured, notes: { ...captured.notes, ...buildSecretNotes(stored) } };

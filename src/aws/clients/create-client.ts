@@ -31,6 +31,15 @@ function getAction(service: string, commandName: string, request: object): strin
   return isByVersion ? `${action}Version` : action;
 }
 
+function redactError(error: Error, request: object): Error {
+  const message = redactAwsMessage(error.message, request);
+  if (message === error.message) return error;
+
+  // The SDK also keeps the message in the stack, and in the parsed error document.
+  const stack = error.stack?.replace(error.message, () => message);
+  return Object.assign(error, { message, stack, Error: undefined, Message: undefined });
+}
+
 /**
  * Creates an SDK client. Its errors have no secret in their message, and know their action, which AWS does not always
  * state. `translateAwsError` makes them ours.
@@ -48,10 +57,8 @@ export function createAwsClient<Client extends { readonly middlewareStack: objec
       next(args).catch((error: unknown) => {
         if (!isNativeError(error) || !('$metadata' in error)) throw error;
 
-        const message = redactAwsMessage(error.message, args.input);
-        const stack = error.stack?.replace(error.message, () => message);
         const $action = getAction(config.defaultSigningName, context.commandName ?? '', args.input);
-        throw Object.assign(error, { $action }, message !== error.message && { message, stack });
+        throw Object.assign(redactError(error, args.input), { $action });
       }),
     { step: 'initialize', name: 'describeFailure' },
   );

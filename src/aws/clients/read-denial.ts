@@ -6,6 +6,7 @@ import { type Denial, POLICY_KINDS } from '../../core/aws/denial.ts';
 /** An ARN or a name, without the punctuation of the sentence around it. */
 const NAME = String.raw`[^\s"]*[^\s".,;)]`;
 
+const PRINCIPAL = /User:? (arn:\S+) is not authorized/;
 const ACTION = /not authorized to perform:? ([\w-]+:\w+)/;
 const RESOURCE = new RegExp(String.raw`\bon resource:? (?:"([^"]+)"|(${NAME}))`);
 const POLICY = new RegExp(`(explicit deny in (?:an?|the)|because no) (${POLICY_KINDS.join('|')})`, 'i');
@@ -21,6 +22,7 @@ export function readDenial(text: string): Denial | undefined {
   return {
     action,
     resource: quotedResource ?? plainResource,
+    principal: PRINCIPAL.exec(text)?.[1],
     policy: POLICY_KINDS.find((each) => each.toLowerCase() === kind?.toLowerCase()),
     policyArn: POLICY_ARN.exec(text)?.[1],
     isExplicit: text.includes('explicit deny'),
@@ -28,10 +30,20 @@ export function readDenial(text: string): Denial | undefined {
 }
 
 /** Says the same as the sentence that the denial was read from, without anything else that was in its message. */
-export function formatDenial({ action = 'the call', resource, policy, policyArn, isExplicit }: Denial): string {
-  const denied = `not authorized to perform: ${action}${resource === undefined ? '' : ` on resource: ${resource}`}`;
-  if (policy === undefined) return denied;
-  if (!isExplicit) return `${denied} because no ${policy} allows it`;
+export function formatDenial({
+  action = 'the call',
+  resource,
+  principal,
+  policy,
+  policyArn,
+  isExplicit,
+}: Denial): string {
+  const words = [`${principal ?? 'the caller'} is not authorized to perform: ${action}`];
 
-  return `${denied} with an explicit deny in the ${policy}${policyArn === undefined ? '' : `: ${policyArn}`}`;
+  if (resource !== undefined) words.push(`on resource: ${resource}`);
+  if (isExplicit) words.push('with an explicit deny');
+  if (policy !== undefined) words.push(isExplicit ? `in the ${policy}` : `because no ${policy} allows it`);
+  if (policyArn !== undefined) words.push(policyArn);
+
+  return words.join(' ');
 }

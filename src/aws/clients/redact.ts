@@ -5,7 +5,7 @@ const SECRET_PARTS: readonly RegExp[] = [
   // After a wrong signature, AWS quotes the canonical request, which has the session token.
   /(The Canonical String for this request should have been )[\s\S]*/g,
   // Long, and only for those who may call sts:DecodeAuthorizationMessage.
-  /(Encoded authorization failure message: )[\w-]*/g,
+  /(Encoded authorization failure message: )[\w*-]*/g,
   // A signed URL, also as the value of another URL's parameter.
   /()https?(?::|%3A)[^\s"'<>]*X-Amz-(?:Signature|Credential|Security-Token)[^\s"'<>]*/gi,
   /(X-Amz-(?:Signature|Security-Token)(?:[=:]|%3D) ?)[^\s&"'<>]+/gi,

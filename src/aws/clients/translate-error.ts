@@ -15,6 +15,8 @@ export interface AwsFailure {
   readonly isTransient: boolean;
   /** One line with AWS's message, the code, the action and the request id. It has no secret. */
   readonly reason: string;
+  /** The part of `reason` that differs from call to call. See `omitCallDetails`. */
+  readonly callDetails: string;
   readonly denial: Denial | undefined;
 }
 
@@ -89,7 +91,7 @@ export function translateAwsError(error: unknown, rules: ErrorRules): unknown {
   const failure = readAwsFailure(error, rules);
   const translated = rules.toError(failure);
   const cause = rules.mayQuoteSecrets === true ? withMessage(error, failure.reason) : error;
-  Object.defineProperty(translated, 'cause', { value: cause, configurable: true });
+  Object.defineProperties(translated, { cause: { value: cause }, callDetails: { value: failure.callDetails } });
 
   const { denial } = failure;
   if (denial === undefined) return translated;
@@ -116,18 +118,23 @@ export function readAwsFailure(error: SdkError, rules: Omit<ErrorRules, 'toError
   const isPermanent = isDenied || (rules.permanentCodes?.includes(code) ?? isRefusedByStatus);
 
   const text = rules.mayQuoteSecrets === true ? stated && formatDenial(stated) : message;
-  return { code, status, isTransient: !isPermanent, reason: formatReason(error, action, text), denial };
+  return { code, status, isTransient: !isPermanent, ...describeFailure(error, action, text), denial };
 }
 
-function formatReason(error: SdkError, action: string | undefined, text: string = ''): string {
+function describeFailure(
+  error: SdkError,
+  action: string | undefined,
+  text: string = '',
+): Pick<AwsFailure, 'reason' | 'callDetails'> {
   const { httpStatusCode: status, requestId } = error.$metadata ?? {};
 
-  const details = [getErrorCode(error) ?? getAwsErrorCode(error)];
-  if (status !== undefined) details.push(`HTTP ${status}`);
-  if (action !== undefined && !text.includes(action)) details.push(action);
-  if (requestId !== undefined) details.push(`request ID ${requestId}`);
+  let callDetails = '';
+  if (action !== undefined && !text.includes(action)) callDetails += `, ${action}`;
+  if (requestId !== undefined) callDetails += `, request ID ${requestId}`;
 
-  return text === '' ? details.join(', ') : `${toPrintableLine(text)} (${details.join(', ')})`;
+  const code = getErrorCode(error) ?? getAwsErrorCode(error);
+  const details = `${code}${status === undefined ? '' : `, HTTP ${status}`}${callDetails}`;
+  return { reason: text === '' ? details : `${toPrintableLine(text)} (${details})`, callDetails };
 }
 
 function readKeyDenial(message: string, call: string | undefined): Denial | undefined {

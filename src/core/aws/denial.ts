@@ -16,6 +16,8 @@ export interface Denial {
   /** Such as `rds:CreateDBSnapshot`. It may be of another service than the call, as when S3 uses a KMS key. */
   readonly action?: string | undefined;
   readonly resource?: string | undefined;
+  /** The ARN of the caller's user or session. */
+  readonly principal?: string | undefined;
   readonly policy?: PolicyKind | undefined;
   readonly policyArn?: string | undefined;
   /** True if a statement denies the action, and false if none allows it. */

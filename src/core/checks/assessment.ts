@@ -1,4 +1,5 @@
 import { ALARMS, getRunbookPath } from '../alarms/alarms.ts';
+import { omitCallDetails } from '../aws/call-details.ts';
 import { type Assessment, type HealthFinding, Level, type NotChecked } from './findings.ts';
 import { PLAIN_SETUP, renderRemedy, type Setup } from './remedy.ts';
 import {
@@ -79,7 +80,7 @@ function omitRepeatedProblems(problems: readonly CheckProblem[]): CheckProblem[]
   const reporters = new Map<string, CheckResult>();
 
   return problems.filter(({ result, subject, found }) => {
-    const key = `${subject} ${found.occurrence ?? found.problem} ${found.text}`;
+    const key = `${subject} ${found.occurrence ?? found.problem} ${omitCallDetails(found.text, found.thrown)}`;
     const reporter = reporters.get(key);
     if (reporter === undefined) reporters.set(key, result);
 

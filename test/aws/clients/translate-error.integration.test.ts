@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { CreateSnapshotCommand, EC2Client } from '@aws-sdk/client-ec2';
 import { KMSClient } from '@aws-sdk/client-kms';
 import { CopyDBSnapshotCommand, ModifyDBInstanceCommand, RDSClient } from '@aws-sdk/client-rds';
-import { HeadObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import { HeadObjectCommand, ListObjectsV2Command, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { createAwsClient } from '../../../src/aws/clients/create-client.ts';
@@ -13,13 +13,15 @@ import { awaitS3AndTranslateErrors } from '../../../src/aws/s3/errors.ts';
 import { createTokenSecret } from '../../../src/aws/secrets/token-secret.ts';
 import { callRds } from '../../../src/aws/snapshots/errors.ts';
 import { callEc2 } from '../../../src/aws/volumes/errors.ts';
+import { omitCallDetails } from '../../../src/core/aws/call-details.ts';
 import { findDenial } from '../../../src/core/aws/denial.ts';
 import type { LedgerholdError } from '../../../src/core/errors.ts';
 import { serve } from '../../support/loopback.ts';
 
 // The sentences follow the IAM and S3 User Guides. They pass through the SDK's own parser for each protocol.
 
-const USER = 'User: arn:aws:sts::111111111111:assumed-role/backup/session is not authorized to perform:';
+const CALLER = 'arn:aws:sts::111111111111:assumed-role/backup/session';
+const USER = `User: ${CALLER} is not authorized to perform:`;
 const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/1';
 const SCP = 'arn:aws:organizations::999999999999:policy/o-abc/service_control_policy/p-def';
 const OWN_POLICY = 'arn:aws:iam::111111111111:policy/Limits';
@@ -29,7 +31,7 @@ const server = await serve((request, response) => {
   const headers = { 'x-amzn-requestid': 'request-1', 'x-amz-request-id': 'request-1' };
   request.resume().on('end', () => response.writeHead(reply.status, headers).end(reply.body));
 });
-afterAll(() => server[Symbol.asyncDispose]());
+afterAll(async () => server[Symbol.asyncDispose]());
 
 const options = {
   endpoint: server.origin,
@@ -42,6 +44,7 @@ const rds = createAwsClient(RDSClient, options);
 const s3 = createAwsClient(S3Client, { ...options, forcePathStyle: true });
 const bucket = createS3BucketContext({ client: s3, bucket: 'vault' });
 const secret = createTokenSecret(createAwsClient(SecretsManagerClient, options), 'token');
+const readSecret = () => secret.read('a');
 
 const toJson = (code: string, message: string) => JSON.stringify({ __type: code, message });
 const toXml = (code: string, message: string) =>
@@ -87,10 +90,12 @@ describe('a denied call keeps its facts, and its remedy fits the policy', () => 
     const error = await fail(400, toJson('AccessDeniedException', message), () => describeKey(kms, 'alias/a'));
 
     expect(error).toMatchObject({ name: 'KmsKeyUnusable', remedy: expect.stringMatching(remedy) });
-    expect(error.message).toContain(`${message} (AccessDeniedException, HTTP 400, request ID request-1)`);
+    for (const fact of [CALLER, 'kms:DescribeKey', KEY, policy ?? 'explicit deny', policyArn ?? KEY, 'request-1'])
+      expect(error.message).toContain(fact);
     expect(findDenial(error)).toEqual({
       action: 'kms:DescribeKey',
       resource: KEY,
+      principal: CALLER,
       policy,
       policyArn,
       isExplicit: context.includes('explicit'),
@@ -114,7 +119,7 @@ describe('a denied call keeps its facts, and its remedy fits the policy', () => 
   });
 
   test('if KMS denies Secrets Manager the secret’s key, the error names the action of KMS', async () => {
-    const error = await fail(400, toJson('AccessDeniedException', 'Access to KMS is not allowed'), secret.read);
+    const error = await fail(400, toJson('AccessDeniedException', 'Access to KMS is not allowed'), readSecret);
 
     expect(error).toMatchObject({ name: 'SecretUnavailable', message: expect.stringContaining('kms:Decrypt') });
   });
@@ -156,6 +161,15 @@ test.each([
   expect(findDenial(error)).toBeUndefined();
 });
 
+test('two calls that fail for one reason have the same text without their details', async () => {
+  const list = () => awaitS3AndTranslateErrors(bucket, s3.send(new ListObjectsV2Command({ Bucket: 'vault' })));
+  const body = toXml('NoSuchBucket', 'It does not exist');
+  const errors = [await fail(404, body, upload), await fail(404, body, list)];
+
+  expect(new Set(errors.map(({ message }) => message)).size).toBe(2);
+  expect(new Set(errors.map((error) => omitCallDetails(error.message, error))).size).toBe(1);
+});
+
 describe('an error’s message, stack and causes do not contain', () => {
   const value = randomBytes(20).toString('hex');
   const signedUrl = `https://rds.eu-west-1.amazonaws.com/?Action=CopyDBSnapshot&X-Amz-Credential=a&X-Amz-Signature=${value}`;
@@ -176,8 +190,8 @@ describe('an error’s message, stack and causes do not contain', () => {
     ['a password', toRdsXml('InvalidParameterValue', `Bad: ${value}`), () => callRds('db', () => rds.send(modify))],
     ['a session token', toJson('InvalidSignatureException', canonical), () => describeKey(kms, KEY)],
     ['a part of a secret', toJson('ValidationException', `Bad: ${value}`), () => secret.write('a', `{${value}}`)],
-    ['a secret beside a denial', toJson('AccessDeniedException', `${USER} kms:Decrypt. ${value}`), secret.read],
-    ['a response that cannot be parsed', `{"SecretString":${value}`, secret.read],
+    ['a secret beside a denial', toJson('AccessDeniedException', `${USER} kms:Decrypt. ${value}`), readSecret],
+    ['a response that cannot be parsed', `{"SecretString":${value}`, readSecret],
   ])('%s', async (_, body, call) => {
     const texts = listTexts(await fail(400, body, call));
 

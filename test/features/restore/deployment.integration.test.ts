@@ -134,7 +134,7 @@ describe('ECS', () => {
     });
     for (const commands of [stop, start]) {
       changes = 0;
-      await expect(site.run.execute(commands, 'a-step')).rejects.toThrow(/failed: AccessDenied/);
+      await expect(site.run.execute(commands, 'a-step')).rejects.toThrow(/failed: .*AccessDenied/);
       await site.run.execute(commands);
       expect(services.Wallet.desired).toBe(commands === stop ? 0 : 2);
     }

@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals';
 import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
 import { run as failRun } from '../../../lambdas/fail-run/run.ts';
 import { appendRemedy } from '../../../src/core/aws/executions.ts';
+import { Fence } from '../../../src/core/names.ts';
 import { readLatestLease } from '../../../src/vault/records/leases.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildToyRun } from '../../support/sets/toy-sets.ts';
@@ -13,7 +14,7 @@ async function recordFailure(failure: { Error: string; Cause?: string }) {
   const run = buildToyRun(SLOT);
   await claimSlot({ run, holder: 'execution' }, ports);
 
-  await failRun({ run, fence: 1, failure }, ports);
+  await failRun({ run, fence: Fence.parse(1), failure }, ports);
   return (await readLatestLease(ports.vault, run.node, SLOT))?.value.error;
 }
 

@@ -1,3 +1,4 @@
+import { findDenial } from '../../../core/aws/denial.ts';
 import { defineError, ignoreError } from '../../../core/errors.ts';
 import { isAppService, type NodeControl } from '../../../core/restore/deployments.ts';
 import type { Command } from '../../../core/restore/plan.ts';
@@ -85,7 +86,8 @@ async function checkServices(
     const others = services.filter((service) => counts(service) && service.state !== wanted);
     return others.length === 0 ? DONE : notDone(others.map(({ name, state }) => `${name} ${STATES[state]}`).join(', '));
   } catch (error) {
-    if (error instanceof DeploymentUnreadable) return cannotTell(error.message);
+    if (error instanceof DeploymentUnreadable)
+      return cannotTell(findDenial(error) === undefined ? error.message : `${error.message}. ${error.remedy}`);
     throw error;
   }
 }
