@@ -77,7 +77,7 @@ export async function run(input: DrillCheckInput, ports: DrillCheckPorts): Promi
 }
 
 async function loadDrilledSet(
-  { node, seq }: DrillCheckInput,
+  { node, seq, isOlder }: DrillCheckInput,
   { vault, signer, lookupProtocol }: DrillCheckPorts,
 ): Promise<DrilledSet> {
   const manifest = await readManifest(vault, node, seq);
@@ -86,7 +86,8 @@ async function loadDrilledSet(
   const { network } = manifest.value;
   const proof = { network, trust, lookupProtocol };
   const status = await verifySetWithoutReadingArtifacts(vault, node, seq, proof);
-  return { ...status, manifest, databases: await readDatabaseNames(vault, trust, node) };
+  const databases = await readDatabaseNames(vault, trust, node, isOlder ? manifest.value.sealedAt : undefined);
+  return { ...status, manifest, databases };
 }
 
 /** Records the restore, then reads and checks the databases. A step runs only if all earlier steps passed. */

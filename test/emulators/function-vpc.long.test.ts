@@ -29,12 +29,14 @@ describeWithEmulator('ministack', 'the example app with all functions in its VPC
     }, 1_800_000);
     afterAll(() => emulator?.stop());
 
-    test('every deployed function has subnets, and the stack lists their endpoints', async () => {
+    test('every deployed function is in the VPC, and the stack lists its endpoints', async () => {
       const pages = await Array.fromAsync(paginateListFunctions({ client: new LambdaClient(emulator.connection) }, {}));
       const functions = pages.flatMap((page) => page.Functions ?? []);
 
       expect(functions.length).toBeGreaterThan(15);
-      expect(functions.filter(({ VpcConfig }) => !VpcConfig?.SubnetIds?.length)).toEqual([]);
+      // The emulator keeps a function's `VpcConfig` only as this variable.
+      const outside = functions.filter(({ Environment }) => !Environment?.Variables?.['EMULATOR_SECURITY_GROUPS']);
+      expect(outside.map(({ FunctionName }) => FunctionName)).toEqual([]);
       expect(await example.app.output('Endpoints')).toMatch(/\.s3, .*\.states, .*\.rds, .*\.lambda$/);
     });
 

@@ -90,6 +90,17 @@ describe('the database that a restore test reads', () => {
   };
   const secret = { secretsManager: 'login' };
 
+  test('for an older backup, is the one that the config named then', async () => {
+    await deploy({ url: secret, databaseName: 'node_3' });
+    fixture.days(1);
+    await deploy({ url: secret, databaseName: 'node_4' });
+    await fixture.seal('2026-11-02T00:00:00Z');
+
+    await fixture.drill('person', 'toy-1', 1);
+
+    expect(await fixture.older()).toMatchObject([{ outcome: 'passed' }]);
+  });
+
   test.each([
     [{ url: secret, databaseName: 'node_3' }, 'passed', 'consistency'],
     [{ url: secret, databaseName: 'node_4' }, 'failed', 'it is empty'],
