@@ -5,7 +5,7 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts, LocalFetchPorts } from '../contracts/fetched.ts';
 import { ignoreNodeError } from '../shared/answers.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
-import { readTip, selectMiners } from './chain.ts';
+import { readSettledBlock, readTip, selectMiners } from './chain.ts';
 import { CONF_FILES } from './conf.ts';
 import { ChainParameters, KEYS_CONTENT, KeysDocument, toKeysReading } from './document.ts';
 import { readHandshakeAddresses } from './fence/other-nodes.ts';
@@ -78,10 +78,12 @@ async function fetchKeysDocument(
   const addresses = Object.values(found).flatMap((each) => each.map(({ address }) => address));
   // The node rejects balance queries for addresses that it does not list.
   const hidden = new Set(found.keys.filter((key) => key.unlisted === true).map(({ address }) => address));
+  const lastBlock = await readTip(rpc);
   return {
     format: 'ledgerhold/multichain-keys/1',
     parameters,
-    lastBlock: await readTip(rpc),
+    lastBlock,
+    settledBlock: await ignoreRefusedCall(readSettledBlock(rpc, lastBlock)),
     node: info ?? {},
     runtime,
     wallet: wallet ?? {},

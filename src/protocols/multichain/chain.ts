@@ -7,13 +7,25 @@ export type Tip = z.infer<typeof Block>;
 
 export const readTip = (rpc: WalletRpc): Promise<Tip> => rpc.call('getlastblockinfo', [], Block);
 
+export const readBlock = async (rpc: WalletRpc, height: number): Promise<Tip> => ({
+  height,
+  hash: await rpc.call('getblockhash', [height], z.string()),
+});
+
+/** A race between miners replaces a block or two. Chains that differ this deep are separate branches. */
+const SETTLED_DEPTH = 10;
+
+/** The newest block that no race between miners replaces. */
+export const readSettledBlock = (rpc: WalletRpc, tip: Tip): Promise<Tip> =>
+  readBlock(rpc, Math.max(0, tip.height - SETTLED_DEPTH));
+
 /** Whether a node's active chain has a block. `forked`: it has another block at that height. */
 export async function checkBlockOnActiveChain(
   rpc: WalletRpc,
   { height, hash }: Tip,
 ): Promise<'present' | 'behind' | 'forked'> {
   if ((await readTip(rpc)).height < height) return 'behind';
-  return (await rpc.call('getblockhash', [height], z.string())) === hash ? 'present' : 'forked';
+  return (await readBlock(rpc, height)).hash === hash ? 'present' : 'forked';
 }
 
 /** How a node's chain compares with another's. `level`: it has the other node's newest block, and maybe later ones. */

@@ -1,11 +1,30 @@
 /** A node's config files, from its data folder. The first value of an option counts, in this order. */
 export const CONF_FILES = ['setruntimeparam.conf', 'multichain.conf', '../multichain.conf'];
 
-/** Reads an option from these files, or a parameter from the text of `params.dat`. */
+/** Reads an option from these files, or from the text of one file, such as `params.dat`. */
 export function readOption(source: string | Readonly<Record<string, string>>, name: string): string | undefined {
-  const text = typeof source === 'string' ? source : CONF_FILES.map((file) => source[file] ?? '').join('\n');
-  return new RegExp(`^[ \\t]*${name}[ \\t]*=([^#\\n]*)`, 'm').exec(text)?.[1]?.trim();
+  const texts = typeof source === 'string' ? [source] : CONF_FILES.map((file) => source[file] ?? '');
+  return texts.flatMap(parseOptions).find(([found]) => found === normalizeName(name))?.[1];
 }
+
+const normalizeName = (name: string): string => name.trim().replaceAll(/[-_]/g, '');
+
+/** Parses as MultiChain does. Quotes are part of a value, and no option counts after a section or a line without `=`. */
+function parseOptions(text: string): [name: string, value: string][] {
+  const options: [string, string][] = [];
+  for (const line of text.replaceAll(/#[^\n]*/g, '').split('\n')) {
+    if (line.trim() === '') continue;
+
+    const at = line.indexOf('=');
+    if (at === -1) break;
+    options.push([normalizeName(line.slice(0, at)), line.slice(at + 1).trim()]);
+  }
+  return options;
+}
+
+/** A node has no default user: without `rpcuser`, it accepts only an empty one. */
+export const readRpcUser = (source: string | Readonly<Record<string, string>>): string =>
+  readOption(source, 'rpcuser') ?? '';
 
 const BEGIN = '# For the first start. `ledgerhold restore run` removes these lines.';
 const END = '# End of the lines for the first start.';

@@ -41,6 +41,8 @@ export const KeysDocument = z.object({
   format: z.literal('ledgerhold/multichain-keys/1'),
   parameters: ChainParameters,
   lastBlock: Block,
+  /** An ancestor of `lastBlock` that no race between miners replaces. Backups of earlier releases lack it. */
+  settledBlock: Block.optional(),
   /** `getinfo`, `getruntimeparams` and `getwalletinfo`. The first and the last are empty for a damaged wallet. */
   node: z.looseObject({}),
   runtime: z.looseObject({ handshakelocal: z.string().optional() }),

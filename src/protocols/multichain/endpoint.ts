@@ -5,7 +5,7 @@ import { Secret, ServiceUrl } from '../schema/values.ts';
 export const endpointFields = {
   rpc: ServiceUrl.describe('JSON-RPC of the node, such as http://127.0.0.1:6446'),
   auth: z.strictObject({
-    user: z.string().min(1).default('multichainrpc').describe('rpcuser in the node’s multichain.conf'),
+    user: z.string().default('multichainrpc').describe('rpcuser in the node’s multichain.conf; empty if that has none'),
     password: Secret.describe('rpcpassword in the same file'),
   }),
 };

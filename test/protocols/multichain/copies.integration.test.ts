@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -187,6 +187,42 @@ test('a silent MultiChain peer is named, and counts for off-chain items only if 
 
   peer.answer('subscribe', ['orders']);
   expect([await backUp(true), await backUp(false), await backUp(false)]).toEqual(['yes', 'yes', 'yes']);
+});
+
+test.each([
+  ['an empty user', 'rpcuser=\nrpcpassword=PASSWORD\nrpcport=PORT\n'],
+  ['no user', 'rpcpassword=PASSWORD\nrpcport=PORT\n'],
+  ['hyphens and underscores in its names', 'rpc_password=PASSWORD\n-rpc-port=PORT\n'],
+  ['options after a line at which MultiChain stops', 'rpcpassword=PASSWORD\nrpcport=PORT\ndaemon\nrpcuser=unread\n'],
+])('a MultiChain node whose multichain.conf has %s is found and backed up', async (_, conf) => {
+  await using node = await startNodeWithAllKeys(network, { user: '' });
+  await writeNodeFolder('chain-1');
+  const text = conf.replace('PASSWORD', password).replace('PORT', new URL(node.origin).port);
+  await writeFile(join(cwd, 'data/chain-1/multichain.conf'), text);
+
+  expect(await cli('init', 'data')).toMatchObject({ exit: 0 });
+  expect((await cli('backup')).json()).toMatchObject({ code: 'SEALED' });
+});
+
+test.each(['"6446"', '', '70000'])('`init` names rpcport=%s as the cause, unless it gets the address', async (port) => {
+  await writeNodeFolder('chain-1');
+  await appendFile(join(cwd, 'data/chain-1/multichain.conf'), `rpcport=${port}\n`);
+
+  expect((await cli('init', 'data')).json()).toMatchObject({
+    code: 'NODE_NOT_FOUND',
+    error: { message: expect.stringContaining(`rpcport=${port}`), remedy: expect.stringContaining('without quotes') },
+  });
+  expect(await cli('init', 'data', master.origin)).toMatchObject({ exit: 0 });
+});
+
+test('`init` names a byte order mark, with which the node has not read its user', async () => {
+  await using node = await startNodeWithAllKeys(network, { user: '' });
+  await writeNodeFolder('chain-1');
+  await writeFile(join(cwd, 'data/chain-1/multichain.conf'), `\uFEFFrpcuser=me\nrpcpassword=${password}\n`);
+
+  expect((await cli('init', 'data', node.origin)).json()).toMatchObject({
+    error: { remedy: expect.stringContaining('byte order mark') },
+  });
 });
 
 test('`serve` does not ask for a password file if the node’s folder has the password', async () => {

@@ -351,6 +351,67 @@ describe('restoring a wallet’s keys', () => {
     },
   );
 
+  describe('if blocks of the backup, which ends with block 40, were replaced', () => {
+    const network = makeNetwork(1);
+    const forkAt = (first: number, height = 45) => ({
+      ...network.chain,
+      height,
+      hashAt: (at: number) => at.toString(16).padStart(64, at < first ? '0' : 'f'),
+    });
+    const nameInConfig = ({ origin }: MockMultiChainNode) => ({ rpc: origin, auth: { password: { env: 'PASSWORD' } } });
+
+    test.each([40, 31])('from block %d on, a restore continues only when a configured peer agrees', async (first) => {
+      const bytes = await captured(network);
+      await using node = await startNode({ chain: forkAt(first), password });
+      await using peer = await startNode({ chain: forkAt(first), password });
+
+      await expect(putBack(node, bytes)).rejects.toMatchObject({
+        name: 'SetBlocksReplaced',
+        message: expect.stringContaining('up to block 40, were replaced'),
+        remedy: expect.stringMatching(/^Add another running node of the chain to `peers`.*lostBlock/),
+      });
+      expect(node.wallet.size).toBe(0);
+
+      const keys = createKeysComponent(buildNodeConfig(node.origin, { peers: [nameInConfig(peer)] }));
+      expect(await keys.preflight?.(bytes, createFetchPorts([]))).toEqual([
+        expect.stringContaining(`were replaced, and the peer at ${peer.origin} confirms`),
+      ]);
+      expect(await putBack(node, bytes, { standby: nameInConfig(peer) })).toMatchObject({
+        keys: '1 imported, 0 already there',
+      });
+    });
+
+    const sameIdentity = { fixed: { getruntimeparams: { handshakelocal: 'replica' } } };
+
+    test.each([
+      ['has not reached them', 'SetBlocksReplaced', { chain: forkAt(40, 39) }],
+      ['does not accept the password', 'SetBlocksReplaced', { chain: forkAt(40), password: 'another' }],
+      ['is the node itself', 'SetBlocksReplaced', { chain: forkAt(40), ...sameIdentity }],
+      ['still has them', 'SurvivorForked', { chain: network.chain }],
+    ])('a peer that %s confirms nothing', async (_, name, options) => {
+      const bytes = await captured(network);
+      await using node = await startNode({ chain: forkAt(40), password, ...sameIdentity });
+      await using peer = await startNode({ password, ...options });
+
+      await expect(putBack(node, bytes, { peers: [nameInConfig(peer)] })).rejects.toMatchObject({ name });
+      expect(node.wallet.size).toBe(0);
+    });
+
+    test.each([
+      ['more than ten were replaced', 30, {}, 'is on another branch'],
+      ['an earlier release took the backup', 40, { settledBlock: undefined }, 'Either the backup’s newest blocks were'],
+    ])('no peer’s word is enough if %s', async (_, first, change, text) => {
+      const bytes = Buffer.from(JSON.stringify({ ...JSON.parse(String(await captured(network))), ...change }));
+      await using node = await startNode({ chain: forkAt(first), password });
+      await using peer = await startNode({ chain: forkAt(first), password });
+
+      await expect(putBack(node, bytes, { peers: [nameInConfig(peer)] })).rejects.toMatchObject({
+        name: 'SetBlockMissing',
+        message: expect.stringContaining(text),
+      });
+    });
+  });
+
   test('restoring a MultiChain node’s keys is refused while another node has more blocks than it', async () => {
     const network = makeNetwork(1);
     const bytes = await captured(network);

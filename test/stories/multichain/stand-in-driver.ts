@@ -32,7 +32,7 @@ export function openMockDriver(): Driver {
     for (const name of ['blocks', 'chainstate', 'permissions.db', 'entities.db']) {
       await mkdir(join(folder, name), { recursive: true });
     }
-    const id = randomUUID();
+    const id = `# ${randomUUID()}`;
     await writeFile(join(folder, 'params.dat'), id);
     await writeFile(join(folder, 'wallet.dat'), Buffer.alloc(WALLET_BYTES));
     if (!existsSync(join(folder, 'multichain.conf')))

@@ -206,6 +206,40 @@ const STORIES: Readonly<Record<string, (lab: Lab) => Promise<void>>> = {
     expect(await lab.backUp()).toMatchObject(SEALED);
   },
 
+  'a backup whose last block lost a race between miners is restored only when a peer confirms the chain': async (
+    lab,
+  ) => {
+    const master = await lab.startMaster(0.3, '-miningrequirespeers=0');
+    const miner = await lab.join(master, '-paused=4');
+    const replica = await lab.join(master);
+    await lab.send(master, 'grant', (await lab.call<string[]>(miner, 'getaddresses'))[0], 'mine');
+    await lab.pay(master, 45);
+    await lab.call(master, 'pause', 'mining');
+    await lab.confirm(miner, replica);
+    for (const machine of [miner, replica]) await lab.driver.stop(machine, 'SIGTERM');
+
+    // No other node gets the master's last block.
+    const common = await lab.readHeight(master);
+    await lab.call(master, 'resume', 'mining');
+    await lab.until('the master has a block of its own', async () => (await lab.readHeight(master)) > common);
+    await lab.call(master, 'pause', 'mining');
+    await lab.configure(master);
+    expect(await lab.backUp()).toMatchObject(SEALED);
+    const lost = await lab.readHeight(master);
+    await lab.driver.stop(master, 'SIGKILL');
+
+    for (const machine of [miner, replica]) await lab.start(machine);
+    await lab.until('the other branch is longer', async () => (await lab.readHeight(replica)) > lost);
+    await lab.configure(replica);
+    const refused = await lab.restore('--json');
+    expect(refused.json()).toMatchObject({ error: { message: expect.stringContaining('were replaced') } });
+    expect(await lab.call(replica, 'getaddresses')).not.toContain(lab.treasury);
+
+    await lab.configure(replica, { peers: [await lab.describe(miner)] });
+    expect(await lab.recover()).toMatch(/were replaced.*confirms/);
+    await lab.expectNothingLost(replica, miner);
+  },
+
   'a restored MultiChain node without peers does not mine, and a returning old master is reported': async (lab) => {
     const { master, replica, witness } = await loseMaster(lab, 'after the backup');
     await lab.start(replica);

@@ -8,7 +8,9 @@ export function listManualStepsForRestoredFile(component: string, facts: Manifes
   const cli = `multichain-cli ${facts['keys.chain'] ?? 'CHAIN'}`;
   const [height, hash] = facts['keys.block']?.split(' ') ?? [];
   const hasBlock =
-    hash === undefined ? 'its `getbestblockhash` matches theirs' : `\`${cli} getblockhash ${height}\` prints ${hash}`;
+    hash === undefined
+      ? 'its `getbestblockhash` matches theirs'
+      : `\`${cli} getblockhash ${height}\` prints ${hash} (or, if a race between miners has replaced that block, the same hash as on all of them)`;
   const resume = `Run \`${cli} resume mining\` only when no other node works with these keys, \`${cli} getblockcount\` is as high as on every surviving node, and ${hasBlock}. A node that mines from an older block can replace confirmed transactions.`;
   if (component === 'state') return ['It has the node’s private keys. Start the node with -paused=4.', resume];
   if (component === 'wallet-file') {

@@ -1,7 +1,6 @@
 import * as z from 'zod';
 import type { NodePorts } from '../../contracts/fetched.ts';
 import {
-  checkBlockOnActiveChain,
   compareChainsWaitingForCatchUp,
   describeChainComparison,
   listAddressesWithMinePermission,
@@ -21,7 +20,8 @@ import {
 import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isEncrypted, isWalletLocked, readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
-import { SetBlockMissing, SurvivorAhead, SurvivorForked } from './errors.ts';
+import { confirmReplacedBlocks, locateBackupBlock, type Witness } from './backup-block.ts';
+import { SurvivorAhead, SurvivorForked } from './errors.ts';
 
 export interface KeyRestorePreflight {
   /** Whether one of the set's keys may make blocks. */
@@ -33,7 +33,7 @@ export interface KeyRestorePreflight {
 
 /**
  * Checks that a node may get the keys of a set, and changes nothing. Rejects with `KeysOfOtherNode`, `OtherChain`,
- * `WalletLocked`, `SetBlockMissing`, `SurvivorAhead` or `SurvivorForked`.
+ * `WalletLocked`, `SetBlockMissing`, `SetBlocksReplaced`, `SurvivorAhead` or `SurvivorForked`.
  */
 export async function preflightRestore(
   node: MultiChainNode,
@@ -50,17 +50,24 @@ export async function preflightRestore(
   }
   const wallet = await readWalletInfoUnlessDamaged(rpc);
   if (isWalletLocked(wallet) && node.walletPassphrase === undefined) throw new WalletLocked(node.name);
+
+  const backupBlock = await locateBackupBlock(node, rpc, set, ports);
+  const peerWarnings = await checkPeerHeights(node, rpc, ports);
+  const { silent, witnesses } = await compareWithOtherNodes(node, rpc, ports);
+  const replaced = backupBlock === 'replaced' ? [await confirmReplacedBlocks(node, rpc, set, witnesses)] : [];
   const chainWarnings = [
-    ...(await assertNodeHasSetBlockUnlessLost(node, rpc, set, ports)),
-    ...(await checkPeerHeights(node, rpc, ports)),
-    ...(await compareWithOtherNodes(node, rpc, ports)),
+    ...(backupBlock === 'given-up' ? [`it lacks block ${set.lastBlock.height} of the backup`] : []),
+    ...peerWarnings,
+    ...silent.map((name) => `${name} does not answer`),
   ];
+
   const miners = [...selectMiners(set.permissions), ...(await listAddressesWithMinePermission(rpc))];
   const canMine = parameters['anyone-can-mine'] === true || miners.some((address) => held.has(address));
   // A damaged wallet does not say whether it is encrypted.
   const wasEncrypted =
     isEncrypted(set.wallet) || (set.wallet.keypoolsize === undefined && node.walletPassphrase !== undefined);
   const warnings = [
+    ...replaced,
     ...(wasEncrypted && !isEncrypted(wallet)
       ? [describeUnencryptedTargetWalletRisk('the old node', 'the new node', node.blockchain)]
       : []),
@@ -74,21 +81,6 @@ const describeLongerChainRisk = (node: string, chainWarnings: readonly string[])
   text: `a longer chain than that of ${node} may exist: ${chainWarnings.join('; ')}`,
   remedy: 'The restore pauses its mining, and says when to resume it.',
 });
-
-async function assertNodeHasSetBlockUnlessLost(
-  node: MultiChainNode,
-  rpc: WalletRpc,
-  { lastBlock }: KeysDocument,
-  { signal }: NodePorts,
-): Promise<string[]> {
-  const isGivenUp = node.lostBlock === lastBlock.hash;
-  const checkSetBlockOnChain = () => checkBlockOnActiveChain(rpc, lastBlock);
-  const blockStatus = await pollBriefly(signal, checkSetBlockOnChain, (found) => found === 'present' || isGivenUp);
-  if (blockStatus === 'present') return [];
-  if (isGivenUp) return [`it lacks block ${lastBlock.height} of the backup`];
-  const found = blockStatus === 'forked' ? blockStatus : (await readTip(rpc)).height;
-  throw new SetBlockMissing(node.name, node.blockchain, lastBlock, found);
-}
 
 /**
  * `startingheight` is the peer's height when it connected, or -1 until it reports one. `synced_headers` is the peer's
@@ -114,25 +106,34 @@ const RPC_TIMEOUT_MS = 10_000;
 
 /**
  * Compares the chain with the other nodes in the config, which may have survived without connecting to the new node.
+ * Resolves to the peers and the standby, divided into those that answer and those that do not.
  */
-async function compareWithOtherNodes(node: MultiChainNode, rpc: WalletRpc, ports: NodePorts): Promise<string[]> {
+async function compareWithOtherNodes(
+  node: MultiChainNode,
+  rpc: WalletRpc,
+  ports: NodePorts,
+): Promise<{ witnesses: Witness[]; silent: string[] }> {
   const old = node.replaces && copyNodeConfigWithEndpoint(node, 'the old node', node.replaces);
   const others = [
     ...(old === undefined ? [] : [old]),
     ...(node.peers ?? []).map((peer) => copyNodeConfigWithEndpoint(node, `the peer at ${peer.rpc}`, peer)),
     ...(node.standby === undefined ? [] : [copyNodeConfigWithEndpoint(node, formatStandbyName(node), node.standby)]),
   ].filter((other) => other.rpc !== node.rpc);
-  const chainWarnings: string[] = [];
+
+  const witnesses: Witness[] = [];
+  const silent: string[] = [];
   for (const other of others) {
     const otherRpc = await createWalletRpc(other, ports, RPC_TIMEOUT_MS);
     if (!(await isNodeReachable(otherRpc))) {
-      if (other !== old) chainWarnings.push(`${other.name} does not answer`);
+      if (other !== old) silent.push(other.name);
       continue;
     }
+    if (other !== old) witnesses.push({ name: other.name, rpc: otherRpc });
+
     const comparison = await compareChainsWaitingForCatchUp(rpc, otherRpc, ports.signal);
     if (comparison.state === 'level') continue;
     const text = describeChainComparison(node.name, other.name, comparison);
     throw comparison.state === 'forked' ? new SurvivorForked(text) : new SurvivorAhead(text, node.blockchain);
   }
-  return chainWarnings;
+  return { witnesses, silent };
 }

@@ -13,6 +13,7 @@ import {
   hasFirstStartOptions,
   isGeneratedConf,
   readOption,
+  readRpcUser,
   removeFirstStartOptions,
 } from '../../../../protocols/multichain/conf.ts';
 import type { KeysDocument } from '../../../../protocols/multichain/document.ts';
@@ -104,6 +105,7 @@ async function restoreStoredData(run: RunState, folder: string, { live, set, key
 interface RpcSettings {
   /** Lines for multichain.conf. Without a known password, they have a random one. */
   readonly login: readonly string[];
+  readonly user: string;
   readonly password: string | undefined;
   /** Empty if the config names none. */
   readonly port: string;
@@ -111,8 +113,9 @@ interface RpcSettings {
 
 async function resolveRpcSettings(live: FolderJob['live']): Promise<RpcSettings> {
   const password = live && (await ignoreNodeError(live.ports.secret(live.node.auth.password)));
-  const login = [`rpcuser=${live?.node.auth.user ?? 'test'}`, `rpcpassword=${password ?? randomUUID()}`];
-  return { login, password, port: live === undefined ? '' : new URL(live.node.rpc).port };
+  const user = live?.node.auth.user ?? 'test';
+  const login = [`rpcuser=${user}`, `rpcpassword=${password ?? randomUUID()}`];
+  return { login, user, password, port: live === undefined ? '' : new URL(live.node.rpc).port };
 }
 
 /** Makes the next start a paused one that accepts the config's login. A new wallet gets the old node's key. */
@@ -129,7 +132,8 @@ async function configureFirstStart(folder: string, keys: KeysDocument, rpc: RpcS
   await editConf(folder, (found) => {
     // An earlier attempt may have had no need for the key.
     const text = key === undefined ? found : removeFirstStartOptions(found);
-    const isCurrent = rpc.password === undefined || rpc.password === readOption(text, 'rpcpassword');
+    const hasLogin = rpc.user === readRpcUser(text) && rpc.password === readOption(text, 'rpcpassword');
+    const isCurrent = rpc.password === undefined || hasLogin;
     return addFirstStartOptions(isCurrent ? text : [...rpc.login, text].join('\n'), key, firstPort);
   });
 }
