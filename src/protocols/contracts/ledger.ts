@@ -51,6 +51,8 @@ export interface SetLedger<Node extends SetNode = SetNode> extends LedgerBase {
   getReplicationFolder?(node: Node): string;
   /** Asks the running node where its protocol's `outside` parts are. Quick. `others`: the config's nodes of this ledger. */
   readCopies?(node: Node, ports: NodePorts, others: readonly Node[]): Promise<readonly LedgerCopy[]>;
+  /** What the running node has gained that a set lacks, or undefined. Quick. `serve` then takes an extra backup. */
+  describeAdditions?(node: Node, set: Pick<Manifest, 'facts'>, ports: NodePorts): Promise<string | undefined>;
   /** Those parts whose loss the config accepts. */
   listAcceptedLosses?(node: Node): readonly string[] | undefined;
   /** What a restore needs, and no backup has. The recovery page names it, one line each. */

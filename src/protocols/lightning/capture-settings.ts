@@ -8,6 +8,7 @@ import type { Captured } from '../../core/sets/receipts.ts';
 import type { LocalFetchPorts } from '../contracts/fetched.ts';
 import { ignoreNodeError } from '../shared/answers.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
+import { readChannelBackups } from './channel-backups.ts';
 import {
   listNeededPlugins,
   readChannelsCopy,
@@ -47,13 +48,16 @@ export async function captureSettings(
   const read = await readWithIncludes(folder, [SETTINGS_FILE, ...configs]);
   const { [SETTINGS_FILE]: text = '', ...files } = read.files;
   const plugin = StoredSettings.shape.plugin.safeParse(tryParseJson(text)).data;
+  const tip = await ignoreNodeError(readTip(rpc));
+  const channels = await ignoreNodeError(readChannelBackups(rpc));
   const settings: StoredSettings = {
     format: 'ledgerhold/lightning-settings/1',
     plugin: isEncrypted ? plugin : plugin && { ...plugin, key: undefined },
     spools: await realpath(join(folder, 'ledgerhold-spool')).catch(() => undefined),
     files,
     args: toCommandLine(options),
-    firstBlock: await ignoreNodeError(readFirstBlock(rpc)),
+    firstBlock: tip === undefined ? undefined : await ignoreNodeError(readFirstBlock(rpc, tip)),
+    scb: channels?.records,
   };
   const answer = await ignoreNodeError(readChannelsCopy(rpc));
   const seen = answer ?? (await inferChannelsCopy(settings, ports));
@@ -74,6 +78,8 @@ export async function captureSettings(
     ...(copy.isExternal && { database: 'external', ...wallet?.notes }),
     ...(settings.args.length > 0 && { args: String(settings.args.length) }),
     ...(plugins.length > 0 && { plugins: plugins.join(', ') }),
+    ...(tip !== undefined && { block: String(tip) }),
+    ...(channels !== undefined && { fundings: channels.fundings.join(' ') }),
     ...read.notes,
   };
   return { startedAt, artifacts: [artifact], reading: parseSettingsReading(bytes), versions: {}, notes };
@@ -107,9 +113,11 @@ const Funds = z.object({
   channels: z.array(z.object({ short_channel_id: z.string().optional() })),
 });
 
+const readTip = async (rpc: LightningRpc): Promise<number> =>
+  (await rpc('getinfo', {}, z.object({ blockheight: z.int() }))).blockheight;
+
 /** Spent coins count too: a new wallet looks only a few addresses beyond the last one that it has seen used. */
-async function readFirstBlock(rpc: LightningRpc): Promise<number> {
-  const { blockheight: tip } = await rpc('getinfo', {}, z.object({ blockheight: z.int() }));
+async function readFirstBlock(rpc: LightningRpc, tip: number): Promise<number> {
   const { outputs, channels } = await rpc('listfunds', { spent: true }, Funds);
   const funded = channels.map(({ short_channel_id: id }) => (id === undefined ? tip : Number.parseInt(id, 10)));
   return [...outputs.map(({ blockheight = tip }) => blockheight), ...funded].reduce((a, b) => Math.min(a, b), tip);

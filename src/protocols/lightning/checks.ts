@@ -1,10 +1,12 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { formatSetId } from '../../core/names.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
 import { ignoreMissingFile } from '../../io/system/file-errors.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';
 import { NodeInfo, readOrThrow } from './captures.ts';
+import { describeNewFundings } from './channel-backups.ts';
 import { HsmSecretUnusable } from './errors.ts';
 import { PLUGIN_FILE, readOptions } from './options.ts';
 import { createLightningRpc } from './rpc.ts';
@@ -69,6 +71,27 @@ export const databaseCheck: NodeCheck<LightningNode> = {
         remedy: 'Run `ledgerhold lightning setup`, and restart the node.',
       },
     ];
+  },
+};
+
+/** Checks that the newest backup could close every channel. That matters only if the database is lost, replica included. */
+export const channelsCheck: NodeCheck<LightningNode> = {
+  id: 'lightning-channels',
+  title: 'Lightning channels',
+  run: async ({ name, folder, acceptLoss = [] }, { signal, newestSet }) => {
+    const newest = await newestSet();
+    if (newest === undefined) return [];
+
+    const added = await describeNewFundings(createLightningRpc({ folder }, signal), newest.facts);
+    if (added === undefined) return [];
+
+    const reliesOnBackup = acceptLoss.includes('channels');
+    const finding = (reliesOnBackup ? toFailFinding : toWarnFinding)(
+      'CHANNELS_NOT_BACKED_UP',
+      `${formatSetId(name, newest.seq)} lacks ${added}: without the node’s database, it could not recover those funds`,
+      `Run \`ledgerhold backup --node ${name}\`.`,
+    );
+    return [{ ...finding, endsWithBackup: true }];
   },
 };
 

@@ -2,7 +2,8 @@ import { warnOfMissingCopies } from '../../core/sets/ledger-copies.ts';
 import type { SetLedger } from '../contracts/ledger.ts';
 import { warnOfUnreadFiles } from '../shared/node-files.ts';
 import { listLightningComponents } from './captures.ts';
-import { databaseCheck, secretCheck, spoolCheck } from './checks.ts';
+import { describeNewFundings } from './channel-backups.ts';
+import { channelsCheck, databaseCheck, secretCheck, spoolCheck } from './checks.ts';
 import { lightning } from './lightning.ts';
 import { readChannelsCopy } from './options.ts';
 import { createLightningRpc } from './rpc.ts';
@@ -17,6 +18,7 @@ export const lightningLedger: SetLedger<LightningNode> = {
   fetched: listLightningComponents,
   getReplicationFolder: ({ folder }) => folder,
   readCopies: async (node, { signal }) => [await readChannelsCopy(createLightningRpc(node, signal))],
+  describeAdditions: (node, { facts }, { signal }) => describeNewFundings(createLightningRpc(node, signal), facts),
   listAcceptedLosses: ({ acceptLoss }) => acceptLoss,
   listSetRisks: ({ name }, facts) => [
     ...warnOfMissingCopies(name, facts, lightning.outside ?? {}),
@@ -26,7 +28,8 @@ export const lightningLedger: SetLedger<LightningNode> = {
     'the passphrase of hsm_secret, if it has one',
     ...(isEncrypted ? [] : ['the config of lightningd']),
     'other plugins and their files',
+    'a synchronized bitcoind; a new one can take days',
   ],
-  checks: [secretCheck, databaseCheck, spoolCheck],
+  checks: [secretCheck, databaseCheck, channelsCheck, spoolCheck],
   explainWhyUnsupportedOnAws: () => 'only the machine that runs lightningd can back up its files',
 };

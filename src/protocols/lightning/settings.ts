@@ -18,6 +18,8 @@ export const StoredSettings = z.object({
   args: z.array(z.string()),
   /** The block of the oldest coin or channel, from which a new database must read the chain. */
   firstBlock: z.int().optional(),
+  /** `ChannelBackups.records`. Backups of earlier releases lack it. */
+  scb: z.array(z.string()).optional(),
 });
 export type StoredSettings = z.infer<typeof StoredSettings>;
 

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readFile, rename, rm, stat, writeFile } from 'node:fs/p
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { Assessment } from '../../../src/core/checks/findings.ts';
 import { generatePrivateKey } from '../../../src/features/lightning/identity.ts';
 import { readSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
@@ -192,6 +193,50 @@ describe('a Core Lightning node', () => {
     });
     expect(stdout.replace(/\s+/g, ' ')).toContain('with a synchronous standby');
     expect(stdout).not.toContain('lightning setup');
+  });
+
+  test('`serve` takes an extra backup for a channel that is opened or spliced, but not for one that is closed', async () => {
+    await using own = await startLightningRpc({ ...node.answers });
+    const config = (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8'))
+      .replace('./signing-key', `${cwd}/signing-key`)
+      .replace(node.folder, own.folder);
+    await writeFile(join(own.folder, 'ledgerhold.yaml'), config);
+    await writeFile(join(own.folder, 'accepts.yaml'), config.replace('name: shop', '$&, acceptLoss: [channels]'));
+    await writeFile(join(own.folder, 'hsm_secret'), secret);
+
+    let minute = 0;
+    const run = (...args: string[]) => {
+      minute += 1;
+      const now = new Date(Date.UTC(2026, 10, 21, 12, minute));
+      return runCli([...args, '--json'], { cwd: own.folder, now: () => now });
+    };
+    const setFundings = (...txids: string[]) => {
+      const channels = txids.map((txid, at) => ({ peer_id: 'p', channel_id: `${at}`.repeat(64), funding_txid: txid }));
+      own.answers['listpeerchannels'] = { result: { channels } };
+      own.answers['staticbackup'] = { result: { scb: channels.map((each) => '0'.repeat(16) + each.channel_id) } };
+    };
+    const listSeverities = async (...args: string[]) =>
+      Assessment.parse((await run('status', ...args)).json()['assessment'])
+        .findings.filter(({ problem }) => problem === 'CHANNELS_NOT_BACKED_UP')
+        .map(({ severity }) => severity);
+    const countBackupsAfterServe = async () => {
+      await run('serve', '--once');
+      return ((await run('show', 'shop/latest')).json() as { signed: { seq: number } }).signed.seq;
+    };
+
+    setFundings('first');
+    expect(await countBackupsAfterServe()).toBe(1);
+
+    setFundings('first', 'second');
+    expect([await listSeverities(), await listSeverities('--config', 'accepts.yaml')]).toEqual([['warn'], ['fail']]);
+    expect(await countBackupsAfterServe()).toBe(2);
+
+    setFundings('spliced', 'second');
+    expect(await countBackupsAfterServe()).toBe(3);
+
+    setFundings('spliced');
+    expect(await listSeverities()).toEqual([]);
+    expect(await countBackupsAfterServe()).toBe(3);
   });
 
   test('a Lightning backup names the plugins from a `plugin-dir` and from the default folder', async () => {

@@ -6,6 +6,8 @@ export interface Network extends AsyncDisposable {
   /** Sends coins to the node's on-chain wallet, and buries them deeper than a new database looks. */
   fund(node: Lightningd, sat: number): Promise<void>;
   readOnchainSat(node: Lightningd): Promise<number>;
+  /** Sets how far the bitcoind of the machine `dir` has got. `catching up`: it has every block that the node has seen. */
+  setBitcoind(dir: string, state: BitcoindState): void;
   /** Prepares the empty `dir` for `cutPower`. */
   addMachine(dir: string): void;
   /** Cuts the power of the node's machine and boots it again. That undoes the node's last commit. */
@@ -13,6 +15,8 @@ export interface Network extends AsyncDisposable {
   /** Mines until the closed channel's funds have arrived in this node's wallet, or the peer has taken them. */
   settle(node: Lightningd): Promise<Settlement>;
 }
+
+export type BitcoindState = 'far behind' | 'catching up' | 'synchronized';
 
 export interface Settlement {
   /** Whether the peer has seen a revoked state, and takes all funds. */
@@ -25,6 +29,8 @@ export interface Peer {
   openChannel(node: Lightningd): Promise<void>;
   /** Tries until the invoice is paid. Resolves to false if the node ends first. */
   pay(node: Lightningd, invoice: Invoice): Promise<boolean>;
+  /** Adds its own coins to the channel, which gets a new funding output. Resolves when both nodes use that. */
+  splice(node: Lightningd): Promise<void>;
   forceClose(): Promise<void>;
   stop(): Promise<void>;
   start(): Promise<void>;

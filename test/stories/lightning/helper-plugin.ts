@@ -1,5 +1,5 @@
 // A plugin of each real node in the stories: its Bitcoin backend, and the one that keeps it running while it stops.
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import {
   createMessageSplitter,
   parseMessage,
@@ -16,14 +16,19 @@ interface Params {
 
 const chain = new RegtestChain(process.env['REGTEST_CHAIN'] ?? '');
 
+/** The height of a bitcoind in its initial block download. A plugin runs in the folder of the node's network. */
+const readDownloadedHeight = (): number | undefined =>
+  existsSync('../bitcoind-height') ? Number(readFileSync('../bitcoind-height', 'utf8')) : undefined;
+
 const BACKEND: Record<string, (params: Params) => unknown> = {
   getchaininfo: () => {
     const height = chain.readBlocks().length - 1;
-    return { chain: 'regtest', headercount: height, blockcount: height, ibd: false };
+    const downloaded = readDownloadedHeight();
+    return { chain: 'regtest', headercount: height, blockcount: downloaded ?? height, ibd: downloaded !== undefined };
   },
   estimatefees: () => ({ feerate_floor: 1000, feerates: [2, 6, 12, 100].map((blocks) => ({ blocks, feerate: 4000 })) }),
   getrawblockbyheight: ({ height }) => {
-    const block = chain.readBlocks()[height];
+    const block = height > (readDownloadedHeight() ?? height) ? undefined : chain.readBlocks()[height];
     return { blockhash: block?.id ?? null, block: block?.hex ?? null };
   },
   getutxout: ({ txid, vout }) => chain.findUnspent(txid, vout) ?? { amount: null, script: null },

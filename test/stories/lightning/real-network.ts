@@ -1,9 +1,16 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
-import { type Invoice, type Lightningd, type Network, PUSHED_SAT, type Settlement } from './driver.ts';
+import {
+  type BitcoindState,
+  type Invoice,
+  type Lightningd,
+  type Network,
+  PUSHED_SAT,
+  type Settlement,
+} from './driver.ts';
 import { LoopDisk } from './loop-disk.ts';
 import { RealNode } from './real-node.ts';
 import { RegtestChain } from './regtest-chain.ts';
@@ -84,6 +91,29 @@ export async function createRealNetwork(program: string): Promise<Network> {
     return isPaid;
   }
 
+  async function splice(node: RealNode): Promise<void> {
+    const before = await peer.readChannel();
+    await peer.call('splicein', { channel: before?.channel_id, amount: String(CHANNEL_SAT / 10) });
+
+    for (const each of [node, peer])
+      await each.waitFor('the splice', async () => {
+        const channel = await each.readChannel();
+        if (channel?.state === 'CHANNELD_NORMAL' && channel.short_channel_id !== before?.short_channel_id) return true;
+        chain.mine();
+        await sleep(1000);
+        return undefined;
+      });
+  }
+
+  function setBitcoind(dir: string, state: BitcoindState): void {
+    const file = join(dir, 'bitcoind-height');
+    mkdirSync(dir, { recursive: true });
+    if (state === 'synchronized') return rmSync(file, { force: true });
+
+    writeFileSync(file, String(state === 'far behind' ? 1 : chain.readBlocks().length - 1));
+    chain.mine();
+  }
+
   async function settle(node: RealNode): Promise<Settlement> {
     const before = await readOnchainSat(node);
     return node.waitFor('the funds', async () => {
@@ -100,6 +130,7 @@ export async function createRealNetwork(program: string): Promise<Network> {
     peer: {
       openChannel: (node) => openChannel(find(node)),
       pay: (node, invoice) => pay(find(node), invoice),
+      splice: (node) => splice(find(node)),
       forceClose: () => peer.forceClose(),
       stop: () => peer.stop(),
       start: async () => {
@@ -112,6 +143,7 @@ export async function createRealNetwork(program: string): Promise<Network> {
     },
     fund: (node, sat) => fund(find(node), sat, 40),
     readOnchainSat: (node) => readOnchainSat(find(node)),
+    setBitcoind,
     addMachine: (dir) => void disks.push(new LoopDisk(dir)),
     cutPower: async (node) => {
       LoopDisk.cutPower(disks);

@@ -8,14 +8,16 @@ import { PassThrough } from 'node:stream';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
+import { CHANNEL_ID, readChannelRecord, writeChannelRecord } from '../../fakes/lightning/channel-record.ts';
 import { ModelNode, NodeAborted } from '../../fakes/lightning/node.ts';
-import { type Channel, type Invoice, type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
+import { type BitcoindState, type Channel, type Invoice, type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
 import { SERVICE_ENV } from './operator.ts';
 
 const SCHEMA = [
   'CREATE TABLE vars (name TEXT PRIMARY KEY, intval INTEGER, blobval BLOB)',
   "INSERT INTO vars (name, intval) VALUES ('data_version', 0)",
-  'CREATE TABLE channels (commitment INTEGER, balance INTEGER)',
+  'CREATE TABLE channels (commitment INTEGER, balance INTEGER, funding INTEGER, recovered_revocations INTEGER)',
   'CREATE TABLE invoices (hash TEXT)',
 ];
 
@@ -29,6 +31,8 @@ interface PeerState {
   isStopped?: boolean;
   commitment: number;
   balance: number;
+  /** Counts the channel's funding outputs. */
+  funding: number;
   /** The commitment that is on chain. */
   published?: number;
   /** What the node has got on chain, in `COIN_BLOCK`. */
@@ -38,15 +42,22 @@ interface PeerState {
 /** A model of lightningd with the real plugin, and a peer that punishes a revoked commitment. */
 export async function createMockNetwork(): Promise<Network> {
   const nodes: MockLightningd[] = [];
-  const state: PeerState = { commitment: 0, balance: PUSHED_SAT };
+  const state: PeerState = { commitment: 0, balance: PUSHED_SAT, funding: 1 };
+  const bitcoinds = new Map<string, BitcoindState>();
   const find = (node: Lightningd): MockLightningd => nodes.find((each) => each === node) as MockLightningd;
   return {
     peer: {
       openChannel: async (node) => {
         state.owner = node.id;
-        await find(node).commit([`INSERT INTO channels VALUES (0, ${PUSHED_SAT})`]);
+        await find(node).commit([`INSERT INTO channels VALUES (0, ${PUSHED_SAT}, ${state.funding}, NULL)`]);
+        find(node).writeRecoveryFile();
       },
       pay: (node, invoice) => find(node).receive(invoice),
+      // lightningd does not write emergency.recover after a splice.
+      splice: async (node) => {
+        state.funding += 1;
+        await find(node).commit([`UPDATE channels SET funding = ${state.funding}`]);
+      },
       forceClose: async () => {
         state.published = state.commitment;
       },
@@ -58,7 +69,10 @@ export async function createMockNetwork(): Promise<Network> {
       },
     },
     start: async (dir, command = '') => {
-      const node = new MockLightningd(join(dir, 'regtest'), state, command);
+      const readBitcoind = () => bitcoinds.get(dir) ?? 'synchronized';
+      await pollUntilDefined(async () => readBitcoind() !== 'far behind' || undefined, 'bitcoind');
+
+      const node = new MockLightningd(join(dir, 'regtest'), state, command, readBitcoind);
       nodes.push(node);
       await node.start();
       return node;
@@ -68,12 +82,16 @@ export async function createMockNetwork(): Promise<Network> {
     },
     readOnchainSat: async (node) =>
       find(node).rescan < 0 && -find(node).rescan < COIN_BLOCK ? (state.coinSat ?? 0) : 0,
+    setBitcoind: (dir, bitcoind) => void bitcoinds.set(dir, bitcoind),
     addMachine: () => {},
     cutPower: (node) => find(node).cutPower(),
     settle: async (node) => {
       if (state.published === undefined) throw new Error('the channel is not closed');
       const isPenalized = state.published < state.commitment;
-      return { isPenalized, onchainSat: isPenalized || !find(node).knowsChannel() ? 0 : state.balance };
+      return {
+        isPenalized,
+        onchainSat: isPenalized || !find(node).findsFundsOfClose(state.published) ? 0 : state.balance,
+      };
     },
     [Symbol.asyncDispose]: async () => {
       for (const node of nodes) await node.kill();
@@ -89,10 +107,12 @@ class MockLightningd implements Lightningd {
   readonly #peer: PeerState;
   readonly #model: ModelNode;
   readonly #rpc: Server;
+  readonly #readBitcoind: () => BitcoindState;
   #plugin: Worker | undefined;
   #phase: 'running' | 'stopping' | 'ended' = 'running';
 
-  constructor(folder: string, peer: PeerState, command: string) {
+  constructor(folder: string, peer: PeerState, command: string, readBitcoind: () => BitcoindState) {
+    this.#readBitcoind = readBitcoind;
     this.rescan = Number(/--rescan=(\S+)/.exec(command)?.[1] ?? 15);
     const secret = join(folder, 'hsm_secret');
     if (!existsSync(secret)) writeFileSync(secret, randomBytes(32));
@@ -125,6 +145,7 @@ class MockLightningd implements Lightningd {
       if (id === undefined) await this.commit([`INSERT INTO vars (name, blobval) VALUES ('node_id', x'${this.id}');`]);
       else if (id !== this.id) throw new Error('Wallet node_id does not match HSM');
       await this.#model.init();
+      if (!existsSync(join(this.#folder, 'emergency.recover'))) this.writeRecoveryFile();
       await once(this.#rpc.listen(join(this.#folder, 'lightning-rpc')), 'listening');
     } catch (error) {
       await this.kill();
@@ -148,11 +169,25 @@ class MockLightningd implements Lightningd {
       this.#peer.commitment += 1;
       this.#peer.balance += amount;
     }
+    this.writeRecoveryFile();
     return true;
   }
 
-  knowsChannel(): boolean {
-    return this.id === this.#peer.owner && this.#select('SELECT 1 AS found FROM channels')['found'] === 1;
+  writeRecoveryFile(): void {
+    writeFileSync(join(this.#folder, 'emergency.recover'), JSON.stringify(this.#listStaticBackups()).padEnd(200));
+  }
+
+  #listStaticBackups(): string[] {
+    const { funding, commitment } = this.#select('SELECT * FROM channels');
+    if (funding === undefined) return [];
+    return [writeChannelRecord({ funding: Number(funding), revocations: Number(commitment) })];
+  }
+
+  /** It must know the funding output. For a recovered channel, onchaind exits at the commitments that it expects. */
+  findsFundsOfClose(published: number): boolean {
+    const { funding, recovered_revocations: revocations } = this.#select('SELECT * FROM channels');
+    const isExpected = typeof revocations === 'number' && [revocations, revocations + 1].includes(published);
+    return this.id === this.#peer.owner && funding === this.#peer.funding && !isExpected;
   }
 
   async createInvoice(sat: number): Promise<Invoice> {
@@ -170,8 +205,11 @@ class MockLightningd implements Lightningd {
     this.#peer.published = Number(this.#select('SELECT commitment FROM channels')['commitment']);
   }
 
-  async #recover(): Promise<void> {
-    if (existsSync(join(this.#folder, 'emergency.recover'))) await this.commit(['INSERT INTO channels VALUES (0, 0)']);
+  /** A channel that exists already is left as it is. */
+  async #recover([backup]: readonly string[]): Promise<void> {
+    if (backup === undefined || this.#listStaticBackups().length > 0) return;
+    const { funding, revocations } = readChannelRecord(backup);
+    await this.commit([`INSERT INTO channels VALUES (0, 0, ${funding}, ${revocations ?? 'NULL'})`]);
   }
 
   async beginStop(cause: 'command' | 'killed plugin'): Promise<void> {
@@ -212,12 +250,26 @@ class MockLightningd implements Lightningd {
   }
 
   async #answer(request: Buffer): Promise<string> {
-    const { id, method } = JSON.parse(request.toString()) as { id: string; method: string };
+    const { id, method, params } = JSON.parse(request.toString()) as {
+      id: string;
+      method: string;
+      params: { scb: string[] };
+    };
+    const readRecoveryFile = () => readFileSync(join(this.#folder, 'emergency.recover'));
     const plugins = this.#readOption('important-plugin');
     const methods: Record<string, () => unknown> = {
-      getinfo: () => ({ id: this.id, version: 'stand-in', alias: 'Shop', blockheight: 120 }),
+      getinfo: () => ({
+        id: this.id,
+        version: 'stand-in',
+        alias: 'Shop',
+        blockheight: 120,
+        ...(this.#readBitcoind() !== 'synchronized' && {
+          warning_bitcoind_sync: 'Bitcoind is not up-to-date with network.',
+        }),
+      }),
+      staticbackup: () => ({ scb: this.#listStaticBackups() }),
       getemergencyrecoverdata: () => ({
-        filedata: randomBytes(200).toString('hex'),
+        filedata: readRecoveryFile().toString('hex'),
         backed_up_channel_ids: ['channel'],
       }),
       listfunds: () => ({ outputs: [{ blockheight: COIN_BLOCK }], channels: [{ short_channel_id: '103x1x0' }] }),
@@ -230,12 +282,19 @@ class MockLightningd implements Lightningd {
         },
       }),
       stop: () => this.stop(),
-      emergencyrecover: () => this.#recover(),
+      emergencyrecover: () => this.#recover(JSON.parse(readRecoveryFile().toString())),
+      recoverchannel: () => this.#recover(params.scb),
       listpeerchannels: async () => {
         const heard = this.#peer.isStopped
           ? {}
           : { reestablished: true, lost_state: (await this.hearPeer()).hasLostState };
-        return { channels: [{ peer_id: 'peer', state: 'CHANNELD_NORMAL', ...heard }] };
+        const funding = {
+          funding_txid: String(this.#select('SELECT funding FROM channels')['funding']),
+          funding_outnum: 0,
+        };
+        return {
+          channels: [{ peer_id: 'peer', channel_id: CHANNEL_ID, state: 'CHANNELD_NORMAL', ...funding, ...heard }],
+        };
       },
     };
     return serializeMessage({ id, result: (await methods[method]?.()) ?? {} });

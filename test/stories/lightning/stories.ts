@@ -109,6 +109,20 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     await expectFunds(node, getExpectedBalance(payments));
   }
 
+  /** Node and replica are lost, and the peer closes the channel. */
+  async function expectFundsFromBackupAlone(payments: number): Promise<void> {
+    await old.kill();
+    await operator.killReplica();
+    operator.lose('old');
+    const rescan: Steps[string] = async ({ detail }) => {
+      await restored.stop();
+      restored = await network.start(operator.dir('new'), `${startCommand} ${detail?.match(/--rescan=\S+/)?.[0]}`);
+    };
+    await recoverOnNewMachine({ 'replica-silent': () => {}, rescan }, '--accept', 'close-channels');
+    await network.peer.forceClose();
+    await expectFunds(restored, getExpectedBalance(payments));
+  }
+
   /** Restarts the node `old` with a spool on this disk. */
   async function addSpool(disk: OtherDisk): Promise<void> {
     await old.stop();
@@ -132,6 +146,14 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
   afterEach(async () => {
     await network[Symbol.asyncDispose]();
     await operator[Symbol.asyncDispose]();
+  });
+
+  test('the funds of a channel that has never had a payment are recovered from the backup alone', async () => {
+    await operator.install('old');
+    old = await start('old');
+    await network.peer.openChannel(old);
+    expect(await operator.backUp('old')).toMatchObject({ code: 'SEALED' });
+    await expectFundsFromBackupAlone(0);
   });
 
   (canCutPower ? describe : describe.skip)(
@@ -411,6 +433,40 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
         await expectFunds(restored, getExpectedBalance(2));
       },
     );
+
+    test('a spliced channel is reported until the next backup, from which its funds are recovered', async () => {
+      const check = async () => (await operator.type('ledgerhold doctor --config old/ledgerhold.yaml --json')).stdout;
+      await network.peer.splice(old);
+      const beforeBackup = await check();
+      expect(await operator.backUp('old')).toMatchObject({ code: 'SEALED' });
+      const afterBackup = await check();
+
+      await expectFundsFromBackupAlone(1);
+      expect(beforeBackup).toContain('lacks 1 opened or spliced channel');
+      expect(afterBackup).not.toContain('opened or spliced');
+    });
+
+    test('a Lightning node counts as recovered only when the new machine’s bitcoind has the chain', async () => {
+      const dir = operator.dir('new');
+      await old.stop();
+      operator.lose('old');
+
+      network.setBitcoind(dir, 'far behind');
+      let starting: Promise<Lightningd> | undefined;
+      const startEarly: Steps[string] = ({ directions }) => void (starting = network.start(dir, directions[0]?.run));
+      const whileFarBehind = await recoverOnNewMachine({ 'start-shop': startEarly }).catch(String);
+
+      network.setBitcoind(dir, 'catching up');
+      await starting;
+      const whileCatchingUp = await operator.recover('new', {}, '--timeout', '3s').catch(String);
+
+      expect(whileCatchingUp).toMatch(/"id":"sync".*bitcoind is still/);
+      expect(whileFarBehind).toMatch(/"id":"start-shop".*"detail":"[^"]*bitcoind has block \d+/);
+
+      network.setBitcoind(dir, 'synchronized');
+      await operator.recover('new', {});
+      expect(await pay(await (starting as Promise<Lightningd>))).toBe(true);
+    });
 
     test('a rolled-back Lightning replica raises an alarm, and a new snapshot makes it restorable again', async () => {
       const setBack = await operator.copyReplica();

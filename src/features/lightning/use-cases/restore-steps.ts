@@ -30,7 +30,7 @@ export function listStepsAfterRestore(
     'Make sure that the old node never starts again. The replica refuses its changes from now on.',
     ...(secretStep === undefined ? [] : [`${secretStep}.`]),
     `Add the line \`important-plugin=\` to the config, as \`ledgerhold lightning setup${argv}\` prints it, and run \`ledgerhold lightning check${argv}\`.`,
-    'Only if it says that lightningd can start, start it. Its next change goes to the replica again.',
+    'Only if it says that lightningd can start, start it. It needs a synchronized bitcoind, which can take days on a new machine. Its next change goes to the replica again.',
     WAIT_FOR_PEERS_STEP,
   ];
 }

@@ -13,6 +13,7 @@ import { isUnanswered } from '../../../core/sets/unanswered.ts';
 import { createCache } from '../../../io/async/cache.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
 import { isHolderProcessCertainlyDead } from '../../../local/holder.ts';
+import { getSetLedger } from '../../../protocols/registry.ts';
 import {
   type ComparedBackup,
   type ConfiguredSources,
@@ -22,6 +23,7 @@ import {
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { listAllSourceAddresses } from '../../backup/source-addresses.ts';
 import { queryLiveInventories } from '../../restore/survey/inventories.ts';
+import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { listStartedSince } from '../../shared/ledgers/successors.ts';
 import { logProgress } from '../../shared/log.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
@@ -58,7 +60,8 @@ export function createExtraSlotFinder(ctx: ServeContext, node: SetNode, sources:
     // During maintenance, its databases are left alone.
     if (newest === undefined || (maintenance && isUnderWay(maintenance, clock.now()))) return { needs: [] };
     const started = await listStartedSince(ctx, node, newest.manifest);
-    const changes = [...started, ...(await listOwnChanges(ctx, node, newest.manifest))];
+    const additions = await listAdditions(ctx, node, newest.manifest);
+    const changes = [...started, ...additions, ...(await listOwnChanges(ctx, node, newest.manifest))];
     const readers = await listReaderChanges(ctx, sources.readers, newest.capturedAt);
     return { newest, needs: listBackupNeeds({ ...newest, changes, readers }, maintenance, due, clock.now()) };
   };
@@ -132,6 +135,16 @@ async function selectReadyNeeds(ctx: ServeContext, prepared: PreparedNode, needs
   const isReady = ({ cause }: BackupNeed) =>
     !(cause === 'standstill' && standsStill) && !(cause === 'identities' && error !== undefined);
   return { ready: needs.filter(isReady), isRefused: error !== undefined && !isUnanswered(error.name) };
+}
+
+async function listAdditions(ctx: ServeContext, node: SetNode, newest: Manifest): Promise<string[]> {
+  const { describeAdditions } = getSetLedger(node.protocol);
+  const added = await describeAdditions?.(
+    node,
+    newest,
+    createNodePorts(ctx, () => ctx.clock.now(), ctx.signal),
+  );
+  return added === undefined ? [] : [added];
 }
 
 async function listOwnChanges(ctx: ServeContext, node: SetNode, newest: Manifest): Promise<string[]> {

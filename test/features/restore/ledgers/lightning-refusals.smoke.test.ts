@@ -88,6 +88,7 @@ test.each<Row>([
   ['start-node', 'replicated', 'not-done', 'no plugin runs', answer('plugin', { plugins: [] })],
   ['start-node', 'replicated', 'not-done', 'the replica forgets the lease', report({ lease: 1 })],
   ['start-node', 'replicated', 'not-done', 'the replica fails', report({ failure: 'damaged' })],
+  ['start-node', 'sync', 'not-done', 'bitcoind is behind', answer('getinfo', { warning_bitcoind_sync: '' })],
   ['start-node', 'channels', 'not-done', 'a peer is silent', showChannel({})],
   ['start-node', 'channels', 'unknown', 'a peer has a newer state', showChannel({ lost_state: true })],
 ])('with a replica, after %s, %s becomes %s if %s', (...row) => {
@@ -115,6 +116,7 @@ test.each<Row>([
     'a channel has a state',
     showChannel({ short_channel_id: '103x1x0' }),
   ],
+  ['emergencyrecover', 'sync', 'not-done', 'bitcoind is behind', answer('getinfo', { warning_bitcoind_sync: '' })],
   ['emergencyrecover', 'sync', 'not-done', 'blocks are unread', answer('getinfo', { warning_lightningd_sync: '' })],
 ])('to close the channels, after %s, %s becomes %s if %s', (...row) => {
   world = createWorld('closing');
@@ -190,6 +192,7 @@ test.each<['replica' | 'closing', Record<string, string>]>([
       replica: 'own-secret',
       database: 'down-node own-secret replica',
       'start-node': `${DATA} newest-state`,
+      sync: `${DATA} alive-node replicated`,
       channels: `${DATA} alive-node replicated`,
       'resume-backups': `${DATA} alive-node replicated`,
     },

@@ -5,7 +5,8 @@ import { readOptions } from '../../../../protocols/lightning/options.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
 import { getDatabasePath } from '../../../lightning/plugin/lightningd-config.ts';
 import { findProcessUsing } from '../../../lightning/start/local-database.ts';
-import type { RunCondition, Step } from '../../contracts/recovery.ts';
+import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
+import { buildSyncStep } from './bitcoind.ts';
 import { hasPluginLine, LOST_AGAIN_REMEDY, requireAlive, requireDown, requireFiles } from './conditions.ts';
 import { checkReplicaLost, checkReplicaSilence, forgetReplica, namesOldWallet, prepareClosing } from './files.ts';
 import {
@@ -106,6 +107,15 @@ export const listClosingConditions = (target: LightningTarget): RunCondition[] =
   },
 ];
 
+/** The stored records come first: lightningd keeps a channel's first record, and with the file's it may miss the funds. */
+async function recoverChannels(run: RunState, target: LightningTarget): Promise<void> {
+  const rpc = openRpc(run, target);
+  const { scb = [] } = (await readStoredSettings(run, target)) ?? {};
+
+  if (scb.length > 0) await rpc('recoverchannel', { scb }, z.unknown());
+  await rpc('emergencyrecover', {}, z.unknown());
+}
+
 /** The route without the newest database: the peers close every channel. */
 export const buildClosingSteps = (target: LightningTarget, start: Step): Step[] => [
   {
@@ -144,7 +154,7 @@ export const buildClosingSteps = (target: LightningTarget, start: Step): Step[] 
     id: 'emergencyrecover',
     title: 'Ask the peers to close the channels',
     action: async (run) => {
-      await openRpc(run, target)('emergencyrecover', {}, z.unknown());
+      await recoverChannels(run, target);
       await forgetReplica(target);
       run.notes.set(CLOSING_ASKED, true);
     },
@@ -178,14 +188,8 @@ export const buildClosingSteps = (target: LightningTarget, start: Step): Step[] 
     },
   },
   {
-    id: 'sync',
-    title: 'Wait until it has read the chain',
-    action: 'wait',
+    ...buildSyncStep(target),
     requires: [...listClosingConditions(target), requireAlive(target), requireNoOldChannels(target)],
     endsOutage: true,
-    check: async (run) => {
-      const info = await openRpc(run, target)('getinfo', {}, z.looseObject({}));
-      return 'warning_lightningd_sync' in info ? notDone('it still reads the blocks') : DONE;
-    },
   },
 ];

@@ -5,12 +5,14 @@ import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../c
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import type { LightningRpc } from '../../../../protocols/lightning/rpc.ts';
 import { getSetLedger } from '../../../../protocols/registry.ts';
+import { isNodeRunning } from '../../../lightning/node-running.ts';
 import { formatLightningdArgsSuffix, listFolderArgs } from '../../../lightning/use-cases/local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from '../../../lightning/use-cases/restore-steps.ts';
 import { refuseOptions } from '../../../shared/usage-error.ts';
 import type { Run, Step } from '../../contracts/recovery.ts';
 import { commandsOrPerson, defineStopStep } from '../../deployment/control.ts';
 import { type WalletRecovery, withFolderOwner } from '../../steps/wallet.ts';
+import { buildSyncStep, describeBitcoindNeed, describeSilentStart } from './bitcoind.ts';
 import { buildClosingSteps, buildCommandLineStep, listClosingConditions, requireNoOldChannels } from './closing.ts';
 import {
   requireAlive,
@@ -63,11 +65,14 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
     title: `Start ${name}`,
     phase: 'start',
     ...commandsOrPerson(control?.start, describeStart(target)),
-    check: alive.read,
+    check: async (run) => ((await isNodeRunning(folder)) ? alive.read(run) : notDone(describeSilentStart(target))),
   };
   if (target.isClosing) {
     return {
-      summary: [`Recover the funds of ${name} from ${set.plan.set}. This closes every channel.`],
+      summary: [
+        `Recover the funds of ${name} from ${set.plan.set}. This closes every channel.`,
+        describeBitcoindNeed(target),
+      ],
       steps: [...first, ...buildClosingSteps(target, start)],
       verify,
       recovered: [...listClosingConditions(target), { ...alive, mustLast: true }, requireNoOldChannels(target)],
@@ -94,6 +99,7 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
   return {
     summary: [
       `Restore ${name} with the newest database of its ${isExternal ? 'own copy' : 'replica'}, and the secret of ${set.plan.set}. The channels stay open.`,
+      describeBitcoindNeed(target),
     ],
     loses: [],
     steps: [
@@ -101,6 +107,7 @@ export const buildLightningSteps: WalletRecovery = ({ options, testFolder }, set
       ...(isExternal
         ? [{ ...start, requires: [...data, requireNewestDatabase(target)] }]
         : [...buildReplicaSteps(target), { ...start, requires: [...data, requireNewestState(target)] }]),
+      { ...buildSyncStep(target), requires: [...data, alive, ...replicated] },
       channels,
     ],
     verify,
