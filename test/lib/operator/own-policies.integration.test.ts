@@ -375,6 +375,13 @@ nodes: ${nodes.yaml}`;
   await deployment.fireSchedules(toSlot(new Date()), (path) => /LedgerBackup\/(Retention|SecondVault)/.test(path));
   for (const { modified } of deployment.aws.buckets.getStore('second').objects.values())
     modified.setTime(modified.getTime() - COPY_AGE_MS);
+  for (const { shape } of [...there.state.snapshots.values(), ...there.state.clusterSnapshots.values()]) {
+    const arrival = shape.TagList?.find(({ Key }) => Key === 'ledgerhold:copied-at');
+    if (arrival?.Value === undefined) continue;
+
+    shape.SnapshotCreateTime = new Date(Date.parse(arrival.Value) - COPY_AGE_MS);
+    arrival.Value = shape.SnapshotCreateTime.toISOString();
+  }
   await deployment.invoke('prune-copies', {});
   for (const path of ['', '/receipts', '/proofs']) await callApi(MEMBER, 'GET', `/members/bank-a${path}`);
   await callApi(FIRST, 'PATCH', '/nodes/consortium/backup', { timesADay: 2 });
