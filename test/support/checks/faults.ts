@@ -134,6 +134,7 @@ async function backUpLightning(site: Site) {
       getinfo: { result: { id: deriveNodeId(secret), version: 'v26.06.6' } },
       getemergencyrecoverdata: { result: { filedata: randomBytes(70).toString('hex'), backed_up_channel_ids: ['a'] } },
       staticbackup: { result: { scb: ['0a'] } },
+      listpeerchannels: { result: { channels: [] } },
       plugin: { result: { plugins: [{ name: plugin }] } },
       listconfigs: { result: { configs: { 'important-plugin': { values_str: [plugin] } } } },
     }),
@@ -596,6 +597,15 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       };
     },
     message: /would continue without its replica/,
+  },
+  'lightning-channels': {
+    cause: async (site) => {
+      const { answers } = await backUpLightning(site);
+      const id = 'c1'.repeat(32);
+      answers['listpeerchannels'] = { result: { channels: [{ peer_id: 'peer', channel_id: id }] } };
+      answers['staticbackup'] = { result: { scb: ['0'.repeat(16) + id] } };
+    },
+    message: /lacks 1 opened or spliced channel/,
   },
   'lightning-spool': {
     cause: async (site) => {
