@@ -47,8 +47,9 @@ export const ERROR_NAMES_BY_KIND = {
     OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken PlanOutdated PoolerInBetween
     PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken QuotaReached RecoveryConflict
     RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack RestoreConflict RestoreRunning
-    RestoreUnfinished ServerNotVerified ServerVersionMissing SetBlockMissing SetShrunk SignInRefused SourceReplaced
-    StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing StateTooLarge StepsDoNotFit
-    StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged TooManyActs VaultBehind VaultReadOnly
-    VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared WriteRefused`,
+    RestoreUnfinished ServerNotVerified ServerVersionMissing SetBlockMissing SetBlocksReplaced SetShrunk
+    SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing
+    StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged
+    TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared
+    WriteRefused`,
 };
