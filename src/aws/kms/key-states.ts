@@ -1,4 +1,5 @@
 import { DescribeKeyCommand, KMSClient, type KMSClientConfig } from '@aws-sdk/client-kms';
+import { findDenial, isLimitOnCaller } from '../../core/aws/denial.ts';
 import { type KmsKeyStatus, KmsUnavailable } from '../../core/aws/kms.ts';
 import { ignoreError } from '../../core/errors.ts';
 import { memoize } from '../../io/async/memoize.ts';
@@ -16,10 +17,14 @@ export const isAwsManagedKey = async (client: KMSClient, kmsKey: string): Promis
 
 /**
  * For a role that IAM allows to describe its account's keys. The policy of an AWS managed key allows that too, so a key
- * that refuses it is customer managed. Rejects with `KmsUnavailable`.
+ * that refuses it is customer managed. Rejects with `KmsUnavailable`, or with `KmsKeyUnusable` if a limit on the role
+ * denies the call, which says nothing about the key.
  */
-export const createAwsManagedKeyCheck = (client: KMSClient) => async (kmsKey: string) =>
-  (await isAwsManagedKey(client, kmsKey).catch(ignoreError(KmsKeyUnusable))) === true;
+export const createAwsManagedKeyCheck = (client: KMSClient) => (kmsKey: string) =>
+  isAwsManagedKey(client, kmsKey).catch((error: unknown) => {
+    if (!(error instanceof KmsKeyUnusable) || isLimitOnCaller(findDenial(error))) throw error;
+    return false;
+  });
 
 /** "While the key state is Updating, you can use the keys in cryptographic operations" (UpdatePrimaryRegion, KMS). */
 const USABLE_STATES = ['Enabled', 'Updating'];

@@ -1,4 +1,4 @@
-import type { PolicyKind } from '../../core/aws/denial.ts';
+import { isLimitOnCaller } from '../../core/aws/denial.ts';
 import { DeliveryRoleUnusable, MemberRefused, MemberUnavailable } from '../../core/members/delivery.ts';
 import type { MemberFault } from '../../core/members/members.ts';
 import { createPacer, type Pacer } from '../../io/async/pacer.ts';
@@ -80,21 +80,12 @@ const CALLER_ERRORS = [
 
 const isCredentialsOrClockError = (error: unknown): boolean => hasErrorName(error, ...CALLER_ERRORS);
 
-/** These apply to the caller, so the member can do nothing about them, and must not be suspended for them. */
-const OPERATOR_POLICIES: readonly (PolicyKind | undefined)[] = [
-  'service control policy',
-  'permissions boundary',
-  'VPC endpoint policy',
-];
-
-const isDeniedByOperatorPolicy = (error: Error): boolean =>
-  OPERATOR_POLICIES.includes(readAwsFailure(error).denial?.policy);
-
 /** Translates an error from a call to a member's bucket. Errors that are not from S3 are returned unchanged. */
 export function translateMemberS3Error(target: MemberBucket, error: unknown): unknown {
   if (!isS3OrNetworkError(error)) return error;
   const detail = formatS3Error(error);
-  if (isCredentialsOrClockError(error) || isDeniedByOperatorPolicy(error)) {
+  // The member can do nothing about the operator's policies, and must not be suspended for them.
+  if (isCredentialsOrClockError(error) || isLimitOnCaller(readAwsFailure(error).denial)) {
     const message = `${target.url} rejects the operator’s login: ${detail}`;
     return translateAwsError(error, { toError: () => new DeliveryRoleUnusable(message, CALLER_REMEDY) });
   }

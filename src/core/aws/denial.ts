@@ -37,6 +37,15 @@ export function findDenial(error: unknown): Denial | undefined {
 export const isMissingPermission = ({ policy, isExplicit }: Denial): boolean =>
   policy === undefined || (policy === 'identity-based policy' && !isExplicit);
 
+const CALLER_LIMITS: readonly (PolicyKind | undefined)[] = [
+  'service control policy',
+  'permissions boundary',
+  'VPC endpoint policy',
+];
+
+/** Whether the caller's own organization, account or network denies the call, whatever the resource's owner allows. */
+export const isLimitOnCaller = (denial: Denial | undefined): boolean => CALLER_LIMITS.includes(denial?.policy);
+
 const COMMON_POLICIES = 'docs/organization.md#common-policies';
 const DENIED_CALLS = 'docs/organization.md#a-denied-call';
 
