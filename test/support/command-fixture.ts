@@ -71,6 +71,7 @@ export async function createCommandFixture(
       formatCommand: (words) => `ledgerhold ${words}`,
       readDumpRows: async function* () {},
       readDatabaseRows: async function* () {},
+      readRdsUsers: async () => ({}),
       findNewestSet: async (): Promise<Manifest | undefined> => undefined,
       openComponent: () => Promise.reject(new NoSuchSet('validator-1', [])),
       queryFacts: async () => ({ unknown: 'no database in this test' }),

@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import type { DatabaseUsers } from '../../core/aws/probe.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { DumpedRow } from '../../io/postgres/dumped-rows.ts';
@@ -71,6 +72,8 @@ export interface DumpCommandPorts extends LedgerCommandPorts {
   readDumpRows(dump: AsyncIterable<Uint8Array> | string, tables: readonly string[]): AsyncIterable<DumpedRow>;
   /** Yields all rows of these tables from the live database that the config names for a role. */
   readDatabaseRows(role: string, tables: readonly string[]): AsyncIterable<DumpedRow>;
+  /** The users in a role's live database in RDS, whose rows only its VPC can reach. Empty for any other database. */
+  readRdsUsers(role: string): Promise<DatabaseUsers>;
 }
 
 export interface LedgerCommandResult {

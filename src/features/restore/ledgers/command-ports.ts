@@ -1,5 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import type { SetNode } from '../../../config/nodes.ts';
+import type { DatabaseUsers } from '../../../core/aws/probe.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import type { FactQuery } from '../../../core/sets/facts.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -12,6 +13,8 @@ import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { formatPodExec } from '../../shared/advice/setup.ts';
 import { type LoadedConfig, openEncryption } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
+import { openRdsDatabase } from '../../shared/databases/database-readers.ts';
+import { toRdsComponent } from '../../shared/databases/rds-database.ts';
 import { openDecryption } from '../../shared/decryption.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { prepareSetNode } from '../../shared/nodes.ts';
@@ -57,6 +60,7 @@ export function createLedgerCommandPorts(
         throw new UsageError(describeMissingAddress(role), 'Write it into the config, or give a dump.');
       yield* readDatabaseRows(database, tables, { environment: ctx.childEnv });
     },
+    readRdsUsers: (role) => readRdsUsers(ctx, node, role),
     readUserFile: (path, maxBytes) => readFileWithSizeLimit(ctx.resolvePath(path), maxBytes),
     resolveNewFilePath: async (path) => {
       const file = ctx.resolvePath(path);
@@ -117,6 +121,13 @@ async function findDatabaseByRole(ctx: Context, node: SetNode, role: string): Pr
   const { components, databases } = await prepareSetNode(ctx, node);
   const part = components.find((each) => each.role === role);
   return part && databases.get(part.component);
+}
+
+async function readRdsUsers(ctx: Context, node: SetNode, role: string): Promise<DatabaseUsers> {
+  const [component, source] =
+    Object.entries(node.components).find(([name, each]) => (each.role ?? name) === role) ?? [];
+  if (component === undefined || source?.positions === undefined) return {};
+  return openRdsDatabase(ctx, toRdsComponent(node, component)).readUsers();
 }
 
 const describeMissingAddress = (role: string): string => `the config has no address of the ${role}’s database`;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { UserParty } from '../../../core/aws/probe.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { tryParseJson } from '../../../core/parsing/json.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
@@ -49,7 +49,20 @@ export async function readAppRecords(
   }));
 
   if (inBackup.hints.length > 0) return addLaterWallets(inBackup, live);
-  return live.hints.length > 0 ? live : { ...live, found: `${inBackup.found}; ${live.found}` };
+  if (live.hints.length > 0) return live;
+
+  const { answer, unasked } = await queryWithFallback(() => ports.readRdsUsers(APP), {});
+  const { own, foreign } = groupByNamespace(answer.walletParties ?? [], namespace);
+  if (own.length === 0) return { ...live, found: `${inBackup.found}; ${unasked ?? live.found}` };
+
+  const parties = [...new Set(own.map(({ party }) => party))];
+  const found = `${inBackup.found}; only the wallets can be read from the validator app’s database in RDS`;
+  return { hints: [], parties, wallets: own, foreignWallets: foreign, found };
+}
+
+function groupByNamespace(wallets: readonly UserParty[], namespace: string): Record<'own' | 'foreign', UserParty[]> {
+  const isOwn = ({ party }: UserParty) => party.endsWith(`::${namespace}`);
+  return { own: wallets.filter(isOwn), foreign: wallets.filter((wallet) => !isOwn(wallet)) };
 }
 
 /** The backup's party counts: the database may be a replacement's, in which the user has registered and got another. */
@@ -84,7 +97,7 @@ async function collectRecords(namespace: string, open: () => Promise<RowSource>)
     }
     const found = hints.size === 0 ? `${where} has no party of these identities` : where;
     const all = [...wallets].map(([user, party]) => ({ user, party }));
-    const { own = [], foreign = [] } = Object.groupBy(all, ({ party }) => (party.endsWith(suffix) ? 'own' : 'foreign'));
+    const { own, foreign } = groupByNamespace(all, namespace);
     // Without a party of these identities, the database is another validator's.
     const foreignWallets = hints.size === 0 ? [] : foreign;
     return { hints: [...hints], parties: [...parties], wallets: own, foreignWallets, found };
