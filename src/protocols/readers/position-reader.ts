@@ -9,7 +9,8 @@ export const WrongDatabase = defineCaptureFailure('WrongDatabase', 'violation');
 /** The database belongs to another participant than the registered one. */
 export const ForeignDatabase = defineCaptureFailure('ForeignDatabase', 'violation');
 
-const NAME_REMEDY = 'Name the database that the node really uses: its own settings say which one that is.';
+const NAME_REMEDY =
+  'Name the database that the node really uses: its own settings say which one that is. If that database has lost its data, restore the node.';
 const SUCCESSOR_REMEDY =
   'If it belongs to a successor synchronizer that has not started, add it to the config after the upgrade.';
 

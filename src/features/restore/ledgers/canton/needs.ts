@@ -24,7 +24,7 @@ export async function buildCantonNeeds(
   const holdsAppsBack = node.control?.split !== undefined;
   if (holdsAppsBack || !restoresParticipant(node)) return needs;
 
-  const message = `Until ${node.name} has caught up, it can accept a command a second time, and so repeat a payment. The run does not hold its apps back. Before the start, stop those that retry commands. ${WHEN_TO_SUBMIT}`;
+  const message = `Until ${node.name} has caught up, it can accept a command a second time, and so repeat a payment. The recovery does not keep its apps stopped, so before the start, stop those that retry commands. ${WHEN_TO_SUBMIT}`;
   return { ...needs, notices: [...needs.notices, { code: 'DUPLICATE_PAYMENTS', node: node.name, message }] };
 }
 
