@@ -75,6 +75,7 @@ export const PARTS: Readonly<Record<string, readonly string[]>> = {
   ],
   'aws-deployment': ['test/cli/commands/doctor-before-deploy', 'test/emulators/'],
   'aws-recovery': [
+    'test/lambdas/denied-calls',
     'test/emulators/archive',
     'test/emulators/cdk-app',
     'test/emulators/moto-rds',

@@ -411,6 +411,16 @@ test('an S3 AccessDenied that mentions a KMS action is reported as an unusable K
   expect((await refusalOf(put(fixture.streaming))).fault.name).toBe('KEY_UNUSABLE');
 });
 
+test('a denial by the operator’s own organization is not blamed on the member', async () => {
+  const message = 'not authorized to perform: s3:PutObject with an explicit deny in a service control policy';
+  fixture.fake.plan('PutObject', { status: 403, code: 'AccessDenied', message });
+
+  await expect(put(fixture.streaming)).rejects.toMatchObject({
+    name: 'DeliveryRoleUnusable',
+    remedy: expect.stringContaining('administrator of the AWS organization'),
+  });
+});
+
 test('an upload to a consortium member fails without a retry if we have no AWS credentials', async () => {
   const none = async () => Promise.reject(Object.assign(new Error('none'), { name: 'CredentialsProviderError' }));
   const client = createMemberS3Client({ region: 'eu-central-1', endpoint: fixture.fake.endpoint, credentials: none });

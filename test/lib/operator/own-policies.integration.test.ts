@@ -21,31 +21,22 @@ import { getCaptureSources } from '../../../src/config/aws/capture-sources.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
 import type { Config } from '../../../src/config/schema.ts';
 import { CaptureSource } from '../../../src/core/aws/capture-sources.ts';
-import { DumpOrder, ORDER_VARIABLE } from '../../../src/core/aws/dump-task.ts';
 import { DrillOrder } from '../../../src/core/drills/task.ts';
-import { toInstant } from '../../../src/core/names.ts';
 import type { WorkflowReport } from '../../../src/core/restore/workflow.ts';
 import { HOLD_STATEMENTS_PREFIX } from '../../../src/core/sets/hold.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { runDrillTask } from '../../../src/features/restore/drill/fargate-task.ts';
 import { createAgeDecryption, generateAgeIdentity } from '../../../src/io/crypto/age.ts';
-import { noEncryption } from '../../../src/io/crypto/no-encryption.ts';
-import { CUSTOM_DUMP } from '../../../src/io/postgres/dumps/dump.ts';
 import { ledgers } from '../../../src/protocols/ledgers.ts';
-import { getAttemptPrefix } from '../../../src/vault/layout/layout.ts';
 import { readManifest } from '../../../src/vault/logs/manifests.ts';
-import { writeDumpResult } from '../../../src/vault/sets/dump-records.ts';
-import { storeArtifact } from '../../../src/vault/transfer/artifact.ts';
 import { createDecompressor } from '../../../src/vault/transfer/compression.ts';
 import { startLedgerApi } from '../../fakes/canton/ledger-api.ts';
 import { startFakeEthereumNode } from '../../fakes/chain/ethereum-node.ts';
 import { startFakeEcs } from '../../fakes/ecs.ts';
 import { makeNetwork } from '../../fakes/multichain/network.ts';
-import { databaseCalls } from '../../fakes/snapshots/databases.ts';
-import { createFakeRds, type FakeRds } from '../../fakes/snapshots/rds.ts';
-import { holdStatus } from '../../fakes/snapshots/state.ts';
-import { collect, createSampleBytes, splitIntoChunks } from '../../support/bytes.ts';
+import type { FakeRds } from '../../fakes/snapshots/rds.ts';
+import { collect } from '../../support/bytes.ts';
 import { createLoopbackCertificate } from '../../support/certificate.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { installToyClient } from '../../support/chain/toy-client.ts';
@@ -57,7 +48,7 @@ import { type Deployment, deploy } from '../../support/deployment/deployment.ts'
 import { listDenials } from '../../support/deployment/policies.ts';
 import { getRoleName } from '../../support/deployment/service-needs.ts';
 import { skipPauses } from '../../support/deployment/skip-pauses.ts';
-import { createDeletionHandlers } from '../../support/drills/deletions.ts';
+import { createInstantRds, leaveDumpResult } from '../../support/deployment/stand-ins.ts';
 import { serveTls } from '../../support/loopback.ts';
 import { buildApiEvent } from '../../support/members/api-event.ts';
 import { password, startNodeWithAllKeys } from '../../support/multichain.ts';
@@ -179,38 +170,6 @@ async function startNodes() {
   return { yaml, chain, head, ecs, certificate: tls.cert.toString() };
 }
 
-/** An RDS in which an hour passes for each database with every call, so that restores and deletions end at once. */
-function createRds(account: string, region: string, lateMs = 0) {
-  const rds = createFakeRds({
-    now: () => new Date(Date.now() - lateMs),
-    account,
-    region,
-    calls: { ...createDeletionHandlers(new Map()), ...databaseCalls },
-  });
-  rds.state.course = () => holdStatus('available', 100);
-  rds.onCall(() => {
-    for (const each of [...rds.state.instances.values(), ...rds.state.clusters.values()])
-      Object.assign(each, { madeAt: each.madeAt - HOUR_MS, shape: { ...each.shape, MasterUsername: 'admin' } });
-    // Whatever connects to a database finds a closed port.
-    for (const { shape } of rds.state.instances.values()) shape.Endpoint = { Address: '127.0.0.1', Port: 9 };
-    for (const { shape } of rds.state.clusters.values()) Object.assign(shape, { Endpoint: '127.0.0.1', Port: 9 });
-    return undefined;
-  });
-  return rds;
-}
-
-/** Leaves in the vault what a dump task does. */
-async function runTask(environment: Readonly<Record<string, string>>): Promise<void> {
-  const order = DumpOrder.parse(JSON.parse(environment[ORDER_VARIABLE] ?? ''));
-  const key = `${getAttemptPrefix(order.node, order.slot, order.fence)}${order.component}.dump.zst`;
-  const how = { content: CUSTOM_DUMP, compress: 'zstd', encryption: noEncryption, context: {} } as const;
-  const artifacts = [await storeArtifact(vault, key, splitIntoChunks(createSampleBytes(100), 100), how)];
-  const at = toInstant(new Date());
-  const reading = { status: 'unknown', reason: 'it is no database' } as const;
-  const captured = { startedAt: at, endedAt: at, artifacts, reading, versions: {}, notes: {} };
-  await writeDumpResult(vault, order, { status: 'captured', captured });
-}
-
 const callApi = (account: string, method: string, path: string, body?: object) =>
   deployment.invoke('member-api', buildApiEvent({ account }, method, path, body));
 
@@ -330,8 +289,8 @@ nodes: ${nodes.yaml}`;
       level,
       context,
     );
-  const here = createRds(FIRST, 'eu-central-1');
-  const there = createRds(SECOND, 'eu-west-1', COPY_AGE_MS);
+  const here = createInstantRds(FIRST, 'eu-central-1');
+  const there = createInstantRds(SECOND, 'eu-west-1', COPY_AGE_MS);
   there.state.elsewhere.push(here.state);
   // A restore test in the second account takes its settings from the databases of the same names there.
   for (const rds of [here, there]) {
@@ -350,7 +309,7 @@ nodes: ${nodes.yaml}`;
     enforced: [...GRANTS, 'Recovery/Loop/Role'],
     deployedAt: new Date(0),
     certificate: nodes.certificate,
-    runTask,
+    runTask: (environment) => leaveDumpResult(vault, environment),
   });
   stops.push(() => deployment[Symbol.asyncDispose]());
   const credentials = { accessKeyId: 'test', secretAccessKey: 'dummy' };

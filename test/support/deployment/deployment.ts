@@ -26,7 +26,7 @@ export async function deploy(app: App, options: DeploymentOptions) {
   /** By the path of each function that was invoked: `ok` if a call has succeeded, else its last error. */
   const outcomes = new Map<string, string>();
   const running = new Map<string, Promise<unknown>>();
-  const results = new Map<string, object>();
+  const results = new Map<string, Readonly<Record<string, string>>>();
   const state = { fails: (_step: string) => false, log: '' };
 
   const startWorker = ({ name, step, construct, region, properties }: DeployedFunction): Worker => {
@@ -110,6 +110,15 @@ export async function deploy(app: App, options: DeploymentOptions) {
     functions,
     outcomes,
     state,
+    /** By the ARN of each execution that has ended: its status, and its output or its error and cause. */
+    results,
+    /** Makes each function start cold again, without its cached keys and credentials. */
+    async restart(isMeant: (target: DeployedFunction) => boolean): Promise<void> {
+      for (const { name } of functions.filter(isMeant)) {
+        await workers.get(name)?.terminate();
+        workers.delete(name);
+      }
+    },
     /** Invokes the function of a step, and waits for the executions that it starts. */
     invoke: async (step: string, input: unknown) => {
       try {

@@ -7,6 +7,7 @@ import type { FakeRds } from '../../fakes/snapshots/rds.ts';
 import { decode, encode, respond } from '../../fakes/snapshots/wire.ts';
 import { readRequestBody, serve } from '../loopback.ts';
 import { getServiceNeed, isServiceRequest } from './ecs-services.ts';
+import { createOrganization, DeniedByOrganization, writeDenial } from './organization.ts';
 import { listDenials, type Need } from './policies.ts';
 import { listRdsNeeds } from './rds.ts';
 import { getStackId, type Properties, type Resource } from './resources.ts';
@@ -49,6 +50,7 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
   const needs: Need[] = [];
   const faults: unknown[] = [];
   const denials: string[] = [];
+  const organization = createOrganization();
   const buckets = createBuckets(resources, hooks.members);
   const operations = createJsonOperations(resources, hooks, compute);
   const isEnforced = ({ path }: Resource) => hooks.enforced.some((end) => path.endsWith(`/${end}/Resource`));
@@ -57,9 +59,12 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
   const answer = async (request: IncomingMessage, response: ServerResponse) => {
     const [, role = '', service] =
       /Credential=([^/]+)\/\d+\/[^/]+\/([\w-]+)/.exec(request.headers.authorization ?? '') ?? [];
-    const record = (...more: Omit<Need, 'role'>[]) =>
-      role === 'test' || needs.push(...more.map((need) => ({ role, ...need })));
+    const record = (...more: Omit<Need, 'role'>[]) => {
+      organization.assertAllowed(role, more);
+      if (role !== 'test') needs.push(...more.map((need) => ({ role, ...need })));
+    };
     const refuses = async (...more: Omit<Need, 'role'>[]) => {
+      organization.assertAllowed(role, more);
       if (!enforced.has(role)) return false;
       const denied = await listDenials(
         resources,
@@ -166,11 +171,13 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
   };
   const server = await serve((request, response) =>
     answer(request, response).catch((error: unknown) => {
+      if (error instanceof DeniedByOrganization) return writeDenial(error, request, response);
+
       faults.push(error);
       response.writeHead(400).end();
     }),
   );
-  return Object.assign(server, { needs, denials, faults, buckets });
+  return Object.assign(server, { needs, denials, faults, buckets, organization });
 }
 
 /**
