@@ -60,7 +60,9 @@ export function assessGenesis(text: string, schedule: RuleSchedule, findings: He
 
   const { title } = CLIENT_COMMANDS[schedule.client];
   const reason = describeBreach(first.rule, first.breach, schedule, findings);
-  const refusal = `${title} would refuse to import block ${first.breach.first.block} with this genesis: ${reason}`;
+  // A block with transactions hides its reward, so the first wrong one may be earlier.
+  const orEarlier = first.rule === 'reward' ? ' or an earlier one' : '';
+  const refusal = `${title} would refuse to import block ${first.breach.first.block}${orEarlier} with this genesis: ${reason}`;
 
   const correction = correctGenesis(text, schedule, findings);
   if (correction === undefined) return { verdict: { outcome: 'refused', text: refusal } };
@@ -94,8 +96,8 @@ function describeBreach(rule: HeaderRule, breach: Breach, schedule: RuleSchedule
   if (rule === 'emptyBlocks') return describe('createemptyblocks', 'it is empty', 'forbids empty blocks');
   if (rule === 'reward')
     return stage.paysReward === true
-      ? describe('blockreward', 'it paid no block reward', 'sets one')
-      : describe('blockreward', 'it paid a block reward', 'sets none');
+      ? describe('blockreward', 'that block paid no reward', 'sets one')
+      : describe('blockreward', 'that block paid a reward', 'sets none');
   return stage.usesContract === true
     ? describe('validatorselectionmode', 'it lists its validators', 'selects them by contract')
     : describe('validatorselectionmode', 'it lists no validators', 'selects them by votes');

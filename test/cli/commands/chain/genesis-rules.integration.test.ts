@@ -100,7 +100,7 @@ test('a genesis without a correction makes the chain not restorable, while its b
   await backUpTo(4);
   expect(await readStatus()).toEqual(HEALTHY);
 
-  expect(await backUpTo(8)).toMatchObject({ exit: 0, stderr: expect.stringContaining('it paid a block reward') });
+  expect(await backUpTo(8)).toMatchObject({ exit: 0, stderr: expect.stringContaining('that block paid a reward') });
   expect(await readStatus()).toEqual({ restorable: 'no', problems: ['NOT_RESTORABLE RPO_EXCEEDED'] });
   expect([(await run('verify', '--all')).exit, (await run('deliver')).exit]).toEqual([0, 0]);
   expect(globSync(at('member/**/*.rlp.zst'))).toHaveLength(2);

@@ -1,6 +1,7 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { describe, expect, test } from '@jest/globals';
 import { FIELD } from '../../../../src/protocols/ethereum/blocks/layout.ts';
+import { describeBesuIncompatibility } from '../../../../src/protocols/ethereum/restore/besu-versions.ts';
 import { findLiveRulesDifferingFromGenesis } from '../../../../src/protocols/ethereum/restore/rules.ts';
 import { assessBlocks, RAISED, RULE_CASES, SHANGHAI, withQbft } from '../../../support/chain/rule-cases.ts';
 import { buildRuleChain, type Config, type History, START } from '../../../support/chain/rule-chain.ts';
@@ -97,4 +98,12 @@ test.each([
     outcome: 'unchecked',
     text: expect.stringContaining(why),
   });
+});
+
+test('a plan warns of the one Besu release that refuses earlier Shanghai blocks', () => {
+  const warn = (config: Config, version: string) =>
+    describeBesuIncompatibility({ config }, { binary: 'besu', version });
+
+  expect(warn(withQbft(SHANGHAI), '26.1.0')).toContain('use 26.2.0 or later');
+  expect([warn(withQbft(SHANGHAI), '26.2.0'), warn(withQbft({}), '26.1.0')]).toEqual([undefined, undefined]);
 });
