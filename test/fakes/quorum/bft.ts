@@ -30,7 +30,7 @@ async function propose(node: RunningNode, nodes: readonly RunningNode[], timesta
     ({ sealing, account, rules }) =>
       sealing === 'on' &&
       validators.includes(account.address) &&
-      timestamp >= parent.timestamp + resolvePeriod(rules, parent.number),
+      timestamp >= parent.timestamp + resolvePeriod(rules, parent.number + 1),
   );
   if (!signers.includes(node) || signers.length < countQuorum(validators)) return;
   const byContract = resolveSettings(node.rules.config, parent.number).validatorcontractaddress !== undefined;

@@ -89,7 +89,8 @@ export const countQuorum = (validators: readonly string[]): number => Math.ceil(
 /** Throws GoQuorum's error for a block that breaks a rule of QBFT or IBFT. */
 export function verifyBlock(block: Block, parent: Block, validators: readonly string[], rules: Rules): void {
   if (detectEngine(rules.config) === 'raft') return;
-  if (block.timestamp < parent.timestamp + resolvePeriod(rules, parent.number)) throw new Error('invalid timestamp');
+  if (block.timestamp < parent.timestamp + resolvePeriod(rules, parent.number + 1))
+    throw new Error('invalid timestamp');
   const areValidators = block.signers.every((signer) => validators.includes(signer));
   if (!areValidators || block.signers.length < countQuorum(validators)) throw new Error('invalid committed seals');
 }

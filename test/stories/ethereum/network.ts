@@ -12,6 +12,8 @@ export interface NetworkSpec extends Pick<GenesisSpec, 'consensus' | 'contract'>
   /** Positions among the nodes. Default: all three. */
   readonly validators?: readonly number[];
   readonly laterValidators?: readonly number[];
+  /** Changes the genesis before the first start. */
+  readonly editGenesis?: (genesis: Record<string, unknown>, validators: readonly string[]) => void;
 }
 
 /** A transaction that a node has confirmed. */
@@ -137,7 +139,9 @@ export async function startNetwork(driver: Driver, clock: Clock, spec: NetworkSp
     ...(spec.laterValidators && { laterValidators: listAddresses(spec.laterValidators) }),
   };
   try {
-    await writeFile(genesis, JSON.stringify(buildGenesis(genesisSpec, driver)));
+    const built = buildGenesis(genesisSpec, driver);
+    spec.editGenesis?.(built, genesisSpec.validators);
+    await writeFile(genesis, JSON.stringify(built));
     await Promise.all(nodes.map((node) => node.init().then(() => node.installFiles(nodes))));
     await startAll();
   } catch (error) {

@@ -80,6 +80,8 @@ export async function createOperator(network: Network): Promise<Operator> {
       own = node;
       await writeConfig();
     }
+    // An earlier recovery of the same network has left its request.
+    await rm(join(network.folder, 'wanted'), { force: true });
     const left = new Map(Object.entries<Chores[string]>({ 'node-files': () => own.installFiles(nodes), ...chores }));
     for (let more = args; ; ) {
       const ended = new AbortController();
