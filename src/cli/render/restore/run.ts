@@ -39,16 +39,14 @@ export const formatRecoveryPreview = (
 const OUTCOMES = { ran: '', seen: '', earlier: 'done earlier', confirmed: 'confirmed', skipped: 'skipped' };
 
 /** Before the directions of a conditional step, which would otherwise read as if they were always needed. */
-const CONDITION = '  If none were added or removed, there is nothing to do. Otherwise, do the following before the usual start:';
+const CONDITION =
+  '  If none were added or removed, there is nothing to do. Otherwise, do the following before the usual start:';
 
 const formatStepDirections = (
   step: { readonly directions: readonly Command[] },
   isConditional: boolean,
   render: RenderAdvice,
-): string[] => [
-  ...(isConditional ? [CONDITION] : []),
-  ...formatDirections(step, render),
-];
+): string[] => [...(isConditional ? [CONDITION] : []), ...formatDirections(step, render)];
 
 export function formatStepEvent(event: StepEvent, render: RenderAdvice): string[] {
   const { step } = event;
