@@ -76,7 +76,7 @@ export const ANSWERS = {
     newestTransaction: Offset.optional(),
     /** Null if the participant has none. */
     schedule: PruningSchedule.nullish(),
-    /** Of a Splice app: the different offsets of its stores. */
+    /** Of a Splice app: the different offsets of its stores, except those of offboarded users. */
     storeOffsets: z.array(Offset).optional(),
   }),
   commitments: Commitments,

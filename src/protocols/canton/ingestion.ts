@@ -1,10 +1,13 @@
+import * as z from 'zod';
 import type { Ingestion, PruningSchedule } from '../../core/aws/probe.ts';
+import { tryParseJson } from '../../core/parsing/json.ts';
 import type { QueryFacts } from '../../core/ports.ts';
 import type { FactQuery, Facts } from '../../core/sets/facts.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import { getRowsOfAllSchemas } from '../shared/tables.ts';
 import { OFFSETS_QUERY, readNewestMigrationId } from './positions.ts';
 import { readUnlessPositionUnclear } from './relations.ts';
+import { WALLETS_TABLE } from './users.ts';
 
 // How far the apps of a participant have read, and what the participant has for them.
 
@@ -52,14 +55,19 @@ const CONTRACT_EVENTS = ['lapi_events_activate_contract', 'lapi_events_deactivat
 const UPDATES = 'lapi_update_meta';
 
 export const SCHEDULE_TABLE = 'par_pruning_schedules';
-const STORES = 'stores by offset';
+
+// With `max`, a query has no limit of rows. Each wallet has two stores.
+const STORES = { ...OFFSETS_QUERY, as: 'offsets of stores', columns: ['migration_id', 'store_id'] };
+const DESCRIPTORS = { table: 'store_descriptors', as: 'ids of stores', columns: ['descriptor'], max: 'id' };
+const WALLET_PARTIES = { table: WALLETS_TABLE, as: 'parties of wallets', columns: ['user_name'], max: 'user_party' };
 
 const QUERIES: readonly FactQuery[] = [
   ...[...CONTRACT_EVENTS, UPDATES].map(queryNewestOffset),
   { table: SCHEDULE_TABLE, columns: ['cron', 'max_duration', 'retention', 'prune_internally_only'] },
   OFFSETS_QUERY,
-  // Grouped by offset, because each wallet has two stores.
-  { table: OFFSETS_QUERY.table, as: STORES, columns: ['migration_id', 'last_ingested_offset'], max: 'store_id' },
+  STORES,
+  DESCRIPTORS,
+  WALLET_PARTIES,
 ];
 
 /** Works on the database of a participant and on that of an app. What a database lacks is left out. */
@@ -101,9 +109,29 @@ function readSchedule(facts: Facts): PruningSchedule | null | undefined {
 
 function readStoreOffsets(facts: Facts): string[] {
   const migration = String(readNewestMigrationId(facts));
-  return getRowsOfAllSchemas(facts, STORES)
-    .filter((row) => row['migration_id'] === migration)
+  const abandoned = readUnlessPositionUnclear(() => listAbandonedStores(facts)) ?? new Set();
+
+  const offsets = getRowsOfAllSchemas(facts, STORES.as)
+    .filter((row) => row['migration_id'] === migration && !abandoned.has(row['store_id'] ?? ''))
     .map((row) => row['last_ingested_offset'] ?? '')
     .filter((offset) => /^[0-9a-f]{18}$/.test(offset))
     .map((offset) => String(BigInt(`0x${offset}`)));
+  return [...new Set(offsets)];
+}
+
+/** Source: `DbUserWalletStore.scala`. */
+const WalletStore = z.object({ name: z.literal('DbUserWalletStore'), party: z.string() });
+
+/** The ids of the stores whose party has no wallet. An offboarded user's stores keep their last offset for ever. */
+function listAbandonedStores(facts: Facts): Set<string> {
+  const wallets = getRowsOfAllSchemas(facts, WALLET_PARTIES.as).filter((row) => typeof row['user_name'] === 'string');
+  const parties = new Set(wallets.map((row) => row['user_party']));
+  // The operator always has a wallet, so an empty list shows nothing.
+  if (parties.size === 0) return new Set();
+
+  const abandoned = getRowsOfAllSchemas(facts, DESCRIPTORS.as).filter((row) => {
+    const store = WalletStore.safeParse(tryParseJson(row['descriptor'] ?? '')).data;
+    return store !== undefined && !parties.has(store.party);
+  });
+  return new Set(abandoned.map((row) => row['id'] ?? ''));
 }
