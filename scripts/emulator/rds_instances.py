@@ -25,6 +25,7 @@ RECORDS = dict(rds._ACTION_MAP)
 create_snapshot_record = rds._create_snapshot_internal
 format_instance_record = rds._instance_xml
 create_stack_record, delete_stack_record = provisioners._rds_db_instance_create, provisioners._rds_db_instance_delete
+SNAPSHOT_LOCK = threading.Lock()
 
 
 def read_timing(name):
@@ -274,13 +275,24 @@ def require_available(change):
     return change_or_refuse
 
 
+def one_at_a_time(action):
+    """RDS creates a snapshot together with its tags. MiniStack adds them after `take_snapshot` has copied the data."""
+
+    def wait_and_act(parameters):
+        with SNAPSHOT_LOCK:
+            return action(parameters)
+
+    return wait_and_act
+
+
 rds._instance_xml = format_instance
 rds._create_snapshot_internal = take_snapshot
 rds._ACTION_MAP.update(
     CreateDBInstance=create_instance,
     ModifyDBInstance=require_available(modify_instance),
     DeleteDBInstance=require_available(delete_instance),
-    CreateDBSnapshot=require_available(create_snapshot),
+    CreateDBSnapshot=one_at_a_time(require_available(create_snapshot)),
+    DescribeDBSnapshots=one_at_a_time(RECORDS["DescribeDBSnapshots"]),
     CopyDBSnapshot=copy_snapshot,
     RestoreDBInstanceFromDBSnapshot=restore_snapshot,
     RestoreDBInstanceToPointInTime=restore_to_point_in_time,

@@ -3,7 +3,7 @@
 // and so does `no-rights`, `no-class`, `no-pod` or `a-failover`.
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
@@ -34,8 +34,14 @@ function fail(why) {
 }
 
 const read = (snapshot) => JSON.parse(readFileSync(`${snapshotted(snapshot)}.json`, 'utf8'));
-const write = (snapshot, object) => writeFileSync(`${snapshotted(snapshot)}.json`, JSON.stringify(object));
 const answer = (object) => process.stdout.write(JSON.stringify(object));
+
+/** The components of one volume ask for its snapshot at the same time, and none may read half a file. */
+function write(snapshot, object) {
+  const partial = join(cluster, `${snapshot}.${process.pid}`);
+  writeFileSync(partial, JSON.stringify(object));
+  renameSync(partial, `${snapshotted(snapshot)}.json`);
+}
 
 function copy(from, to) {
   mkdirSync(to);
