@@ -3,6 +3,7 @@ import { chmod, chown, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import type { Client } from 'pg';
 import { findUnprivilegedUserIfRoot, requireServerToolFolder } from '../../../src/io/postgres/servers/server.ts';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
 import { connectPostgres } from '../sets/demo-network.ts';
@@ -13,7 +14,9 @@ export interface HostedServer {
   readonly name: string;
   readonly port: number;
   readonly data: string;
+  readonly login: { readonly port: number; readonly user: string; readonly password: string };
   url(database: string): string;
+  connect(database: string): Promise<Client>;
   /** Resolves to the first value of the last statement's result. */
   sql(database: string, text: string): Promise<string | undefined>;
   /** `data`: another data folder, as after a restore by hand. */
@@ -119,7 +122,9 @@ function toHostedServer(name: string, port: number, data: string, shell: Databas
     name,
     port,
     data,
+    login: { port, user: 'postgres', password: '' },
     url,
+    connect: (database) => connectPostgres(url(database)),
     async sql(database, text) {
       const client = await connectPostgres(url(database));
       try {

@@ -7,10 +7,11 @@ import { runProgram } from '../../../../src/io/process/program.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { backUpAtRandomMoment, runDuring } from '../../campaign/moments.ts';
 import { formatRestoreTestConfig, type NetworkPlan, type Role } from './canton-config.ts';
+import { CANTON } from './founding.ts';
 import { advanceToEpochEnd, returnToEpochEnd } from './load.ts';
-import { backUpBetweenMarkers, expectBackupToComeBack } from './rounds.ts';
+import { backUpBetweenMarkers, expectBackupToComeBack, expectNoGap } from './rounds.ts';
 import type { RunLedgerhold } from './site.ts';
-import { CANTON, createStage, expectNoGap, type Stage } from './stage.ts';
+import { createStage, type Stage } from './stage.ts';
 import { createDumps } from './storage/dumps.ts';
 
 /** The `dist/ledgerhold.js` of another release, which then takes the backups. This checkout restores them. */
@@ -20,11 +21,11 @@ const BACKUP_PROGRAM = process.env['LEDGERHOLD_BACKUP_PROGRAM'];
 const TIME_LIMIT_MS = 60 * 60_000;
 
 const PLANS = {
-  own: { name: 'own', ordererDatabase: 'own', firstPort: 10100 },
-  shared: { name: 'shared', ordererDatabase: 'sequencer', firstPort: 10130 },
-  alone: { name: 'alone', ordererDatabase: 'sequencer', firstPort: 10160 },
-  upgraded: { name: 'upgraded', ordererDatabase: 'own', firstPort: 10190 },
-  tested: { name: 'tested', ordererDatabase: 'own', firstPort: 10220 },
+  own: { name: 'own', ordererDatabase: 'own' },
+  shared: { name: 'shared', ordererDatabase: 'sequencer' },
+  alone: { name: 'alone', ordererDatabase: 'sequencer' },
+  upgraded: { name: 'upgraded', ordererDatabase: 'own' },
+  tested: { name: 'tested', ordererDatabase: 'own' },
 } as const satisfies Record<string, NetworkPlan>;
 
 const runBackupProgram: RunLedgerhold = async (args, { cwd, env }) => {

@@ -1,9 +1,17 @@
-/** A private synchronizer with two participants. It uses at most 30 ports of 127.0.0.1, from `firstPort` on. */
+/** A private synchronizer with two participants. */
 export interface NetworkPlan {
   readonly name: string;
   /** The database that holds the orderer's tables. */
   readonly ordererDatabase: 'own' | 'sequencer';
-  readonly firstPort: number;
+}
+
+/** Every network has the same 18 ports of 127.0.0.1, because its databases store the sequencer's address. */
+const FIRST_PORT = 10100;
+
+export interface Login {
+  readonly port: number;
+  readonly user: string;
+  readonly password: string;
 }
 
 export const PARTICIPANTS = ['participant', 'counterparty'] as const;
@@ -22,21 +30,21 @@ export type Serial = 0 | 1;
 type FormatLogin = (role: Role) => string;
 
 /** The name of a node, and of its database. A participant keeps both in an upgrade. */
-export const getNodeName = ({ name }: NetworkPlan, role: Role, serial: Serial): string =>
-  isParticipant(role) ? `${name}_${role}` : `${name}_${role}_${serial}`;
+export const getNodeName = (role: Role, serial: Serial): string => (isParticipant(role) ? role : `${role}_${serial}`);
 
-export function getPorts({ firstPort }: NetworkPlan, role: NodeRole, serial: Serial) {
+export function getPorts(role: NodeRole, serial: Serial) {
   const place = isParticipant(role) ? PARTICIPANTS.indexOf(role) : 2 + 2 * serial + NODE_ROLES.indexOf(role);
-  const first = firstPort + 3 * place;
+  const first = FIRST_PORT + 3 * place;
   return { api: first, admin: first + 1, health: first + 2 };
 }
 
 /** Every node of the network, and of its successor, for one process. */
-export function formatLiveConfig(plan: NetworkPlan, getServerPort: (role: Role) => number): string {
+export function formatLiveConfig(plan: NetworkPlan, getLogin: (role: Role) => Login): string {
   const formatLive = (role: NodeRole, serial: Serial) =>
     formatNode(plan, role, serial, (each) => {
-      const database = getNodeName(plan, each, serial);
-      return `portNumber = ${getServerPort(each)}, databaseName = ${database}, user = postgres, password = ""`;
+      const { port, user, password } = getLogin(each);
+      const database = getNodeName(each, serial);
+      return `portNumber = ${port}, databaseName = ${database}, user = ${user}, password = ${JSON.stringify(password)}`;
     });
 
   return [
@@ -57,7 +65,7 @@ export function formatRestoreTestConfig(plan: NetworkPlan): string {
 }
 
 function formatNode(plan: NetworkPlan, role: NodeRole, serial: Serial, formatLogin: FormatLogin): string {
-  const ports = getPorts(plan, role, serial);
+  const ports = getPorts(role, serial);
   const settings = [
     `storage ${formatStorage(formatLogin(role))}`,
     `admin-api { address = "127.0.0.1", port = ${ports.admin} }`,
@@ -73,7 +81,7 @@ function formatNode(plan: NetworkPlan, role: NodeRole, serial: Serial, formatLog
   // A successor takes over the identity of its predecessor.
   if (serial === 1) settings.push('init { identity.type = manual, generate-topology-transactions-and-keys = false }');
 
-  return `canton.${isParticipant(role) ? 'participant' : role}s.${getNodeName(plan, role, serial)} {\n  ${settings.join('\n  ')}\n}`;
+  return `canton.${isParticipant(role) ? 'participant' : role}s.${getNodeName(role, serial)} {\n  ${settings.join('\n  ')}\n}`;
 }
 
 function formatStorage(login: string): string {

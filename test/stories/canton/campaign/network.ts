@@ -1,6 +1,5 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { HostedServer } from '../../../support/postgres/database-host.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
 import {
   formatLiveConfig,
@@ -16,6 +15,7 @@ import {
   type Serial,
 } from './canton-config.ts';
 import { type CantonConsole, startConsole } from './console.ts';
+import { createDatabase, type DatabaseServer } from './database-server.ts';
 import { type OrdererRows, readOrdererRows } from './orderer-rows.ts';
 
 /** For a ping, a contract or a new party. A working network needs a few seconds, also on a busy machine. */
@@ -25,24 +25,29 @@ const REQUEST_SECONDS = 90;
 const UPGRADE_NOTICE_SECONDS = 45;
 
 /** A Canton network in one process. After `upgrade`, the sequencer, the orderer and the mediator are the successor's. */
-export interface Network extends AsyncDisposable {
+export interface Network<Server extends DatabaseServer = DatabaseServer> extends AsyncDisposable {
   readonly plan: NetworkPlan;
   /** The roles that have a database. */
   readonly roles: readonly Role[];
   /** The name of a role's node, and of its database. */
   getName(role: Role): string;
-  getServer(role: Role): HostedServer;
+  getServer(role: Role): Server;
   /** Takes effect when the process starts again. */
-  replaceServers(replace: (server: HostedServer) => HostedServer): void;
-  getDatabaseUrl(role: Role): string;
+  replaceServers(replace: (server: Server) => Server): void;
   getHealthUrl(role: NodeRole): string;
   /** A participant starts without connecting. Nodes that run are left alone. */
   start(roles: readonly NodeRole[]): Promise<void>;
+  /** Bootstraps the synchronizer on the started nodes, and gives each participant its connection. */
+  bootstrap(): Promise<void>;
+  /** Stops the nodes in order, and keeps their process. */
+  stop(): Promise<void>;
   /** Ends all nodes at once, with `SIGKILL`. */
   kill(): Promise<void>;
   connect(): Promise<void>;
   /** From one participant to the other. */
   ping(): Promise<void>;
+  /** Gives each participant the party that its contracts have. */
+  addUsers(): Promise<void>;
   addParty(): Promise<void>;
   /** Creates a contract that both participants have. */
   createContract(label: string): Promise<void>;
@@ -58,37 +63,19 @@ export interface Network extends AsyncDisposable {
   upgrade(): Promise<void>;
 }
 
-export interface NetworkSetting {
+export interface NetworkSetting<Server> {
   /** The `bin/canton` of Canton 3.5. */
   readonly program: string;
-  /** A new folder for the config and the log. */
+  /** An existing folder for the config and the log. */
   readonly folder: string;
-  readonly getServer: (role: Role) => HostedServer;
+  readonly getServer: (role: Role) => Server;
 }
 
-/** Creates the databases, bootstraps the synchronizer, and connects the participants. */
-export async function foundNetwork(plan: NetworkPlan, setting: NetworkSetting): Promise<Network> {
-  await mkdir(setting.folder);
-  const { network, run } = openNetwork(plan, setting);
-  const sequencer = network.getName('sequencer');
-  const mediator = network.getName('mediator');
-
-  try {
-    for (const role of network.roles)
-      await network.getServer(role).sql('postgres', `CREATE DATABASE ${network.getName(role)}`);
-    await network.start(NODE_ROLES);
-    await run(`found ${sequencer} ${mediator}`);
-    for (const role of PARTICIPANTS) await run(`join ${network.getName(role)} ${sequencer}`);
-    for (const role of PARTICIPANTS) await run(`party ${network.getName(role)} ${role} ${REQUEST_SECONDS}`);
-    await network.ping();
-    return network;
-  } catch (error) {
-    await network.kill();
-    throw error;
-  }
-}
-
-function openNetwork(plan: NetworkPlan, { program, folder, getServer }: NetworkSetting) {
+/** No node runs yet, and no database exists. */
+export function openNetwork<Server extends DatabaseServer>(
+  plan: NetworkPlan,
+  { program, folder, getServer }: NetworkSetting<Server>,
+): Network<Server> {
   const hasOwnOrderer = plan.ordererDatabase === 'own';
   const roles: readonly Role[] = hasOwnOrderer ? [...NODE_ROLES, 'cantonbft'] : NODE_ROLES;
   let findServer = getServer;
@@ -96,8 +83,8 @@ function openNetwork(plan: NetworkPlan, { program, folder, getServer }: NetworkS
   let serial: Serial = 0;
   let parties = 0;
 
-  const getName = (role: Role, of: Serial = serial) => getNodeName(plan, role, of);
-  const getDatabaseUrl = (role: Role) => findServer(role).url(getName(role));
+  const getName = (role: Role, of: Serial = serial) => getNodeName(role, of);
+  const toDatabase = (role: Role) => () => findServer(role).connect(getName(role));
   const participant = getName('participant');
   const counterparty = getName('counterparty');
 
@@ -113,11 +100,16 @@ function openNetwork(plan: NetworkPlan, { program, folder, getServer }: NetworkS
       const configFile = join(folder, 'live.conf');
       await writeFile(
         configFile,
-        formatLiveConfig(plan, (role) => findServer(role).port),
+        formatLiveConfig(plan, (role) => findServer(role).login),
       );
       canton = startConsole(program, configFile, folder);
     }
     for (const role of NODE_ROLES) if (wanted.includes(role)) await run(`start ${getName(role, of)}`);
+  }
+
+  async function bootstrap(): Promise<void> {
+    await run(`found ${getName('sequencer')} ${getName('mediator')}`);
+    for (const role of PARTICIPANTS) await run(`join ${getName(role)} ${getName('sequencer')}`);
   }
 
   async function kill(): Promise<void> {
@@ -128,8 +120,7 @@ function openNetwork(plan: NetworkPlan, { program, folder, getServer }: NetworkS
 
   async function upgrade(): Promise<void> {
     const replaced = ['sequencer', 'mediator'] as const;
-    for (const role of roles)
-      if (!isParticipant(role)) await findServer(role).sql('postgres', `CREATE DATABASE ${getName(role, 1)}`);
+    for (const role of roles) if (!isParticipant(role)) await createDatabase(findServer(role), getName(role, 1));
     await start(replaced, 1);
     for (const role of replaced) await run(`identity ${getName(role, 0)} ${getName(role, 1)}`);
 
@@ -144,7 +135,7 @@ function openNetwork(plan: NetworkPlan, { program, folder, getServer }: NetworkS
     serial = 1;
   }
 
-  const network: Network = {
+  return {
     plan,
     roles,
     getName,
@@ -153,27 +144,31 @@ function openNetwork(plan: NetworkPlan, { program, folder, getServer }: NetworkS
       const findEarlier = findServer;
       findServer = (role) => replace(findEarlier(role));
     },
-    getDatabaseUrl,
-    getHealthUrl: (role) => `http://127.0.0.1:${getPorts(plan, role, serial).health}/health`,
+    getHealthUrl: (role) => `http://127.0.0.1:${getPorts(role, serial).health}/health`,
     start,
+    bootstrap,
+    async stop() {
+      for (const role of NODE_ROLES.toReversed()) await run(`stop ${getName(role)}`);
+    },
     kill,
     async connect() {
       for (const name of [participant, counterparty]) await run(`reconnect ${name}`);
     },
     ping: () => run(`ping ${participant} ${counterparty} ${REQUEST_SECONDS}`),
+    async addUsers() {
+      await Promise.all(PARTICIPANTS.map((role) => run(`party ${getName(role)} user ${REQUEST_SECONDS}`)));
+    },
     addParty() {
       parties += 1;
       return run(`party ${participant} party-${parties} ${REQUEST_SECONDS}`);
     },
     createContract: (label) => run(`create ${participant} ${counterparty} ${label}`),
     archiveContract: (label) => run(`archive ${participant} ${label}`),
-    listContracts: (role) => list(`contracts ${getName(role)} ${role}`),
+    listContracts: (role) => list(`contracts ${getName(role)}`),
     listParties: (role) => list(`parties ${getName(role)}`),
     tick: () => run(`tick ${participant}`),
-    readRows: () =>
-      readOrdererRows(getDatabaseUrl('sequencer'), hasOwnOrderer ? getDatabaseUrl('cantonbft') : undefined),
+    readRows: () => readOrdererRows(toDatabase('sequencer'), hasOwnOrderer ? toDatabase('cantonbft') : undefined),
     upgrade,
     [Symbol.asyncDispose]: kill,
   };
-  return { network, run };
 }

@@ -1,8 +1,10 @@
-import { connectPostgres } from '../../../support/sets/demo-network.ts';
+import type { Client } from 'pg';
 
 /** Values are in PostgreSQL's text form. */
 type Row = Readonly<Record<string, string | null>>;
 type Tables = Readonly<Record<string, readonly Row[]>>;
+
+type Connect = () => Promise<Client>;
 
 /** The `databases` of a recording in `test/fixtures/canton-orderer`. */
 export interface OrdererRows {
@@ -27,16 +29,16 @@ const ORDERER_QUERIES = {
 };
 
 /** Reads the rows that decide whether a sequencer starts, newest first. */
-export async function readOrdererRows(sequencerUrl: string, ordererUrl?: string): Promise<OrdererRows> {
-  if (ordererUrl === undefined)
-    return { sequencer: await readTables(sequencerUrl, { ...SEQUENCER_QUERIES, ...ORDERER_QUERIES }) };
+export async function readOrdererRows(toSequencer: Connect, toOrderer?: Connect): Promise<OrdererRows> {
+  if (toOrderer === undefined)
+    return { sequencer: await readTables(toSequencer, { ...SEQUENCER_QUERIES, ...ORDERER_QUERIES }) };
 
-  const orderer = await readTables(ordererUrl, ORDERER_QUERIES);
-  return { sequencer: await readTables(sequencerUrl, SEQUENCER_QUERIES), orderer };
+  const orderer = await readTables(toOrderer, ORDERER_QUERIES);
+  return { sequencer: await readTables(toSequencer, SEQUENCER_QUERIES), orderer };
 }
 
-async function readTables(url: string, queries: Readonly<Record<string, string>>): Promise<Tables> {
-  const client = await connectPostgres(url);
+async function readTables(connect: Connect, queries: Readonly<Record<string, string>>): Promise<Tables> {
+  const client = await connect();
   const types = { getTypeParser: () => (text: string) => text };
   const tables: Record<string, Row[]> = {};
   try {
@@ -59,6 +61,8 @@ export interface Heights {
   readonly newestEpoch: number;
   /** The newest epoch has begun, and has no block yet. */
   readonly isAtEpochEnd: boolean;
+  /** The newest epoch has a request that may change the topology. */
+  readonly isTopologyChanging: boolean;
   /** Whether the sequencer has received an event, such as a topology change. */
   readonly hasOwnEvent: boolean;
 }
@@ -72,12 +76,14 @@ export function readHeights({ sequencer, orderer = sequencer }: OrdererRows): He
   const watermark = Math.min(...listNumbers(sequencer['sequencer_watermarks'], 'watermark_ts'));
   const processed = sequencer['seq_block_height']?.filter((row) => Number(row['latest_event_ts']) <= watermark);
   const output = findHighest(orderer['ord_metadata_output_blocks'], 'block_number');
+  const newestEpoch = findHighest(orderer['ord_epochs'], 'epoch_number');
   return {
     sequencer: findHighest(processed, 'height'),
     output,
     completed: findHighest(orderer['ord_pbft_messages_completed'], 'block_number'),
-    newestEpoch: findHighest(orderer['ord_epochs'], 'epoch_number'),
+    newestEpoch,
     isAtEpochEnd: findHighest(orderer['ord_epochs'], 'start_block_number') === output + 1,
+    isTopologyChanging: findHighest(orderer['ord_metadata_output_epochs'], 'epoch_number') >= newestEpoch,
     hasOwnEvent: findHighest(sequencer['common_sequenced_events'], 'ts') >= 0,
   };
 }

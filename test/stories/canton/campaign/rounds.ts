@@ -3,10 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from '@jest/globals';
 import { formatIsoSeconds } from '../../../../src/core/names.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
-import { type Activity, runDuring } from '../../campaign/moments.ts';
+import type { SeededRandom } from '../../../support/seeded-random.ts';
+import { type Activity, backUpAtRandomMoment, runDuring } from '../../campaign/moments.ts';
 import { expectToComeBack } from '../../campaign/report.ts';
 import { type Backup, playRound, type Subject } from '../../campaign/rounds.ts';
 import { PARTICIPANTS } from './canton-config.ts';
+import { sendRequests } from './load.ts';
 import type { Network } from './network.ts';
 import { type Heights, readHeights } from './orderer-rows.ts';
 import type { Site } from './site.ts';
@@ -15,6 +17,13 @@ import { MOMENTS, type Moment, type Target } from './storage/storage.ts';
 /** A backup, and a later point in time. The ledger has a contract from just before each moment of its round. */
 export interface MarkedBackup extends Backup, Target {
   readonly getMarker: (moment: Moment) => string;
+}
+
+/** Takes a backup under load, loses the site, and requires that it comes back. */
+export async function playRandomRound(site: Site, random: SeededRandom): Promise<Heights | undefined> {
+  const load = () => sendRequests(site.network, random);
+  const backUp = () => backUpAtRandomMoment(() => site.backUp(), load, random);
+  return expectBackupToComeBack(site, await backUpBetweenMarkers(site, backUp, load), load);
 }
 
 /** `backUp` takes the backup under its own load. */
@@ -100,7 +109,11 @@ async function pingAfterSilence(network: Network): Promise<void> {
   await network.ping();
 }
 
-export const countMissingBlocks = ({ sequencer, completed }: Heights): number => Math.max(0, sequencer - completed);
+const countMissingBlocks = ({ sequencer, completed }: Heights): number => Math.max(0, sequencer - completed);
+
+/** A gap fails a round also if the recovery has outlasted the silence. */
+export const expectNoGap = (heights: Heights | undefined): void =>
+  expect(heights && countMissingBlocks(heights)).toBe(0);
 
 const formatHeights = ({ sequencer, output, completed, newestEpoch }: Heights): string =>
   `sequencer at ${sequencer}, orderer at ${output} (ordered ${completed}), epoch ${newestEpoch}`;

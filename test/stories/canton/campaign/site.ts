@@ -3,51 +3,52 @@ import { join } from 'node:path';
 import { SetBackupJson } from '../../../../src/features/backup/sets/json.ts';
 import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
 import { type CliResult, runCli } from '../../../support/cli/cli.ts';
-import { type Operator, recover } from '../../../support/restore/recover.ts';
+import { recover } from '../../../support/restore/recover.ts';
 import type { Backup } from '../../campaign/rounds.ts';
+import { followPlan, openShell } from './by-hand.ts';
 import { isParticipant, NODE_ROLES, type Role } from './canton-config.ts';
 import type { Network } from './network.ts';
-import type { OrdererRows } from './orderer-rows.ts';
-import { NODE, type Storage, type StorageSetting, type Target } from './storage/storage.ts';
+import { createOperator, type RecoveryListener } from './operator.ts';
+import { type Loss, NODE, type Storage, type StorageSetting, type Target } from './storage/storage.ts';
 
 export type RunLedgerhold = (
   args: readonly string[],
   options: { readonly cwd: string; readonly env: NodeJS.ProcessEnv },
 ) => Promise<Pick<CliResult, 'exit' | 'stdout' | 'stderr'>>;
 
-export interface RecoveryListener {
-  /** Gets the rows before any node of the site has started. */
-  onRestored(rows: OrdererRows): void;
-  note(fact: string): void;
-}
-
 /** Ledgerhold's config and vault for one node, which consists of some of a network's databases. */
 export interface Site {
   readonly network: Network;
-  readonly storage: Storage;
+  readonly storage: Loss;
   readonly roles: readonly Role[];
-  /** Runs a command that must succeed, and returns its stdout. */
-  run(args: readonly string[]): Promise<string>;
   backUp(): Promise<Backup>;
   /** Does only what Ledgerhold asks for. The nodes of other operators start first. */
   recover(target: Target, listener: RecoveryListener): Promise<void>;
+}
+
+/** A site whose servers and vault are on this machine. */
+export interface LocalSite extends Site {
+  /** Has the config and the vault. */
+  readonly folder: string;
+  /** Runs a command that must succeed, and returns its stdout. */
+  run(args: readonly string[]): Promise<string>;
 }
 
 /** A hang that `restore run` does not name must not take its default of half an hour. */
 const WAIT_OPTIONS = ['--timeout', '3 minutes', '--stay', '1 second'];
 
 /** These are about the test's vault and storage, and say nothing about one backup. */
-const SETUP_WARNING = /^encryption: none:| is on the node’s own host:| is captured before /;
+const SETUP_WARNING = /^encryption: none:| is on the node’s own host:| is captured before |^the vault has no data of /;
 
 export async function createSite(
   { host, network, roles }: StorageSetting,
   storage: Storage,
   folder: string,
   backupProgram: RunLedgerhold = runCli,
-): Promise<Site> {
+): Promise<LocalSite> {
   await mkdir(folder);
   await generateSigningKeyFile(join(folder, 'signing-key.pem'));
-  const options = { cwd: folder, env: { ...host.env, XDG_STATE_HOME: join(folder, 'state') } };
+  const options = { cwd: folder, env: { ...(storage.env ?? host.env), XDG_STATE_HOME: join(folder, 'state') } };
 
   /** After an upgrade or a failover, the same components have other addresses. */
   const updateConfig = () => writeConfig(folder, network.plan.name, roles, storage);
@@ -65,6 +66,7 @@ export async function createSite(
     network,
     storage,
     roles,
+    folder,
     run,
     async backUp() {
       const startedAt = performance.now();
@@ -84,32 +86,16 @@ export async function createSite(
         tryRun,
         startNodes,
         note: (fact) => listener.note(fact),
+        followPlan: (args, ofStorage) =>
+          followPlan(`ledgerhold restore plan ${args.join(' ')}`, openShell(folder, options.env), {
+            ...operator,
+            ...ofStorage,
+          }),
         recover: async (args, ofStorage) =>
           void (await recover(tryRun, [...args, ...WAIT_OPTIONS], { ...operator, ...ofStorage })),
       });
     },
   };
-}
-
-function createOperator(network: Network, listener: RecoveryListener) {
-  const state = { isStarted: false, mayConnect: true };
-  const startNodes = async (): Promise<void> => {
-    if (!state.isStarted) listener.onRestored(await network.readRows());
-    state.isStarted = true;
-    await network.start(NODE_ROLES);
-    if (state.mayConnect) await network.connect();
-  };
-
-  // The nodes are dead. No DAR or key is ever added, so the operator has none to add again.
-  const operator: Operator = {
-    [`stop-${NODE}`]: () => {},
-    [`offline-${NODE}`]: () => Object.assign(state, { mayConnect: false }),
-    [`additions-${NODE}`]: () => {},
-    [`start-${NODE}`]: startNodes,
-    [`connect-${NODE}`]: () => network.connect(),
-    'outside-members': () => {},
-  };
-  return { operator, startNodes };
 }
 
 /** Ledgerhold runs one restore at a time for each network and node on a machine, so the networks’ names differ. */

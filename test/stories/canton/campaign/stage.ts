@@ -1,18 +1,15 @@
 import { join } from 'node:path';
-import { expect } from '@jest/globals';
 import { createDatabaseHost, type HostedServer } from '../../../support/postgres/database-host.ts';
 import type { SeededRandom } from '../../../support/seeded-random.ts';
-import { type Activity, backUpAtRandomMoment, createSeriesRandom } from '../../campaign/moments.ts';
+import { type Activity, createSeriesRandom } from '../../campaign/moments.ts';
 import type { NetworkPlan, Role } from './canton-config.ts';
+import { foundNetwork } from './founding.ts';
 import { sendRequests } from './load.ts';
-import { foundNetwork, type Network } from './network.ts';
+import type { Network } from './network.ts';
 import type { Heights } from './orderer-rows.ts';
-import { backUpBetweenMarkers, countMissingBlocks, expectBackupToComeBack } from './rounds.ts';
-import { createSite, type RunLedgerhold, type Site } from './site.ts';
+import { playRandomRound } from './rounds.ts';
+import { createSite, type LocalSite, type RunLedgerhold, type Site } from './site.ts';
 import type { CreateStorage } from './storage/storage.ts';
-
-/** The `bin/canton` of Canton 3.5. */
-export const CANTON = process.env['LEDGERHOLD_CANTON'];
 
 export interface Layout extends NetworkPlan {
   /** Each list of roles has a server of its own. The other databases share one. */
@@ -35,7 +32,7 @@ export interface Stage extends AsyncDisposable {
   readonly random: SeededRandom;
   readonly load: Activity;
   /** Each site has a vault of its own. */
-  openSite(createStorage: CreateStorage, options?: SiteOptions): Promise<Site>;
+  openSite(createStorage: CreateStorage, options?: SiteOptions): Promise<LocalSite>;
   /** Takes a backup under load, loses the site, and requires that it comes back. */
   playRound(site: Site): Promise<Heights | undefined>;
 }
@@ -54,7 +51,7 @@ export async function createStage(layout: Layout): Promise<Stage> {
 
   const getServer = (role: Role): HostedServer => servers.get(role) ?? main;
   const folder = join(host.folder, 'canton');
-  const network = stack.use(await foundNetwork(layout, { program: CANTON ?? '', folder, getServer }));
+  const network = stack.use(await foundNetwork(layout, folder, getServer));
 
   const random = createSeriesRandom(layout.name);
   const load = () => sendRequests(network, random);
@@ -67,18 +64,11 @@ export async function createStage(layout: Layout): Promise<Stage> {
     random,
     load,
     async openSite(createStorage, { roles = network.roles, backupProgram } = {}) {
-      const setting = { host, network, roles };
+      const setting = { host, network, roles, random };
       sites += 1;
       return createSite(setting, await createStorage(setting), join(host.folder, `site-${sites}`), backupProgram);
     },
-    async playRound(site) {
-      const backUp = () => backUpAtRandomMoment(() => site.backUp(), load, random);
-      return expectBackupToComeBack(site, await backUpBetweenMarkers(site, backUp, load), load);
-    },
+    playRound: (site) => playRandomRound(site, random),
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
 }
-
-/** A gap fails a round also if the recovery has outlasted the silence. */
-export const expectNoGap = (heights: Heights | undefined): void =>
-  expect(heights && countMissingBlocks(heights)).toBe(0);
