@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { runDuring } from '../../campaign/moments.ts';
 import type { Backup } from '../../campaign/rounds.ts';
@@ -43,8 +44,10 @@ async function playFloodedRound(): Promise<void> {
   const ofVolume = await stage.openSite(useVolumes());
 
   const backUpBoth = async () => (await Promise.all([backUpRepeatedly(ofVolume), backUpRepeatedly(ofLog)]))[0];
+  // An overloaded network rejects some requests.
+  const submit = () => stage.load().catch(() => sleep(1000));
   const flood = (submitters: number): Promise<Backup> =>
-    submitters === 0 ? backUpBoth() : runDuring(stage.load, () => flood(submitters - 1));
+    submitters === 0 ? backUpBoth() : runDuring(submit, () => flood(submitters - 1));
   const backup = await backUpBetweenMarkers(ofVolume, () => flood(SUBMITTERS), stage.load);
 
   for (const site of [ofLog, ofVolume]) await site.run(['verify', '--quick']);
@@ -55,7 +58,9 @@ async function backUpRepeatedly(site: Site): Promise<Backup> {
   for (let count = 1; ; count += 1) {
     const backup = await site.backUp();
     const { output, sequencer } = readHeights(await site.network.readRows());
-    process.stderr.write(`${backup.set}: ${backup.verdict} in ${backup.seconds} s; then the orderer led by ${output - sequencer}\n`);
+    process.stderr.write(
+      `${backup.set}: ${backup.verdict} in ${backup.seconds} s; then the orderer led by ${output - sequencer}\n`,
+    );
 
     expect(backup).toMatchObject({ verdict: 'proven', warnings: [] });
     if (count === BACKUPS_UNDER_FLOOD) return backup;

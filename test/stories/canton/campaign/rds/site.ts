@@ -64,7 +64,6 @@ export const recoverByHand =
     const shell: Shell = async (command) => {
       const stdout = await run(command);
       printed += stdout;
-      process.stderr.write(`$ ${command}\n${stdout}\n`);
       return stdout;
     };
 
