@@ -28,9 +28,14 @@ export function assertKnownSigner(signedItemLabel: string, findings: readonly Fi
 export const SetNotProven = defineError(
   'SetNotProven',
   'unknown',
-  (set: string, findings: readonly string[], advice: string = 'Give the public key with --public-key') => [
+  (
+    set: string,
+    findings: readonly string[],
+    advice: string = 'Give the public key with --public-key',
+    mayAccept: boolean = true,
+  ) => [
     `backup ${set} cannot be verified: ${findings.join('; ')}`,
-    `${advice}, or make a plan that accepts it: restore plan --accept unproven.`,
+    mayAccept ? `${advice}, or make a plan that accepts it: restore plan --accept unproven.` : `${advice}.`,
   ],
 );
 

@@ -25,6 +25,7 @@ const protocol: Protocol = {
     read: (role, { heights }) => {
       const answer = heights?.[0];
       const height = answer?.status === 'rows' ? Number(answer.rows[0]?.['height']) : Number.NaN;
+      if (Number.isNaN(height)) return { status: 'unknown', reason: 'no schema has a table heights' };
       return buildReading(role, role === 'app' ? 'seen' : 'end', height);
     },
   },
@@ -275,6 +276,12 @@ describe('a restore to points in time', () => {
       expect(rds.calls).toEqual([]);
     },
   );
+
+  test('a log that has repeated the drop of a table is refused, with the advice to choose an earlier time', async () => {
+    heights['app'] = Number.NaN;
+    const refusal = { name: 'SetNotProven', remedy: expect.stringMatching(/a dropped table.* with --at\.$/) };
+    await expect(restoreSnapshots(plan, options)).rejects.toMatchObject(refusal);
+  });
 
   test('an interrupted point-in-time restore continues even if RDS no longer has the WAL for that time', async () => {
     const broken = { ...options, pause: async () => Promise.reject(new Error('killed')) };

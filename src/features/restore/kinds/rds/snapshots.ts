@@ -23,7 +23,14 @@ import type { Reading } from '../../../../core/sets/positions.ts';
 import { COPYING } from '../../../../core/snapshots/rds.ts';
 import type { VerifySetOptions } from '../../../../vault/verify/verified-set.ts';
 import { getStepMemory, getWaitStart, type Invocation } from '../../../shared/system/invocation.ts';
-import { CopyFailed, FenceMissing, InstanceNameTaken, RestoreTooSlow, SnapshotGone } from '../../shared/errors.ts';
+import {
+  CopyFailed,
+  FenceMissing,
+  InstanceNameTaken,
+  RestoreTooSlow,
+  SetNotProven,
+  SnapshotGone,
+} from '../../shared/errors.ts';
 import type { CopyPreview, RestoredCopy } from '../../shared/outcomes.ts';
 import { type RestorableSet, verifyCurrentSet } from '../../shared/planned-set.ts';
 import { assertRestoredPositions, parseReadingOrThrow, type RestoredReading } from '../../shared/reading.ts';
@@ -270,6 +277,7 @@ async function checkRestoredPositions(
 ): Promise<Pick<SnapshotsRestored, 'positionsUnknown' | 'readings'>> {
   const restored: RestoredReading[] = [];
   const positionsUnknown: string[] = [];
+  const lostInLog: string[] = [];
   const readings = new Map<string, Reading>();
   for (const { component, role, target } of plan.components) {
     // A point-in-time restore has no positions recorded at capture to compare the restored database with.
@@ -280,9 +288,20 @@ async function checkRestoredPositions(
     if (copy !== undefined && facts === undefined) positionsUnknown.push(component);
     const reading = facts === undefined ? attested : parseReadingOrThrow(component, role, facts, protocol);
     if (facts !== undefined && reading !== undefined) readings.set(component, reading);
+    if (isPoint && reading?.status === 'unknown') lostInLog.push(`${component} after its log: ${reading.reason}`);
     restored.push({ component, role, attested, reading });
   }
+
   // Missing readings are reported in `positionsUnknown`, so an unknown verdict is not an error then.
-  assertRestoredPositions(plan.set, restored, protocol, positionsUnknown.length > 0);
+  try {
+    assertRestoredPositions(plan.set, restored, protocol, positionsUnknown.length > 0);
+  } catch (error) {
+    if (error instanceof SetNotProven && lostInLog.length > 0)
+      throw new SetNotProven(plan.set, lostInLog, CHOOSE_EARLIER_TIME, false);
+    throw error;
+  }
   return { positionsUnknown, readings };
 }
+
+const CHOOSE_EARLIER_TIME =
+  'The log may have repeated a mistake, such as a dropped table. The node’s databases have not changed. Give up this recovery with --abandon, and choose a time before the mistake with --at';
