@@ -138,13 +138,15 @@ interface UsualStart {
 
 function buildUsualStart(node: RecoveredNode, catchUp: readonly Step[], offline: Command | undefined): UsualStart {
   const { name, control, protocol } = node;
-  const split = control?.split;
+  const hasApps = node.parts.some(({ role }) => role.endsWith('app'));
+  // A participant that was kept has nothing to catch up on, and only a restored database can show that a node runs.
+  const restoresOnlyApps = hasApps && !node.parts.some(isCantonNode);
+  const split = restoresOnlyApps ? undefined : control?.split;
   const otherwise = protocol.restore.steps?.start ?? [byHand('start the node', `start ${name} in the usual way`)];
   const title = split === undefined ? `Start ${name}` : `Start the apps of ${name}`;
   const whole = defineStartStep(node, 'start', title, split?.apps ?? control?.start, otherwise);
 
-  const hasApps = node.parts.some(({ role }) => role.endsWith('app'));
-  if (split === undefined && !hasApps) return { steps: [whole], first: whole, rest: [] };
+  if (split === undefined && (!hasApps || restoresOnlyApps)) return { steps: [whole], first: whole, rest: [] };
 
   const first = defineStartStep(node, 'start-nodes', `Start ${name} without its apps`, split?.nodes, [
     offline ?? START_ALONE,

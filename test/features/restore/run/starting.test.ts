@@ -92,6 +92,16 @@ function buildNode(changes: Changes): RecoveredNode {
   return { name: 'net', protocol: canton, parts, sets } as unknown as RecoveredNode;
 }
 
+test('a node of which only an app is restored starts whole, because no check could see it run without the app', () => {
+  const [participant, app] = [{ run: 'start participant' }, { run: 'start app' }];
+  const control = { start: [participant, app], split: { nodes: [participant], apps: [app] } };
+  const node = { ...buildNode({ app: { isComplete: true } }), control } as unknown as RecoveredNode;
+
+  const steps = buildStartSteps(node, [node], []);
+  expect(steps.map(({ id }) => id)).toEqual(['start-net']);
+  expect(JSON.stringify(steps)).toMatch(/start participant.*start app/);
+});
+
 function listDirections(changes: Changes): string {
   const node = buildNode(changes);
   return JSON.stringify(buildStartSteps(node, [node], []).map(({ title, directions }) => [title, directions]));
