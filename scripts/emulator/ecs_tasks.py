@@ -1,4 +1,7 @@
-"""Runs the program of a Fargate task as a local process, with its task role and its security groups. No container is used."""
+"""Runs the program of a Fargate task as a local process, with its task role and its security groups. No container is used.
+
+A service's tasks are only records, and no service has autoscaling.
+"""
 
 import json
 import os
@@ -6,9 +9,10 @@ import subprocess
 from contextvars import ContextVar
 from pathlib import Path
 
-from ministack.core import iam_actions, iam_evaluator
+from ministack import app
+from ministack.core import iam_actions, iam_evaluator, router
 from ministack.core.lambda_runtime import execution_credentials
-from ministack.core.responses import get_account_id, get_region
+from ministack.core.responses import get_account_id, get_region, json_response
 from ministack.services import ecs
 from rds_network import BUNDLE, PRELOAD
 
@@ -48,18 +52,42 @@ def run_task_with_program(request):
 
 ecs._ACTION_MAP["RunTask"] = run_task_with_program
 
+AUTOSCALING = "application-autoscaling"
+
+
+async def answer_without_targets(_method, _path, headers, _body, _query):
+    if not headers["x-amz-target"].endswith(".DescribeScalableTargets"):
+        raise NotImplementedError(headers["x-amz-target"])
+    return json_response({"ScalableTargets": []})
+
+
+router.SERVICE_PATTERNS[AUTOSCALING] = {"target_prefixes": ["AnyScaleFrontendService."]}
+iam_actions.SERVICE_TO_IAM_NAMESPACE[AUTOSCALING] = AUTOSCALING
+app.SERVICE_HANDLERS[AUTOSCALING] = answer_without_targets
+
 resource_of = iam_actions.extract_resource_arn
 resolve_condition_key = iam_evaluator._resolve_condition_key
 cluster = ContextVar("cluster", default=None)
 
 
+def to_ecs_arn(kind, name):
+    if name is None or name.startswith("arn:"):
+        return name
+    return f"arn:aws:ecs:{get_region()}:{get_account_id()}:{kind}/{name}"
+
+
+def find_service_arn(request):
+    name = request.get("service") or next(iter(request.get("services", [])), None)
+    return request.get("resourceArn") or to_ecs_arn(f"service/{request.get('cluster', '').rsplit('/', 1)[-1]}", name)
+
+
 def resource_of_task_or_image(service, method, path, headers, body, query, region, account):
-    """IAM decides by the task, its definition or the repository, where MiniStack asks about the cluster or everything."""
+    """IAM decides by the service, the task, its definition or the repository, where MiniStack asks about the cluster or everything."""
     request = json.loads(body or "{}") if service in ("ecs", "ecr") else {}
-    cluster.set(request.get("cluster"))
+    cluster.set(to_ecs_arn("cluster", request.get("cluster")))
     repositories = [f"arn:aws:ecr:{region}:{account}:repository/{name}" for name in request.get("repositoryNames", [])]
     named = request.get("taskDefinition") or next(iter(request.get("tasks", repositories)), None)
-    return named or resource_of(service, method, path, headers, body, query, region, account)
+    return find_service_arn(request) or named or resource_of(service, method, path, headers, body, query, region, account)
 
 
 iam_actions.extract_resource_arn = resource_of_task_or_image

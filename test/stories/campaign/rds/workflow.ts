@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import { waitFor } from '../../../../scripts/emulator/poll.ts';
 import { createDeploymentExecutionsClient } from '../../../../src/aws/deployment/executions.ts';
 import { getRecoveryMachineName } from '../../../../src/core/aws/deployed-names.ts';
 import { tryParseJson } from '../../../../src/core/parsing/json.ts';
 import { type WorkflowInput, WorkflowReport } from '../../../../src/core/restore/workflow.ts';
 import type { ExampleApp } from '../../../support/emulators/example-app.ts';
 import { ACCOUNT, REGION } from '../../../support/emulators/ministack.ts';
-import { pollUntilDefined } from '../../../support/processes.ts';
 
 /** Performs a manual step, given its id and its report. Rejects if a person would not know how. */
 export type PerformStep = (step: string, report: WorkflowReport) => Promise<void>;
@@ -19,6 +19,9 @@ export interface WorkflowRecovery {
 /** A step may wait again while the node starts. */
 const MAX_EXECUTIONS = 20;
 
+/** One execution starts the node, waits for its apps, and takes a backup. */
+const EXECUTION_MINUTES = 20;
+
 /** Runs one execution of the recovery workflow with only the on-call role. Rejects if it has failed. */
 export async function executeWorkflow({ onCall }: ExampleApp, input: WorkflowInput): Promise<WorkflowReport> {
   const place = { account: ACCOUNT, region: REGION };
@@ -26,7 +29,7 @@ export async function executeWorkflow({ onCall }: ExampleApp, input: WorkflowInp
   const arn = await executions.start(randomUUID(), input);
 
   const findEnded = () => executions.describe(arn).then((each) => (each?.status === 'running' ? undefined : each));
-  const { output, error } = await pollUntilDefined(findEnded, `the end of ${arn}`, 500);
+  const { output, error } = await waitFor(`the end of ${arn}`, findEnded, undefined, EXECUTION_MINUTES);
   const report = WorkflowReport.safeParse(error ? tryParseJson(error.cause) : output).data;
   if (report === undefined || report.status === 'FAILED') throw new Error(`the workflow has failed: ${error?.cause}`);
   return report;

@@ -1,5 +1,6 @@
 import { expect } from '@jest/globals';
 import { pollUntilDefined } from '../../../support/processes.ts';
+import { runDuring } from '../../campaign/moments.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import type { Site } from './site.ts';
 import { readHoldings } from './super-validator.ts';
@@ -7,17 +8,27 @@ import { readBalance } from './wallet-api.ts';
 
 const POLL_MS = 1000;
 
-export async function readLedgerEnd({ example }: Site): Promise<bigint> {
+async function readLedgerEnd({ example }: Site): Promise<bigint> {
   const sql = 'SELECT coalesce(ledger_end, 0) AS end FROM participant.lapi_parameters';
   const [row] = await queryInstance<{ end: string }>(example, 'participant', sql);
   return BigInt(row?.end ?? 0);
 }
 
 /** The offset of the store that has read furthest. */
-export async function readAppOffset({ example }: Site): Promise<bigint> {
+async function readAppOffset({ example }: Site): Promise<bigint> {
   const sql = 'SELECT max(last_ingested_offset) AS hex FROM validator.store_last_ingested_offsets';
   const [row] = await queryInstance<{ hex: string | null }>(example, 'app', sql);
   return BigInt(`0x${row?.hex ?? 0}`);
+}
+
+/** The participant's ledger end is past the restored one by now, because a new payment has arrived. */
+export async function expectAppToKeepUp(site: Site): Promise<void> {
+  const ledgerEnd = await readLedgerEnd(site);
+  const findReached = async () => (await readAppOffset(site)) >= ledgerEnd || undefined;
+  await runDuring(
+    () => site.client.pay('transfer'),
+    () => pollUntilDefined(findReached, `the app at offset ${ledgerEnd}`, POLL_MS),
+  );
 }
 
 /** Rewards change the operator's balance, and Scan lags a little, so the two are compared until they agree. */

@@ -21,7 +21,6 @@ const PORTS = {
 export const SCAN_URL = `http://127.0.0.1:${PORTS.scan}`;
 export const SPONSOR_URL = `http://127.0.0.1:${PORTS.sv}`;
 export const VALIDATOR_URL = `http://127.0.0.1:${PORTS.validator}/api/validator`;
-export const PARTICIPANT_ADMIN_URL = `http://127.0.0.1:${PORTS.admin}`;
 
 /** A database on loopback. */
 export interface Database {
@@ -88,7 +87,7 @@ const buildStorage = ({ port, name, user, password }: Database, schema: string) 
   parameters: { 'max-connections': 8, 'migrate-and-start': true },
 });
 
-const buildParticipant = (database: Database, ledgerPort: number, adminPort: number) => ({
+const buildParticipant = (database: Database, ledgerPort: number, adminPort: number, connectsAtStart = true) => ({
   init: { ...MANUAL_IDENTITY, 'ledger-api': { 'max-deduplication-duration': '30s' } },
   storage: buildStorage(database, 'participant'),
   'admin-api': at(adminPort),
@@ -100,7 +99,7 @@ const buildParticipant = (database: Database, ledgerPort: number, adminPort: num
     'admin-token-config': { 'admin-claim': true },
   },
   'http-ledger-api': { enabled: false },
-  parameters: { 'journal-garbage-collection-delay': '24h' },
+  parameters: { 'journal-garbage-collection-delay': '24h', 'connect-to-synchronizers-on-startup': connectsAtStart },
 });
 
 const buildParticipantClient = (ledgerPort: number, adminPort: number) => ({
@@ -180,8 +179,15 @@ export function formatSuperValidatorApps(locate: (name: string) => Database): st
   return formatConfig({ 'scan-apps': { scan }, 'sv-apps': { sv } });
 }
 
-export const formatParticipant = (database: Database): string =>
-  formatConfig({ participants: { participant: buildParticipant(database, PORTS.ledger, PORTS.admin) } });
+export const formatParticipant = (database: Database, connectsAtStart: boolean): string =>
+  formatConfig({
+    participants: { participant: buildParticipant(database, PORTS.ledger, PORTS.admin, connectsAtStart) },
+  });
+
+export const formatConsole = (token: string): string =>
+  formatConfig({
+    'remote-participants': { participant: { 'admin-api': at(PORTS.admin), 'ledger-api': at(PORTS.ledger), token } },
+  });
 
 export function formatValidatorApp(database: Database, settings: AppSettings): string {
   const {

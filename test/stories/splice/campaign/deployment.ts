@@ -10,11 +10,25 @@ export const NODE = NodeName.parse('validator-1');
 /** A Lambda may call a private address, such as loopback, only for a node with a VPC. The emulator ignores its ids. */
 const EMULATED_VPC = { id: 'vpc-00000000', subnets: ['subnet-00000000'], securityGroups: ['sg-00000000'] };
 
-/** Edits the example app into one for a Splice validator with the recovery workflow, and deploys it. */
+/** The emulator runs no container, so nothing pulls the image. */
+const SERVICES = `const cluster = new Cluster(stack, 'Cluster', { vpc });
+function createService(serviceName: string) {
+  const taskDefinition = new FargateTaskDefinition(stack, serviceName + 'Task');
+  taskDefinition.addContainer('node', { image: ContainerImage.fromRegistry(serviceName) });
+  return new FargateService(stack, serviceName + 'Service', { cluster, serviceName, taskDefinition, minHealthyPercent: 0 });
+}
+const ecs = { services: [createService('participant')], apps: [createService('app')] };
+`;
+
+/** Edits the example app into one for a Splice validator in ECS with the recovery workflow, and deploys it. */
 export async function deployValidatorStack(example: ExampleApp, tokenUrl: string): Promise<void> {
   const login = `url: '${VALIDATOR_URL}', tokenUrl: '${tokenUrl}', clientId: 'backup'`;
   const secret = "new Secret(stack, 'Client', { generateSecretString: { excludePunctuation: true } })";
   example.edit('import { Topic }', "import { Secret } from 'aws-cdk-lib/aws-secretsmanager';\n$&");
+  const ecsNames = 'Cluster, ContainerImage, FargateService, FargateTaskDefinition';
+  example.edit('import { Topic }', `import { ${ecsNames} } from 'aws-cdk-lib/aws-ecs';\n$&`);
+  example.edit('const backup =', `${SERVICES}$&`);
+  example.edit('probe: { vpc },', '$& deployment: { ecs },');
   example.edit("network: 'acme',", '$& recoveryWorkflow: true,');
   example.edit("name: 'canton-1',", `name: '${NODE}', settings: { vpc: ${JSON.stringify(EMULATED_VPC)} },`);
   example.edit("protocol: 'canton',", `protocol: 'splice', identities: { ${login}, clientSecret: ${secret} },`);

@@ -7,6 +7,8 @@ import { backUpAtRandomMoment } from '../../campaign/moments.ts';
 import { deleteInstance, queryInstance, waitUntilLogged } from '../../campaign/rds/instances.ts';
 import type { Backup } from '../../campaign/rounds.ts';
 import { backUp, backUpUnderPayments } from './backups.ts';
+import { NODE } from './deployment.ts';
+import { addDar, addDarAgain, countDarContracts } from './late-dar.ts';
 import { onboardAgain } from './onboard-again.ts';
 import { restoreDatabases } from './restore.ts';
 import { dropTables, expectToSurvive } from './rounds.ts';
@@ -17,7 +19,9 @@ export const BOTH: readonly Component[] = ['participant', 'app'];
 /** Splice's example has 48 hours. */
 const PRUNING_SECONDS = 60;
 
-const restoreBackup = (site: Site, { set }: Backup) => restoreDatabases(site, { set: set.replace(/^.*\//, '') });
+const selectSet = ({ set }: Backup) => ({ set: set.replace(/^.*\//, '') });
+
+const restoreBackup = (site: Site, backup: Backup) => restoreDatabases(site, selectSet(backup));
 
 export async function loseTables(site: Site, random: SeededRandom, components: readonly Component[]): Promise<void> {
   const backup = await backUpUnderPayments(site, random);
@@ -26,6 +30,19 @@ export async function loseTables(site: Site, random: SeededRandom, components: r
     destroy: () => dropTables(site, ...components),
     recover: () => restoreBackup(site, backup),
   });
+}
+
+/** The participant replays a contract of a package that its backup lacks. */
+export async function loseLateDar(site: Site, random: SeededRandom): Promise<void> {
+  const backup = await backUpUnderPayments(site, random);
+  await addDar(site);
+
+  await expectToSurvive(site, backup, {
+    name: 'with a DAR from after the backup',
+    destroy: () => dropTables(site, ...BOTH),
+    recover: () => restoreDatabases(site, selectSet(backup), (report) => addDarAgain(site, report)),
+  });
+  expect(await countDarContracts(site)).toBe(1);
 }
 
 export async function loseInstances(site: Site, random: SeededRandom): Promise<void> {
@@ -55,13 +72,31 @@ export async function goBackInTime(site: Site, random: SeededRandom): Promise<vo
   });
 }
 
+/** The participant keeps its database, and the app reads again what it has lost. */
+export async function takeAppBackInTime(site: Site, random: SeededRandom): Promise<void> {
+  const backup = await backUpUnderPayments(site, random);
+  const at = new Date();
+
+  await expectToSurvive(site, backup, {
+    name: 'the app alone to a point in time',
+    destroy: () => dropTables(site, 'app'),
+    async recover() {
+      await waitUntilLogged(site.example, 'app', at);
+      return restoreDatabases(site, { lost: [`${NODE}/validator-app`], at: at.toISOString() });
+    },
+  });
+}
+
 async function readPrunedOffset({ example }: Site): Promise<bigint> {
   const sql = 'SELECT coalesce(participant_pruned_up_to_inclusive, 0) AS pruned FROM participant.lapi_parameters';
   const [row] = await queryInstance<{ pruned: string }>(example, 'participant', sql);
   return BigInt(row?.pruned ?? 0);
 }
 
-/** The participant prunes for real, and the backup is restored when it is older than the window. */
+/**
+ * The participant prunes for real, and the backup is restored when it is older than the window. A pruned participant
+ * refuses a longer deduplication period, so no later round can repeat a request safely.
+ */
 export async function restoreAfterPruningWindow(site: Site, random: SeededRandom): Promise<void> {
   await site.validator.restartApp({ pruningSeconds: PRUNING_SECONDS, deduplicationSeconds: PRUNING_SECONDS - 1 });
   const backup = await backUpUnderPayments(site, random);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { expect } from '@jest/globals';
+import type * as z from 'zod';
 import { RecoverJson } from '../../../../src/protocols/splice/disaster/json.ts';
 import { parseParticipantId } from '../../../../src/protocols/splice/disaster/participant-ids.ts';
 import { NODE } from './deployment.ts';
@@ -16,14 +17,18 @@ async function readStoredIdentities({ example }: Site): Promise<string> {
   return gunzipSync(Buffer.from(JSON.parse(SecretString).gzip, 'base64')).toString();
 }
 
-/** Follows `splice recover`, up to the step that deals with the wallet users. The databases must be empty. */
-export async function onboardAgain(site: Site): Promise<Recovered> {
-  const { example, validator } = site;
+export async function runSpliceRecover({ example }: Site): Promise<z.infer<typeof RecoverJson>> {
   const file = join(example.ministack.home, 'identities.json');
   await rm(file, { force: true });
   const printed = await example.runOnCall('splice', 'recover', '--node', NODE, '--identity', 'kms', '--to', file);
   if (printed.ok !== true) throw new Error(`\`splice recover\` has failed: ${JSON.stringify(printed)}`);
-  const { participant, partyHint, wallets, notices } = RecoverJson.parse(printed);
+  return RecoverJson.parse(printed);
+}
+
+/** Follows `splice recover`, up to the step that deals with the wallet users. The databases must be empty. */
+export async function onboardAgain(site: Site): Promise<Recovered> {
+  const { validator } = site;
+  const { participant, partyHint, file, wallets, notices } = await runSpliceRecover(site);
   expect(await readFile(file, 'utf8')).toBe(await readStoredIdentities(site));
 
   // These are the settings that the printed options of `start.sh` make.
@@ -32,5 +37,5 @@ export async function onboardAgain(site: Site): Promise<Recovered> {
   await validator.start();
 
   const mayPayTwice = notices.some(({ code }) => code === 'DUPLICATE_PAYMENTS');
-  return { steps: [], ledgerEnd: 0n, wallets, notices, mayPayTwice };
+  return { steps: [], facts: [], wallets, notices, mayPayTwice };
 }

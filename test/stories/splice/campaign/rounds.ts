@@ -4,10 +4,11 @@ import type { Component } from '../../../support/emulators/toy-canton.ts';
 import { queryInstance } from '../../campaign/rds/instances.ts';
 import { expectToComeBack } from '../../campaign/report.ts';
 import { type Backup, playRound } from '../../campaign/rounds.ts';
-import { countSecondPayments, expectBalancesOfScan, readAppOffset } from './checks.ts';
+import { countSecondPayments, expectAppToKeepUp, expectBalancesOfScan } from './checks.ts';
 import type { Recovered } from './restore.ts';
 import { nameParty, type Site } from './site.ts';
 import { bind, expectSameParties, followWalletAdvice, offboard, register, tap, type WalletUser } from './users.ts';
+import { isAppReady } from './wallet-api.ts';
 
 /** What a round loses, and how it is recovered. */
 export interface Disaster {
@@ -41,12 +42,25 @@ async function onboardLateUsers({ client }: Site): Promise<WalletUser[]> {
 
 /** Adds users and payments that the backup lacks, has the disaster, recovers, and asks the ledger. */
 export async function expectToSurvive(site: Site, backup: Backup, disaster: Disaster): Promise<Recovered> {
-  const { validator, client, users: lastingUsers } = site;
+  const { client, users: lastingUsers } = site;
   const [lateUsers] = await Promise.all([
     onboardLateUsers(site),
     client.pay('offer').then(() => client.pay('transfer')),
   ]);
   site.users = [...lastingUsers, ...lateUsers];
+
+  try {
+    return await playDisaster(site, backup, disaster);
+  } finally {
+    site.users = lastingUsers;
+    // Each wallet costs the validator processor time.
+    if (await isAppReady()) for (const user of lateUsers) await offboard(user);
+  }
+}
+
+async function playDisaster(site: Site, backup: Backup, disaster: Disaster): Promise<Recovered> {
+  const { validator, client } = site;
+  await client.forgetSecondPayments();
 
   let stoppedAt = 0;
   let recovered: Recovered | undefined;
@@ -59,6 +73,7 @@ export async function expectToSurvive(site: Site, backup: Backup, disaster: Disa
       },
       async recover(_, note) {
         recovered = await disaster.recover();
+        for (const fact of recovered.facts) note(fact);
         note(await followWalletAdvice(site.users, recovered));
 
         await client.pay('transfer');
@@ -69,16 +84,13 @@ export async function expectToSurvive(site: Site, backup: Backup, disaster: Disa
       async check() {
         await expectSameParties(site.users);
         await expectBalancesOfScan(site);
-        expect(await readAppOffset(site)).toBeGreaterThan(recovered?.ledgerEnd ?? 0n);
+        await expectAppToKeepUp(site);
       },
     },
     backup,
   );
   expectToComeBack(disaster.name, round);
 
-  // Each wallet costs the validator processor time.
-  for (const user of lateUsers) await offboard(user);
-  site.users = lastingUsers;
   if (recovered === undefined) throw new Error('the round has recovered nothing');
   return recovered;
 }

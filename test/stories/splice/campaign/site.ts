@@ -2,8 +2,10 @@ import { findPostgres } from '../../../../scripts/emulator/rds.ts';
 import { ExampleApp } from '../../../support/emulators/example-app.ts';
 import { startMinistack } from '../../../support/emulators/ministack.ts';
 import { OPERATOR_USER, PARTY_HINT } from './config.ts';
+import type { ParticipantConsole } from './console.ts';
 import type { Programs } from './daemon.ts';
 import { createDatabase, deployValidatorStack } from './deployment.ts';
+import { followServices } from './ecs.ts';
 import { PaymentClient } from './payments.ts';
 import { requestOnboardingSecret } from './super-validator.ts';
 import { startTokenServer } from './token-server.ts';
@@ -15,6 +17,7 @@ import { callUntilAccepted } from './wallet-api.ts';
 export interface Site {
   readonly example: ExampleApp;
   readonly validator: Validator;
+  readonly console: ParticipantConsole;
   readonly client: PaymentClient;
   /** Those who have a wallet now. */
   users: readonly WalletUser[];
@@ -46,6 +49,7 @@ export async function onboardValidator(
 
   const validator = stack.use(new Validator(programs, folder, databases, settings));
   await validator.start();
+  stack.use(await followServices(example, validator));
   return validator;
 }
 

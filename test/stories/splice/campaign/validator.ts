@@ -1,19 +1,22 @@
 import { join } from 'node:path';
+import type { Component } from '../../../support/emulators/toy-canton.ts';
 import { type AppSettings, type Database, formatParticipant, formatValidatorApp, VALIDATOR_URL } from './config.ts';
 import { createDaemon, type Daemon, type Programs } from './daemon.ts';
 
-/** The two processes of a validator. The test stops and starts them, as ECS would. */
+/** The two processes of a validator. */
 export class Validator implements AsyncDisposable {
   /** A change applies at the app's next start. */
   settings: AppSettings;
-  readonly #databases: Readonly<Record<'participant' | 'app', Database>>;
+  /** Whether the participant connects to its synchronizer by itself. A change applies at its next start. */
+  connectsAtStart = true;
+  readonly #databases: Readonly<Record<Component, Database>>;
   readonly #participant: Daemon;
   readonly #app: Daemon;
 
   constructor(
     programs: Programs,
     folder: string,
-    databases: Readonly<Record<'participant' | 'app', Database>>,
+    databases: Readonly<Record<Component, Database>>,
     settings: AppSettings,
   ) {
     this.settings = settings;
@@ -23,14 +26,19 @@ export class Validator implements AsyncDisposable {
   }
 
   /** Does not wait. */
-  startParticipant(): Promise<void> {
-    return this.#participant.start(formatParticipant(this.#databases.participant));
+  startProcess(component: Component): Promise<void> {
+    if (component === 'app') return this.#app.start(formatValidatorApp(this.#databases.app, this.settings));
+    return this.#participant.start(formatParticipant(this.#databases.participant, this.connectsAtStart));
+  }
+
+  killProcess(component: Component): Promise<void> {
+    return (component === 'app' ? this.#app : this.#participant).kill();
   }
 
   /** Starts whatever does not run, and waits until the app is ready. */
   async start(): Promise<void> {
-    await this.startParticipant();
-    await this.#app.start(formatValidatorApp(this.#databases.app, this.settings));
+    await this.startProcess('participant');
+    await this.startProcess('app');
     await this.#app.waitUntilReady(`${VALIDATOR_URL}/readyz`);
   }
 

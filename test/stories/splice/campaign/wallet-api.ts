@@ -2,7 +2,7 @@ import { createGuardedHttp } from '../../../../src/io/http/http.ts';
 import { createOriginAllowlist } from '../../../../src/io/http/http-guard.ts';
 import { createTokenProvider } from '../../../../src/io/http/oauth.ts';
 import { pollUntilDefined } from '../../../support/processes.ts';
-import { AUDIENCE, VALIDATOR_URL } from './config.ts';
+import { ADMIN_USER, AUDIENCE, VALIDATOR_URL } from './config.ts';
 
 export interface Reply {
   /** 0 if the validator has not answered. */
@@ -27,6 +27,8 @@ export async function callValidator(user: string, path: string, body?: object): 
     return { status: 0, text: String(error) };
   }
 }
+
+export const isAppReady = async (): Promise<boolean> => (await callValidator(ADMIN_USER, 'readyz')).status === 200;
 
 /** Repeats a call until it has one of the statuses. A wallet answers only some time after its user was onboarded. */
 export async function callUntil(
