@@ -38,7 +38,7 @@ test('keepHistoryByArrival: forged dates do not end the period of the history', 
   expect(listKept(backups, { ...ACCOUNT, policy })).toEqual([1, 2, 3, 4]);
 });
 
-test('keepHistoryByArrival: the tag of a snapshot does not date the files', () => {
+test('the tag of a snapshot does not date the files of the history', () => {
   const backups = [0, 10, 20, 30].map(
     (at, day): Sample => ({
       range: [at, at + 10],
