@@ -194,15 +194,20 @@ describe('splice recover', () => {
     test.each([
       ['these identities', toParty('treasury'), ['carol']],
       ['another validator', 'treasury::1220ff', null],
-    ])('after a backup by snapshots, a database in RDS counts only with wallets of these identities: %s', async (_, party, users) => {
-      const readRdsUsers = async () => ({ walletParties: [{ user: 'carol', party }] });
-      const ports = fixture.ports({ partyHint: 'acme-1' }, { ...holding(dump, '3', []), readRdsUsers });
-      const { walletUsers, wallets, notices } = RecoverJson.parse((await recover.run(nodeWith(compose()), ports)).data);
+    ])(
+      'after a backup by snapshots, a database in RDS counts only with wallets of these identities: %s',
+      async (_, party, users) => {
+        const readRdsUsers = async () => ({ walletParties: [{ user: 'carol', party }] });
+        const ports = fixture.ports({ partyHint: 'acme-1' }, { ...holding(dump, '3', []), readRdsUsers });
+        const { walletUsers, wallets, notices } = RecoverJson.parse(
+          (await recover.run(nodeWith(compose()), ports)).data,
+        );
 
-      expect(walletUsers).toEqual(users);
-      expect(wallets).toMatchObject((users ?? []).map((user) => ({ user, party, mayRegister: false })));
-      expect(notices.map(({ code }) => code)).toEqual(['DUPLICATE_PAYMENTS', 'WALLET_PARTY_UNKNOWN']);
-    });
+        expect(walletUsers).toEqual(users);
+        expect(wallets).toMatchObject((users ?? []).map((user) => ({ user, party, mayRegister: false })));
+        expect(notices.map(({ code }) => code)).toEqual(['DUPLICATE_PAYMENTS', 'WALLET_PARTY_UNKNOWN']);
+      },
+    );
 
     test('only users whose name gives their party are told that they may register', async () => {
       const { steps } = await run({ 'auth0|a_b': toParty('auth0_007ca__b'), carol: toParty('treasury') });
