@@ -25,7 +25,7 @@ export async function importWithClient(
     runProgram({ argv, cwd: folder.path, environment: { ...process.env, ...environment } });
   const runOrThrow = async (argv: readonly string[]): Promise<void> => {
     const { status, stdout, stderr } = await run(argv);
-    if (status !== 0) throw new Error(`${argv.join(' ')} exits with ${status}:\n${stdout}${stderr}`);
+    if (status !== 0) throw new Error(`${argv.join(' ')} exits with ${status}:\n${stdout.toString()}${stderr}`);
   };
 
   if (init !== undefined) await runOrThrow(init(paths));

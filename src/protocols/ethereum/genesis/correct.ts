@@ -92,7 +92,7 @@ function relaxPastRule(
     if (original !== relaxed && (isSection || stage.keys.includes(key))) {
       const isRedundant = !isSection && relaxed === inherited;
       editor.set(stage, key, isRedundant ? undefined : relaxed);
-      const change = isRedundant ? 'is removed from' : `is ${relaxed} instead of ${original} in`;
+      const change = isRedundant ? 'is removed from' : `is ${String(relaxed)} instead of ${String(original)} in`;
       changes.push(`\`${key}\` ${change} ${nameStage(stage)}`);
     }
     inherited = relaxed;

@@ -93,7 +93,8 @@ function buildNode(changes: Changes): RecoveredNode {
 }
 
 test('a node of which only an app is restored starts whole, because no check could see it run without the app', () => {
-  const [participant, app] = [{ run: 'start participant' }, { run: 'start app' }];
+  const participant = { run: 'start participant' };
+  const app = { run: 'start app' };
   const control = { start: [participant, app], split: { nodes: [participant], apps: [app] } };
   const node = { ...buildNode({ app: { isComplete: true } }), control } as unknown as RecoveredNode;
 
