@@ -20,7 +20,7 @@ export async function addDar(site: Site): Promise<void> {
     formatOperator(site),
     `val packageId = participant.dars.upload(${formatDar(site)})`,
     'val create = ledger_api_utils.create(packageId, "Splice.Splitwell", "SplitwellRules", Map("provider" -> operator))',
-    `participant.ledger_api.commands.submit(Seq(operator), Seq(create), userId = "${ADMIN_USER}")`,
+    `participant.ledger_api.commands.submit(Seq(operator), Seq(create), userId = "${ADMIN_USER}", optTimeout = None)`,
   );
 }
 
