@@ -4,6 +4,7 @@ import { callAws } from '../clients/translate-error.ts';
 
 /** Errors that a retry cannot fix: the key or the permissions must change first. */
 const PERMANENT_ERRORS = [
+  'AccessDeniedException',
   'DisabledException',
   'IncorrectKeyException',
   'InvalidArnException',
@@ -18,11 +19,11 @@ const PERMANENT_ERRORS = [
 export const callKms = <Output>(keyId: string, call: () => Promise<Output>): Promise<Output> =>
   callAws(
     {
-      permanentCodes: PERMANENT_ERRORS,
       // The error about a response that cannot be parsed quotes it, and so may quote a data key.
       mayQuoteSecrets: true,
-      toError: ({ code, isTransient, reason }) =>
-        isTransient ? new KmsUnavailable(keyId, reason) : new KmsKeyUnusable(keyId, code, reason),
+      // A refusal without a code of KMS, such as a proxy's, says nothing about the key.
+      toError: ({ code, reason }) =>
+        PERMANENT_ERRORS.includes(code) ? new KmsKeyUnusable(keyId, code, reason) : new KmsUnavailable(keyId, reason),
     },
     call,
   );
