@@ -9,6 +9,7 @@ import { callAwsIgnoringError, type ErrorRules } from '../clients/translate-erro
 
 /** Errors that a retry cannot fix, each mapped to the error class with the right remedy. */
 const PERMANENT_ERRORS: Readonly<Record<string, new (secretId: string, why: string) => LedgerholdError>> = {
+  AccessDeniedException: SecretUnusable,
   InvalidParameterException: SecretUnusable,
   LimitExceededException: SecretUnusable,
   PreconditionNotMetException: SecretUnusable,
@@ -28,10 +29,8 @@ export function callSecretsManager<Output>(
   ignoredErrorName?: 'ResourceExistsException' | 'InvalidParameterException' | 'ResourceNotFoundException',
 ): Promise<Output | undefined> {
   const rules: ErrorRules = {
-    permanentCodes: Object.keys(PERMANENT_ERRORS),
     mayQuoteSecrets: true,
-    toError: ({ code, isTransient, reason }) =>
-      new (isTransient ? SecretsUnavailable : (PERMANENT_ERRORS[code] ?? SecretUnusable))(secretId, reason),
+    toError: ({ code, reason }) => new (PERMANENT_ERRORS[code] ?? SecretsUnavailable)(secretId, reason),
   };
   return callAwsIgnoringError(rules, ignoredErrorName, call);
 }
