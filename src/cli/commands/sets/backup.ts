@@ -56,7 +56,7 @@ export async function runBackupCommand(
   });
   const { vault, manifest, outcome } = result.kind === 'set' ? result.set : result.chain;
   const isFirst = outcome === 'sealed' && manifest.value.seq === 1;
-  const firstHint = `This is its first backup in ${vault.url}. If it had others, the vault was moved or deleted.`;
+  const firstHint = `This is its first backup in ${vault.url}. If you expected earlier ones, check whether the vault was moved or deleted.`;
   return {
     exit: BACKUP_EXITS[result.status],
     code: result.status,
