@@ -82,7 +82,7 @@ describe('an alarm on AWS', () => {
       expect([missing, periods > 1]).toEqual(['breaching', true]);
     } else if (
       metric.namespace !== 'Ledgerhold' ||
-      ['NewSuspensions', 'HistoryGaps', 'PolicyWaits', 'ReadBackWaits'].includes(metric.name)
+      ['NewSuspensions', 'HistoryGaps', 'PolicyWaits', 'ReadBackWaits', 'OlderTestFailed'].includes(metric.name)
     ) {
       // These count events; that nothing happens is watched by SCHEDULE_SILENT, MEMBER_LAGS and WATCHDOG_SILENT.
       expect(missing).toBe('notBreaching');
