@@ -25,6 +25,7 @@ case "$1 $2" in
   say "$@"
   [ -z "$PARTICIPANT_DB_NAME" ] || touch "$UP/splice-validator-postgres-splice-1"
   [ "$4" != '' ] || echo "$PARTICIPANT_DB_NAME" > "$UP/splice-validator-participant-1";;
+'compose -f') say "$@"; cat > "$UP/splice-validator-participant-1";;
 'compose down') say "$@"; rm -f "$UP"/*;;
 'compose exec') [ -e "$UP/splice-validator-$4-1" ];;
 'compose logs') echo 'createdb: error: the name is empty';;
@@ -100,6 +101,7 @@ describeHere('the plan as it is printed, for a user id without a name', () => {
       'systemctl stop ledgerhold',
       'docker compose down',
       'docker compose up -d postgres-splice',
+      'docker compose -f compose.yaml -f compose-disable-auth.yaml -f - up -d participant',
       'docker compose down',
       'docker compose up -d',
       'systemctl start ledgerhold',
