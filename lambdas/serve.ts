@@ -59,7 +59,9 @@ export function serve<S extends AnyStep, Ports>(
 /** The remedy for a denial depends on the policy, so the manual's remedy for the error's name may be wrong. */
 function withRemedyIfDenied(error: unknown): unknown {
   if (!(error instanceof LedgerholdError) || findDenial(error) === undefined) return error;
-  return Object.assign(new Error(appendRemedy(error.message, error.remedy)), { name: error.name });
+
+  const Denied = defineError(error.name, error.kind);
+  return new Denied(appendRemedy(error.message, error.remedy), error.remedy);
 }
 
 function readStepEnvironment<S extends AnyStep>(step: S, environment: NodeJS.ProcessEnv): EnvOf<S> {

@@ -222,7 +222,7 @@ describe('an error of AWS in a Lambda’s bundle', () => {
   test.each([
     ['KMSInternalException', 'KmsUnavailable'],
     ['NotFoundException', 'KmsKeyUnusable'],
-  ])('KMS’s %s reaches the workflow as %s', async (code, name) => {
+  ])('KMS’s %s reaches the workflow as %s, without the SDK’s error, which may quote a secret', async (code, name) => {
     await using kms = await serveJsonError(code);
     const s3 = await startFaultyS3();
     await using _ = { [Symbol.asyncDispose]: s3.stop };
@@ -232,7 +232,7 @@ describe('an error of AWS in a Lambda’s bundle', () => {
     await inNode('claim-slot', `return (await bundle()).handler(${claim})`, { ...environment, ...env });
 
     const input = { config: { network: run.network, nodes: [{ name: run.node }] }, omitted: [] };
-    expect(await invokeFailingStep('store-config', input, env)).toEqual([name, code]);
+    expect(await invokeFailingStep('store-config', input, env)).toEqual([name, 'Error']);
   });
 
   test.each([
