@@ -51,11 +51,11 @@ describeWithPostgres('a year of a validator with other apps', () => {
     },
   });
   const followManual = async (heading: string, block = 0): Promise<void> => {
-    const page = await readFile('docs/protocols/splice-operations.md', 'utf8');
+    const page = await readFile('docs/protocols/splice.md', 'utf8');
     const commands = page
       .split(`## ${heading}\n`)[1]
       ?.split('```')
-      [2 * block + 1]?.match(/(?<=^ledgerhold ).*/gm);
+      [2 * block + 1]?.match(/(?<=^\$ ledgerhold ).*/gm);
     if (!commands) throw new Error(`the manual has no commands under ${heading}`);
     await using node = new AsyncDisposableStack();
     const operator = createOperator(node);
