@@ -98,7 +98,7 @@ describeWithEmulator('ministack', 'a MultiChain backup, on an emulator that enfo
     expect(await network.run({ run: runAt('2026-11-24T17:00:00Z') })).toEqual({ status: 'SUCCEEDED' });
   });
 
-  /** `docs/deploy.md`, "Nodes that come back or move", with its commands. The gate has lib/stacks/retained.slow.test.ts. */
+  /** `docs/stack-changes.md`, "If a node moves to another stack". The gate has lib/stacks/retained.slow.test.ts. */
   testInLongRun(
     'a node keeps its Secrets Manager secret and backups when moved to another stack, or removed and re-added',
     async () => {

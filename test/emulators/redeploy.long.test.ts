@@ -8,7 +8,7 @@ import { encryptBucket, removeStacks, runLedgerhold } from '../support/emulators
 
 const MEMBERS = ['bank-a', 'bank-b'];
 
-/** `docs/deploy.md`, "Remove everything" and "Deploy again", with the commands that stand there. */
+/** `docs/stack-changes.md`: the stacks are removed and deployed again, with the commands of that page. */
 describeWithEmulator('ministack', 'a network that is removed and deployed again', (python) => {
   let fixture: DeployedMembers;
 

@@ -49,7 +49,7 @@ const backup = new Ledgerhold(stack, 'Backup', {
     return { name, protocol: 'canton', components: { participant: { database, positions } }, probe: { vpc } };
   }),
 });
-const guide = readFileSync(join(import.meta.dirname, '../../../docs/cdk.md'), 'utf8');
+const guide = readFileSync(join(import.meta.dirname, '../../../docs/organization.md'), 'utf8');
 const [, forIdentityCenter = ''] = /### Identity Center[^]*?```ts\n([^]*?)```/.exec(guide) ?? [];
 runInNewContext(forIdentityCenter, { stack, backup, Role, AccountRootPrincipal });
 for (const grantee of [

@@ -24,7 +24,7 @@ export const runLedgerhold = (ministack: Ministack, ...args: readonly string[]):
     spawn(process.execPath, [PROGRAM, ...args, '--json'], { cwd: ministack.home, env: getCliEnvironment(ministack) }),
   );
 
-/** Removes stacks with the commands of `docs/deploy.md`. */
+/** Removes stacks with the commands of `docs/stack-changes.md`. */
 export async function removeStacks({ env }: Ministack, app: DeployedApp, names: readonly string[]): Promise<void> {
   const aws = join(findEmulatorBin('aws-cli') ?? '', 'aws');
   for (const name of names) {
