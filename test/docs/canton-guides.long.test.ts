@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { startValidatorEndpoint } from '../../src/cli/demo/network/validator-endpoint.ts';
-import { type Guide, startGuide } from '../support/guide.ts';
+import { type Guide, readCodeBlocks, startGuide } from '../support/guide.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { startToySynchronizer, type ToySynchronizer } from '../support/restore/toy-synchronizer.ts';
 import { connectPostgres, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
@@ -35,10 +35,17 @@ describeWithPostgres('the commands of the manual, on Canton', () => {
   });
   afterAll(() => canton.end());
 
-  test('following the quick start guide for a Canton participant gives a backup that passes verification', async () => {
+  test('following the set-up chapter for a Canton participant gives a backup that passes verification', async () => {
     const places = { 'postgres://canton@localhost/participant': canton.url('participant') };
-    await using guide = await startGuide('quick-start.md', { places });
-    await guide.run(...guide.remaining);
+    const page = 'one-machine/set-up.md';
+    await using guide = await startGuide(page, { section: 'Find the node', places });
+
+    for (const section of ['Take the first backup', 'Prepare for the loss of this machine']) {
+      const blocks = readCodeBlocks(page, 'sh', section);
+      expect(blocks).not.toEqual([]);
+      await guide.run(...blocks);
+    }
+
     expect(await guide.run('ledgerhold verify --json')).toContain('"code":"PROVEN"');
   });
 

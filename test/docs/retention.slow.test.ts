@@ -9,13 +9,13 @@ import { requireToolFolder } from '../../src/io/postgres/tool-folder.ts';
 import { type CliFixture, PROGRAM, startCliFixture } from '../support/cli/fixture.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 
-const GUIDE = readFileSync(new URL('../../docs/retention.md', import.meta.url), 'utf8');
+const GUIDE = readFileSync(new URL('../../docs/ledger-history.md', import.meta.url), 'utf8');
 const listBlocks = (heading: string): string[] =>
   [...(GUIDE.split(`## ${heading}`)[1]?.split('\n## ')[0] ?? '').matchAll(/```sh\n([^`]*)```/g)].map(
     ([, block = '']) => block,
   );
 
-describeWithPostgres('docs/retention.md', () => {
+describeWithPostgres('docs/ledger-history.md', () => {
   let fixture: CliFixture;
   beforeAll(async () => {
     fixture = await startCliFixture({ megabytes: 0 });

@@ -70,14 +70,14 @@ describeWithPostgres('the guides to retention, retiring a node and moving a vaul
   test('a policy, a hold, the history and a damaged backup work as shown', async () => {
     await configure('retention: { keepLast: 2 }');
     for (days = 0; days < 3; days += 1) await run('backup');
-    await follow('retention.md', 'Choose a policy');
-    await follow('retention.md', 'Put a backup on hold');
+    await follow('one-machine/keep.md', 'Choose a policy');
+    await follow('one-machine/keep.md', 'Put a backup on hold');
 
     await damageOldestDump('vault');
-    await follow('retention.md', 'In the first vault');
+    await follow('damaged-backup.md', 'In the first vault');
 
     await configure('retention: { daily: 14, history: 7 years }');
-    await follow('retention.md', "Keep the ledger's history");
+    await follow('ledger-history.md', 'Keep the history');
   });
 
   test('a damaged copy is given up, and a retired node frees both vaults without an alarm', async () => {
@@ -86,7 +86,7 @@ describeWithPostgres('the guides to retention, retiring a node and moving a vaul
     for (let count = 0; count < 3; count += 1) await serveNextDay();
     await damageOldestDump('second');
     await run('verify --all', 1);
-    await follow('retention.md', 'In the second vault');
+    await follow('damaged-backup.md', 'In the second vault');
 
     await configure(settings, fixture.yaml.replace('validator-1', 'validator-2'));
     await serveNextDay();
