@@ -71,7 +71,7 @@ describe('the manual procedures in the docs', () => {
 
   test('the documented steps sort files of exported blocks by block number', async () => {
     await using it = await delivered();
-    const { stdout } = await pasted('protocols/ethereum.md', 'sort -n', join(it.cwd, 'vault/chain/consortium'));
+    const { stdout } = await pasted('restore-chain.md', 'sort -n', join(it.cwd, 'vault/chain/consortium'));
     const files = stdout.trim().split('\n');
     expect(files).toHaveLength(13);
     const folder = 'vault/chain/consortium/';

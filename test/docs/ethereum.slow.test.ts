@@ -41,16 +41,20 @@ describeWithGeth('1.17.8', 'the commands of the manual, on Ethereum', (binary) =
       'http://10.0.0.5:8545': monitor.url,
       'https://rpc.bank-a.example.com': bankA.url,
     };
-    await using guide = await startGuide(PAGE, { section: 'Start', places, files, programs: { geth: binary } });
-    await guide.run(...guide.remaining);
+    await using guide = await startGuide(PAGE, { section: 'Set up', places, files, programs: { geth: binary } });
+    await guide.run(
+      ...guide.remaining,
+      ...readCodeBlocks(PAGE, 'sh', 'Test'),
+      ...readCodeBlocks(PAGE, 'sh', 'Recover'),
+    );
     const exported = join(guide.home, 'restored.rlp');
     await runGeth(binary, ['--datadir', join(guide.home, 'restored'), 'export', exported]);
     expect((await readFile(exported)).equals(Buffer.concat(blocks))).toBe(true);
 
-    await using newcomer = await startGuide(PAGE, { section: 'Start', places, files });
+    await using newcomer = await startGuide(PAGE, { section: 'Set up', places, files });
     await guide.run(`ledgerhold history --format kaleido > '${newcomer.home}/history.json'`);
     await cp(join(guide.home, 'vault/chain/chain'), join(newcomer.home, 'files'), { recursive: true });
-    await newcomer.run(...readCodeBlocks(PAGE, 'sh', 'Coming from Kaleido'));
+    await newcomer.run(...readCodeBlocks('restore-chain.md', 'sh', 'If you come from Kaleido'));
     expect(await newcomer.run('ledgerhold verify --all --json')).toContain('"code":"PROVEN"');
   });
 });

@@ -24,9 +24,15 @@ import { startLightningRpc } from '../support/lightning-rpc.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
-const PAGE = 'protocols/lightning.md';
+const PAGE = 'protocols/lightning-special-cases.md';
+const INSTALL = 'If the node has never run';
+const RESTORE = 'If you restore by hand';
 
-const commandsOf = (section: string) => readCodeBlocks(PAGE, 'sh', section);
+/** The lines of a section's shell blocks, without their comments. */
+const commandsOf = (section: string): string[] =>
+  readCodeBlocks(PAGE, 'sh', section)
+    .flatMap((block) => block.split('\n'))
+    .map((line) => line.replace(/\s+#.*/, ''));
 
 let folder = '';
 const running: ChildProcess[] = [];
@@ -121,7 +127,7 @@ function makeDatabase(machine: string): void {
 const pay = (node: ModelNode, amount: number) => node.change([`INSERT INTO payments (amount) VALUES (${amount})`]);
 
 test('the Lightning guide’s commands replicate a node, restore it after a loss, and resume it', async () => {
-  const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf('Install');
+  const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf(INSTALL);
   const pin = found(await type('first', setUp), /shop=([0-9a-f]{64})/);
   const before = await startReplica(replica.replace('PIN', pin), 0);
   const printed = await type('first', name.replace('HOST:PORT=PIN', before.address));
@@ -136,7 +142,7 @@ test('the Lightning guide’s commands replicate a node, restore it after a loss
   first.close();
   rmSync(join(folder, 'first'), { recursive: true });
 
-  const [again = '', restarted = '', restore = ''] = commandsOf('Restore step by step');
+  const [again = '', restarted = '', restore = ''] = commandsOf(RESTORE);
   const fresh = await type('new', again.replace('HOST:PORT=PIN', before.address));
   await stop(before.child);
   const port = Number(found(before.address, /:(\d+)=/));
@@ -152,7 +158,7 @@ test('the Lightning guide’s commands replicate a node, restore it after a loss
 });
 
 test('the Lightning guide’s commands restore a node from changes queued while its replica was down', async () => {
-  const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf('Install');
+  const [setUp = '', replica = '', name = '', snapshot = '', check = '', status = ''] = commandsOf(INSTALL);
   const before = await startReplica(
     replica.replace('PIN', found(await type('first', setUp), /shop=([0-9a-f]{64})/)),
     0,
@@ -162,11 +168,10 @@ test('the Lightning guide’s commands restore a node from changes queued while 
   makeDatabase('first');
   await type('first', snapshot);
 
-  const [disk = '', goAlone = ''] = commandsOf('If the replica is unreachable');
+  const [makeFolder = '', link = '', goAlone = ''] = commandsOf('If the node must not wait for the replica');
   using otherDisk = new OtherDisk();
   const usb = otherDisk.path;
-  for (const line of disk.replaceAll('/mnt/usb', usb).replace('~', '$HOME').split('\n'))
-    await type('first', line.trim());
+  for (const line of [makeFolder, link]) await type('first', line.replace('/mnt/usb', usb).replace('~', '$HOME'));
   await type('first', goAlone.replace('60', '1'));
   await type('first', check);
 
@@ -179,7 +184,7 @@ test('the Lightning guide’s commands restore a node from changes queued while 
   first.close();
   rmSync(join(folder, 'first'), { recursive: true });
 
-  const [again = '', restarted = '', restore = ''] = commandsOf('Restore step by step');
+  const [again = '', restarted = '', restore = ''] = commandsOf(RESTORE);
   const fresh = await type('new', again.replace('HOST:PORT=PIN', before.address));
   await startReplica(restarted.replace('PIN', found(fresh, /shop=([0-9a-f]{64})/)), port);
   await expect(type('new', restore)).rejects.toThrow(/Bring its folder ledgerhold-spool/);
@@ -207,7 +212,7 @@ test('the Lightning guide backs up hsm_secret and emergency.recover, and restore
   });
   writeFileSync(join(node.folder, 'hsm_secret'), secret);
   const places = { '/home/bitcoin/.lightning/bitcoin': node.folder, URL: './vault' };
-  await using guide = await startGuide(PAGE, { section: 'The secret', places });
+  await using guide = await startGuide(PAGE, { section: 'If you write the config yourself', places });
   await guide.runThrough('ledgerhold restore test');
   expect(await guide.run('ledgerhold restore plan')).toMatch(
     /Reach the replica.*--accept close-channels.*lightning restore/s,
@@ -219,7 +224,7 @@ test('the Lightning guide backs up hsm_secret and emergency.recover, and restore
 
 /** Installs as the page says, with this command for the replica, and makes one payment of 8. */
 async function replicateOnePayment(replica: string): Promise<void> {
-  const [setUp = '', , name = '', snapshot = ''] = commandsOf('Install');
+  const [setUp = '', , name = '', snapshot = ''] = commandsOf(INSTALL);
   const pin = found(await type('first', setUp), /shop=([0-9a-f]{64})/);
   const { address } = await startReplica(replica.replace('PIN', pin), 0);
   addLine('first', await type('first', name.replace('HOST:PORT=PIN', address)));
@@ -235,14 +240,14 @@ async function readVaultCommands(section: string): Promise<string[]> {
   const { identity, recipient } = await generateAgeIdentity();
   mkdirSync(join(folder, 'second'), { recursive: true });
   writeFileSync(join(folder, 'second/identity.txt'), identity, { mode: 0o600 });
-  return commandsOf(section)
-    .flatMap((block) => block.split('\n'))
-    .map((line) => line.replace(/s3:\/\/\S+/, join(folder, 'vault')).replace('age1…', recipient));
+  return commandsOf(section).map((line) =>
+    line.replace(/s3:\/\/\S+/, join(folder, 'vault')).replace('age1…', recipient),
+  );
 }
 
 test('the Lightning guide’s commands upload a node’s payment records off-site and read them back', async () => {
-  const [ship = '', records = ''] = await readVaultCommands('Keep an off-site copy of the records');
-  await replicateOnePayment(commandsOf('Install')[1] ?? '');
+  const [ship = '', records = ''] = await readVaultCommands('If you need an off-site copy of the records');
+  await replicateOnePayment(commandsOf(INSTALL)[1] ?? '');
   await type('second', `${ship} --once`);
   await type('second', records);
   using old = new DatabaseSync(join(folder, 'second/old.sqlite3'));
@@ -250,16 +255,14 @@ test('the Lightning guide’s commands upload a node’s payment records off-sit
 });
 
 test('the Lightning guide’s commands restore from the vault after both node and replica are lost', async () => {
-  const [command = ''] = await readVaultCommands('Replicate without a second machine');
+  const [command = ''] = await readVaultCommands('If you have no second machine');
   const replica = command.replace(/ --listen \S+/, '');
   await replicateOnePayment(replica);
   for (const child of running) await stop(child);
 
-  const [setUp = '', , name = ''] = commandsOf('Install');
+  const [setUp = '', , name = ''] = commandsOf(INSTALL);
   const pin = found(await type('new', setUp), /shop=([0-9a-f]{64})/);
   const { address } = await startReplica(`${replica.replace('PIN', pin)} --folder empty --identity identity.txt`, 0);
   await type('new', name.replace('HOST:PORT=PIN', address));
-  expect(await type('new', commandsOf('Restore step by step')[2] ?? '')).toContain(
-    'is the newest database of shop: version 42',
-  );
+  expect(await type('new', commandsOf(RESTORE)[2] ?? '')).toContain('is the newest database of shop: version 42');
 });

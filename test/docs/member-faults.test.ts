@@ -37,15 +37,11 @@ function names(): string[] {
 
 /** One without a meaning, or with nothing to do, is none. */
 const rows = (): string[] =>
-  [
-    ...readFileSync(join(ROOT, 'docs/member-faults.md'), 'utf8').matchAll(
-      /^\| `(\w+)` \| [^|]*\w[^|]* \| [^|]*\w[^|]* \|$/gm,
-    ),
-  ]
+  [...readFileSync(join(ROOT, 'docs/members.md'), 'utf8').matchAll(/^\| `(\w+)` \| [^|]*\w[^|]* \| [^|]*\w[^|]* \|$/gm)]
     .map(([, name = '']) => name)
     .sort();
 
-test('docs/member-faults.md lists every error that a consortium member can see, exactly once', () => {
+test('docs/members.md lists every error that a consortium member can see, exactly once', () => {
   expect(names().length).toBeGreaterThan(20);
   expect(rows()).toEqual(names());
 });

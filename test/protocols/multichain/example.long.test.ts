@@ -23,14 +23,14 @@ async function lostNetwork(name: string) {
 }
 
 testWithTools('the MultiChain guide’s commands back up a wallet, copy it to a standby, and restore it', async () => {
-  const page = 'protocols/multichain.md';
+  const page = 'protocols/multichain-special-cases.md';
   const { password, start, master, balances } = await lostNetwork('my-chain');
   await using _ = master;
   await using standby = await start({ autocombinemaxinputs: 0 });
   await using fresh = await start();
   for (const node of [standby, fresh]) node.answer('pause', 'mining');
   await using guide = await startGuide(page, {
-    section: 'Write the config yourself',
+    section: 'If Ledgerhold runs on another machine',
     places: { 'http://127.0.0.1:6446': master.origin },
     env: { MULTICHAIN_RPC_PASSWORD: password },
     // The new node runs already.
@@ -40,11 +40,11 @@ testWithTools('the MultiChain guide’s commands back up a wallet, copy it to a 
 
   const entry = `    standby: { rpc: ${standby.origin}, auth: { password: { env: MULTICHAIN_RPC_PASSWORD } } }\n`;
   await guide.editConfig((yaml) => yaml + entry);
-  await guide.run(...readCodeBlocks(page, 'sh', 'Keep a standby'));
+  await guide.run(...readCodeBlocks(page, 'sh', 'If you want a standby or a second node'));
   expect(standby.answer('getmultibalances')).toEqual(balances);
 
   await master[Symbol.asyncDispose]();
-  const [restore = '', startWithoutGrant = ''] = readCodeBlocks(page, 'sh', 'Restore step by step');
+  const [startWithoutGrant = '', restore = ''] = readCodeBlocks(page, 'sh', 'If you restore step by step');
   expect(await guide.run(startWithoutGrant)).toMatch(/-initprivkey=\w{50}/);
   await guide.editConfig((yaml) => yaml.replace(entry, '').replace(master.origin, fresh.origin));
   await guide.run(restore);
@@ -63,7 +63,7 @@ echo "machine 127.0.0.1 login multichainrpc password ${password}" > rpc.netrc`;
   await shell.run([setUp, config].join('\n'));
   await master[Symbol.asyncDispose]();
 
-  const page = extractShellBlocks(await read('docs/protocols/multichain.md'));
+  const page = extractShellBlocks(await read('docs/protocols/multichain-special-cases.md'));
   const block = (holding: string) => page.find((each) => each.includes(holding)) ?? '';
   await shell.run(block('rpc.netrc').replaceAll('6446', portOf(byKeys)));
   await shell.run(block('importwallet').replaceAll('/dev/shm', shell.home));
