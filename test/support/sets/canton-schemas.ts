@@ -38,6 +38,7 @@ const CANTON_3_5 = `
   CREATE TABLE ord_epochs (epoch_number bigint, start_block_number bigint, epoch_length bigint, topology_ts bigint);
   CREATE TABLE ord_metadata_output_epochs (epoch_number bigint, could_alter_ordering_topology bool);
   CREATE TABLE ord_pbft_messages_completed (block_number bigint, epoch_number bigint);
+  CREATE TABLE ord_output_lower_bound (epoch_number bigint, block_number bigint);
   CREATE TABLE ord_metadata_output_blocks (epoch_number bigint, block_number bigint, bft_ts bigint);`;
 
 const PERIOD = 'synchronizer_idx int, participant_id int, from_exclusive bigint, to_inclusive bigint';
