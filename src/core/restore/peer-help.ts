@@ -27,3 +27,11 @@ export function listPlannedPeerHelp(plans: readonly RestorePlan[]): Map<string, 
     }
   return found;
 }
+
+/** Whether every component of the plan catches up from its peers. */
+export const isCoveredByPeers = (plan: RestorePlan): boolean =>
+  listPlannedPeerHelp([plan]).size === plan.components.length;
+
+/** What such a plan loses. */
+export const LOCAL_CHANGES_LOSS =
+  'only what was changed on the restored sequencers themselves since the backup, such as new keys, the addresses of peers and pruning schedules';

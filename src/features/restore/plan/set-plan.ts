@@ -3,7 +3,12 @@ import { type ComponentName, type Instant, toInstant } from '../../../core/names
 import { LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
 import type { Notice } from '../../../core/restore/notices.ts';
 import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/objections.ts';
-import { PEER_HELP_NOTES, type PeerHelp } from '../../../core/restore/peer-help.ts';
+import {
+  isCoveredByPeers,
+  LOCAL_CHANGES_LOSS,
+  PEER_HELP_NOTES,
+  type PeerHelp,
+} from '../../../core/restore/peer-help.ts';
 import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
@@ -191,7 +196,7 @@ async function buildSetPlan(
       ...lacking.map((name) => `all of ${name}, which the backup does not have`),
       ...(byLog ? [] : describeNewerBackups(passedOver.filter((each) => !each.backup.expired))),
       ...(wanted === undefined ? await describeSurvivors(planning, built) : []),
-      ...built.loses,
+      ...(isCoveredByPeers(built) ? [LOCAL_CHANGES_LOSS] : built.loses),
       ...losses.flat(),
     ],
   };

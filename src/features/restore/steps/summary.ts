@@ -2,6 +2,7 @@ import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { isPlannedToLogEnd, LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
+import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
 import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
@@ -30,14 +31,16 @@ export function summarizeRecovery(
   const summary = 'parts' in plan ? summarizeNetwork(plan, now) : sets.flatMap((set) => summarizeNode(set, now));
   const isNoted = sets.some((set) => isPlannedToLogEnd(set.plan));
   const caution = isNoted || source.options?.points?.at === 'latest' ? [LOG_END_NOTE] : [];
-  const amount = describeAmountLost(recovering, now);
+  const helped = listPlannedPeerHelp(sets.map((set) => set.plan));
+  const isCoveredByPeers = listRestoredParts(plan).every((part) => helped.has(formatPartId(part)));
+  const amount = isCoveredByPeers ? undefined : describeAmountLost(recovering, now);
   const kept = sets.flatMap((set) =>
     listRdsTargets(set.plan).flatMap(([, { replaces }]) => (replaces?.resourceId === undefined ? [] : replaces.keptAs)),
   );
   return {
     summary: [...summary, ...(isNoted ? [] : caution)],
-    loses: [amount, ...plan.loses],
-    overview: [summary[0], `It loses ${amount}.`, ...caution].join(' '),
+    loses: amount === undefined ? plan.loses : [amount, ...plan.loses],
+    overview: [summary[0], `It loses ${amount ?? 'no transaction'}.`, ...caution].join(' '),
     cleanUp: kept.length === 0 ? [] : [adviseDeletion([...new Set(kept)])],
   };
 }

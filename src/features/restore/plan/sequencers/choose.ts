@@ -101,10 +101,11 @@ const assumePeerHelp = (surveyed: readonly SurveyedSynchronizer[]): Map<string, 
     }),
   );
 
+/** By the id of each database, of a sequencer or its orderer, that catches up from its peers. */
 export const listPeerHelp = ({ outlooks }: Pick<QuorumChoice, 'outlooks'>): Map<string, PeerHelp> =>
   new Map(
     outlooks.flatMap(({ restored, peerHelp }) =>
-      peerHelp === undefined ? [] : restored.map(({ id }) => [id, peerHelp] as const),
+      peerHelp === undefined ? [] : restored.flatMap(listDatabaseIds).map((id) => [id, peerHelp] as const),
     ),
   );
 
