@@ -38,6 +38,8 @@ export interface RecoveredNode {
   readonly deployment: Deployment;
   /** Undefined without a `deployment`. */
   readonly control: NodeControl | undefined;
+  /** Set if only `parts` may stop. The deployment would stop the whole node, so it is neither used nor asked. */
+  readonly keepsOthersRunning?: boolean | undefined;
   /** The variables that a call of Compose needs without the node's start script. */
   readonly composeEnvironment?: Readonly<Record<string, string>> | undefined;
 }

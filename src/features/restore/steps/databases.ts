@@ -15,6 +15,7 @@ import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
+import { keepOthersRunning } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { describeAfterStart, formatPartId } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
@@ -28,7 +29,7 @@ import { buildNeighborGuards } from './neighbors.ts';
 import { buildPointSteps } from './points.ts';
 import { buildCompareSteps, listPositionConditions } from './positions.ts';
 import { buildStopStep, listClientConditions, listProbeConditions, requireAlive, requireDown } from './running.ts';
-import { adaptDirections, buildSequencerSteps, describeRejections, surroundStart } from './sequencers/steps.ts';
+import { addAgreements, buildSequencerSteps, describeRejections, surroundStart } from './sequencers/steps.ts';
 import { resolveSynchronizers } from './sequencers/synchronizers.ts';
 import { buildStartupSteps, describeLostVetting } from './start.ts';
 import { describeEffort, summarizeRecovery } from './summary.ts';
@@ -108,7 +109,7 @@ export async function buildDatabaseRecovery(
       [...ready, ...nodes.map(requireAlive)],
       [...kinds.flatMap((each) => each.backup ?? []), ...addReadinessSteps(backups.resume, needs)],
     ),
-  ].map((step) => adaptDirections(step, synchronizers, nodes));
+  ].map((step) => addAgreements(step, synchronizers));
   const { after, listSettled } = selectClosingItems(plan.after, nodes, steps);
   const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
   const notices = needs.flatMap((each) => each.notices);
@@ -164,7 +165,7 @@ export async function resolveRecoveredNodes(
     ([name, parts]) =>
       resolveRecoveredNode(source, plan.network, { name, parts, sets: sets.filter((set) => set.plan.node === name) }),
   );
-  return { sets, nodes };
+  return { sets, nodes: nodes.map(keepOthersRunning) };
 }
 
 /** Sources come before what reads from them. */

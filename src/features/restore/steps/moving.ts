@@ -69,9 +69,9 @@ const movesWhenIdle = (part: { readonly role: string }): boolean => isCantonNode
 /** Undefined also if a person has started the node another way, which its deployment may not see. */
 export const checkDeployed = async (
   { ctx, done }: RunState,
-  { name }: RecoveredNode,
+  { name, keepsOthersRunning }: RecoveredNode,
 ): Promise<StepCheck | undefined> =>
-  done?.includes(`start-${name}`) === true ? undefined : checkDeploymentUp(ctx, name);
+  keepsOthersRunning === true || done?.includes(`start-${name}`) === true ? undefined : checkDeploymentUp(ctx, name);
 
 /** The time of the restore, or of the last restart since. `NaN` before the positions were compared. */
 export function getStartTime({ notes }: RunState, { name }: RecoveredNode): number {

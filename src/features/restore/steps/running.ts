@@ -12,16 +12,18 @@ import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { isInUse, mayBeNode, requireNoOtherClients } from '../deployment/clients.ts';
 import { checkDeploymentDown, defineStopStep } from '../deployment/control.ts';
 import { findSetOf, listClients, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
+import { listPartialDirections } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { checkDeployed, getStartTime, isCantonNode, noteRestart, readPositions } from './moving.ts';
 
 export function buildStopStep(node: RecoveredNode): Step {
   const { name, protocol, control } = node;
-  const otherwise = protocol.restore.steps?.stop ?? [
-    byHand('stop the node', `nothing may write to the databases of ${name}; PostgreSQL keeps running`),
-    byHand('check that it has stopped', 'the network does not refuse a second copy of a running node'),
-  ];
+  const otherwise = listPartialDirections(node, 'stop') ??
+    protocol.restore.steps?.stop ?? [
+      byHand('stop the node', `nothing may write to the databases of ${name}; PostgreSQL keeps running`),
+      byHand('check that it has stopped', 'the network does not refuse a second copy of a running node'),
+    ];
   return {
     ...defineStopStep(name, control, ...otherwise),
     check: async (run) => {
@@ -81,13 +83,16 @@ export function listProbeConditions({ name, config, parts, prepared }: Recovered
   return [{ id: `probe-${name}`, title: `the probe of ${name} answers`, read, remedy, answeredBy: 'compare' }];
 }
 
+const checkOwnDeploymentDown = async ({ ctx }: RunState, node: RecoveredNode): Promise<StepCheck | undefined> =>
+  node.keepsOthersRunning === true ? undefined : checkDeploymentDown(ctx, node.name);
+
 /** A person has confirmed that no copy runs, so this looks only for signs of one. */
 async function checkDown(run: RunState, node: RecoveredNode, counts: typeof blocksRestore): Promise<StepCheck> {
   const { ctx, notes } = run;
-  const { name, prepared, sets } = node;
+  const { prepared, sets } = node;
   const clients = (await listNodeClients(run, node)).filter(counts).map(({ text }) => text);
   if (clients.length > 0) return notDone(`its databases are in use by ${clients.join(', ')}`);
-  const deployed = (await checkDeploymentDown(ctx, name)) ?? DONE;
+  const deployed = (await checkOwnDeploymentDown(run, node)) ?? DONE;
   if (deployed.state === 'not-done') return deployed;
   for (const { plan } of notes.has(RESTORED_AT) ? [] : sets) await assertNoChangesSincePlan(ctx, plan, prepared);
   for (const kind of RESTORE_KINDS) {
@@ -199,7 +204,7 @@ async function mayBeStarting(run: RunState, node: RecoveredNode, idle: readonly 
   const began = run.notes.getOrSet(GAP_BEGAN_AT, node.name, now).getTime();
   const limit = began - since > START_GAP_MS.min ? Math.min(began - since, START_GAP_MS.max) : START_GAP_MS.min;
   if (now.getTime() - began > limit) return false;
-  if (!run.done?.includes(`start-${node.name}`) && (await checkDeploymentDown(run.ctx, node.name))?.state === 'done')
+  if (!run.done?.includes(`start-${node.name}`) && (await checkOwnDeploymentDown(run, node))?.state === 'done')
     return false;
   return !(await readPositions(run.ctx, node)).some(
     ({ id, time = 0 }) => time > since && idle.some((component) => id === `${node.name}/${component}`),

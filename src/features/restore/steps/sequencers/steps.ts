@@ -2,7 +2,6 @@ import { byHand, guardSteps } from '../../../../core/restore/steps.ts';
 import { getQuorumSize } from '../../../../core/sets/quorums.ts';
 import { listAgreements, REJECTIONS_AFTERWARDS } from '../../../../protocols/canton/orderer/quorum-messages.ts';
 import type { Step } from '../../contracts/recovery.ts';
-import type { RecoveredNode } from '../../deployment/node.ts';
 import { buildBatchStep } from './batches.ts';
 import { buildCompareStep, listQuorumConditions } from './blocks.ts';
 import { buildFirstStartStep, buildSurvivorRestartStep, findFirstToStart, requireOldestDown } from './control.ts';
@@ -76,29 +75,14 @@ export function surroundStart(start: readonly Step[], { beforeStart, afterStart 
   return [...start.filter(isFirst), ...beforeStart, ...start.filter((step) => !isFirst(step)), ...afterStart];
 }
 
-/** Rewrites the manual steps whose usual directions do not fit several sequencers. */
-export function adaptDirections(
-  step: Step,
-  synchronizers: readonly RunSynchronizer[],
-  nodes: readonly RecoveredNode[],
-): Step {
-  if (step.action !== 'person') return step;
+/** Adds to the step `outside-members` what the operators of several sequencers must agree on. */
+export function addAgreements(step: Step, synchronizers: readonly RunSynchronizer[]): Step {
+  if (step.action !== 'person' || step.id !== 'outside-members') return step;
 
-  if (step.id === 'outside-members') {
-    const shared = synchronizers.filter(({ outside }) => outside.length > 0);
-    const agreements = shared.flatMap(({ outside, total }) => listAgreements(outside, getQuorumSize(total)));
-    const directions = agreements.map((why) => byHand('if too few sequencers survive to catch up from', why));
-    return { ...step, directions: [...(step.directions ?? []), ...directions] };
-  }
-
-  const helped = synchronizers.filter(({ hasPeerHelp }) => hasPeerHelp);
-  const node = nodes.find(({ name }) => [`stop-${name}`, `start-${name}`].includes(step.id));
-  const isOnlyPartlyRestored = helped.some(({ survivors }) => survivors.some((each) => each.node === node));
-  if (node === undefined || !isOnlyPartlyRestored) return step;
-
-  const verb = step.id.startsWith('stop-') ? 'stop' : 'start';
-  const components = node.parts.map(({ component }) => component).join(', ');
-  return { ...step, directions: [byHand(`${verb} only ${components}`, `the rest of ${node.name} keeps running`)] };
+  const shared = synchronizers.filter(({ outside }) => outside.length > 0);
+  const agreements = shared.flatMap(({ outside, total }) => listAgreements(outside, getQuorumSize(total)));
+  const directions = agreements.map((why) => byHand('if too few sequencers survive to catch up from', why));
+  return { ...step, directions: [...(step.directions ?? []), ...directions] };
 }
 
 export const describeRejections = (synchronizers: readonly RunSynchronizer[]): string[] =>

@@ -1,0 +1,25 @@
+import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
+import type { Command } from '../../../core/restore/plan.ts';
+import { byHand } from '../../../core/restore/steps.ts';
+import type { RecoveredNode } from './node.ts';
+
+const RUNNING_ROLES = ['participant', 'mediator', 'sequencer'];
+
+/** While a sequencer catches up from its peers, the other sequencers and the members in its node keep running. */
+export function keepOthersRunning(node: RecoveredNode): RecoveredNode {
+  const catchesUp = listPlannedPeerHelp(node.sets.map(({ plan }) => plan)).size > 0;
+  const restored = node.parts.map(({ component }) => component);
+  const hasOthers = Object.entries(node.config?.components ?? {}).some(
+    ([component, { role = component }]) => RUNNING_ROLES.includes(role) && !restored.includes(component),
+  );
+
+  return catchesUp && hasOthers ? { ...node, deployment: {}, control: undefined, keepsOthersRunning: true } : node;
+}
+
+/** Undefined if the whole node stops and starts. */
+export function listPartialDirections(node: RecoveredNode, verb: 'stop' | 'start'): Command[] | undefined {
+  if (node.keepsOthersRunning !== true) return undefined;
+
+  const components = node.parts.map(({ component }) => component).join(', ');
+  return [byHand(`${verb} only ${components}`, `the rest of ${node.name} keeps running`)];
+}
