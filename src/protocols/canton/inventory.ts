@@ -8,6 +8,7 @@ import { PositionUnclear, requireInteger, requireSingleRow, requireTableRows, re
 import { buildKeyLog } from './announced-keys.ts';
 import { queryInstallationNotes } from './installation.ts';
 import { KEY_QUERIES, readPrivateKeyIds } from './keys.ts';
+import { queryActiveSequencers } from './orderer/active-sequencers.ts';
 import { buildRestartNotes, queryRestartState } from './orderer/state.ts';
 import { NODE_TABLE, readNodeId } from './positions.ts';
 import { queryPruningNotes } from './pruning.ts';
@@ -66,6 +67,7 @@ export async function queryInventoryNotes(query: QueryFacts): Promise<Record<str
     ...(await queryPruningNotes(query)),
     ...(await queryInstallationNotes(query)),
     ...buildRestartNotes(await queryRestartState(query)),
+    ...buildRestartNotes({ activeSequencers: await queryActiveSequencers(query) }),
     ...(await queryUpgradeWindowNote(query)),
     ...buildSynchronizerNote(await querySynchronizers(query)),
   };

@@ -1,14 +1,13 @@
 import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { findArchivedNode } from '../../core/sets/archive.ts';
-import { listOrdererPairs } from '../../protocols/canton/orderer/pairs.ts';
+import { groupSequencers, lacksOrderer, type SequencerGroup } from '../../protocols/canton/orderer/groups.ts';
+import { listOrdererPairs, listUnpairedOrderers } from '../../protocols/canton/orderer/pairs.ts';
+import { findQuorumProblem, MAX_EPOCHS_APART, toStanding } from '../../protocols/canton/orderer/quorum.ts';
 import {
-  findQuorumProblem,
-  groupSequencers,
-  MAX_EPOCHS_APART,
-  type SequencerGroup,
-  toStanding,
-} from '../../protocols/canton/orderer/quorum.ts';
-import { describeQuorumProblem, SEVERAL_SEQUENCERS_GUIDE } from '../../protocols/canton/orderer/quorum-messages.ts';
+  describeQuorumProblem,
+  PAIR_ORDERERS,
+  SEVERAL_SEQUENCERS_GUIDE,
+} from '../../protocols/canton/orderer/quorum-messages.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { Inspector } from './inspect.ts';
@@ -18,18 +17,27 @@ import { listStoredParts } from './stored-parts.ts';
 function listSequencers(node: CheckedNode, backup: string, set: SetStatus) {
   return listOrdererPairs(listStoredParts(set)).map(({ sequencer, orderer }) => {
     const id = `${node.name}/${sequencer.component}`;
-    const { reading, expectsPeers } = sequencer;
-    return { id, node, backup, reading, expectsPeers, standing: toStanding(id, sequencer, orderer) };
+    const { reading, state, expectsPeers } = sequencer;
+    const standing = toStanding(id, sequencer, orderer);
+    return { id, node, backup, reading, state, isPaired: orderer !== undefined, expectsPeers, standing };
   });
 }
 
 type BackedUpSequencer = ReturnType<typeof listSequencers>[number];
 
-async function readNewestSequencers(node: CheckedNode, inspector: Inspector): Promise<BackedUpSequencer[]> {
+interface NewestBackup {
+  readonly sequencers: readonly BackedUpSequencer[];
+  readonly hasUnpairedOrderer: boolean;
+}
+
+async function readNewestBackup(node: CheckedNode, inspector: Inspector): Promise<NewestBackup> {
   const { id = '', set } = (node.kind === 'sets' ? await inspector.readBackups(node) : {}).usable ?? {};
   // An archive's dumps are of the snapshots of the node in RDS.
-  if (set?.manifest === undefined || findArchivedNode(set.manifest) !== undefined) return [];
-  return listSequencers(node, id, set);
+  if (set?.manifest === undefined || findArchivedNode(set.manifest) !== undefined)
+    return { sequencers: [], hasUnpairedOrderer: false };
+
+  const hasUnpairedOrderer = listUnpairedOrderers(listStoredParts(set)).length > 0;
+  return { sequencers: listSequencers(node, id, set), hasUnpairedOrderer };
 }
 
 /**
@@ -37,14 +45,16 @@ async function readNewestSequencers(node: CheckedNode, inspector: Inspector): Pr
  * its sequencers reports that. It reads the vault, and raises no alarm.
  */
 export async function checkSequencerBackups(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
-  const own = await readNewestSequencers(node, inspector);
+  const { sequencers: own } = await readNewestBackup(node, inspector);
   if (!own.some(({ reading, expectsPeers }) => reading?.peers !== undefined && !expectsPeers)) return [];
 
   const active = inspector.nodes.filter(({ isRetired }) => isRetired !== true);
-  const all = (await mapNodes(active, (each) => readNewestSequencers(each, inspector))).flat();
+  const backups = await mapNodes(active, (each) => readNewestBackup(each, inspector));
+  const all = backups.flatMap(({ sequencers }) => sequencers);
+  const hasUnpairedOrderer = backups.some((each) => each.hasUnpairedOrderer);
 
   const findings: CheckFinding[] = [];
-  for (const group of groupSequencers(all))
+  for (const group of groupSequencers(all, hasUnpairedOrderer))
     if (group.sequencers[0]?.node.name === node.name) findings.push(await judgeGroup(group, inspector));
   return findings;
 }
@@ -57,12 +67,22 @@ const findProblem = (sequencers: readonly BackedUpSequencer[]) =>
 
 async function judgeGroup(group: SequencerGroup<BackedUpSequencer>, inspector: Inspector): Promise<CheckFinding> {
   const { sequencers, outside, total } = group;
+  const notChecked = `whether the synchronizer would come back from the loss of all ${total} sequencers is not checked`;
+
   const unknown = [...sequencers.flatMap(({ id, standing }) => (standing === undefined ? id : [])), ...outside];
   if (unknown.length > 0)
     return toSkippedFinding(
       'SEQUENCER_BACKUPS_UNCHECKED',
-      `whether the synchronizer would come back from the loss of all ${total} sequencers is not checked: no backup here has the blocks of ${unknown.join(', ')}`,
+      `${notChecked}: no backup here has the blocks of ${unknown.join(', ')}`,
       `Back up all sequencers at the same time, also those of other operators: ${SEVERAL_SEQUENCERS_GUIDE}.`,
+    );
+
+  const unpaired = sequencers.filter(lacksOrderer).map(({ id }) => id);
+  if (unpaired.length > 0)
+    return toSkippedFinding(
+      'SEQUENCER_BACKUPS_UNCHECKED',
+      `${notChecked}: the backups name no orderer of ${unpaired.join(', ')}`,
+      `${PAIR_ORDERERS}. Then take a backup.`,
     );
 
   const problem = findProblem(sequencers);

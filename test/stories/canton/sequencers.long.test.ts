@@ -25,11 +25,6 @@ async function loseAt(height: number, lost: readonly string[], nodes = ['bank', 
   return site;
 }
 
-/** As if the orderer had a database of its own, which the config does not pair with its sequencer. */
-const HIDE_BLOCKS = `
-  ALTER TABLE ord_metadata_output_blocks RENAME TO blocks_elsewhere;
-  CREATE VIEW ord_metadata_output_blocks AS SELECT * FROM blocks_elsewhere;`;
-
 let plans = 0;
 
 async function plan(site: SequencerSite, ...args: string[]) {
@@ -102,18 +97,6 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
     await expect(recover(site.run, ['--lost', 's1', ...ANSWERS])).rejects.toThrow(
       /have forked: block 21 .*If a quorum has the same time, keep it running/s,
     );
-  });
-
-  test('blocks that are not in the orderers’ configured databases are not called the same', async () => {
-    await using site = await createSequencerSite();
-    for (const name of SEQUENCERS) await site.sql(name, HIDE_BLOCKS);
-    await site.advance(20);
-    await site.backUp(['s1']);
-    await site.advance(100);
-    await site.lose(['s1']);
-    await using _ = await site.runNodes(['s2', 's3', 's4', 'bank'], { forks: 's1' });
-
-    await expect(recover(site.run, ['--lost', 's1', ...ANSWERS])).rejects.toThrow(/same-blocks.*cannot be read/s);
   });
 
   test('of two lost ones, the newer starts first if the survivors are behind it', async () => {

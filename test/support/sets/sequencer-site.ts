@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from 'pg';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { encodeMessage, wrapVersionedMessage } from '../../../src/protocols/canton/protobuf.ts';
 import { createTempFolder } from '../chain/geth.ts';
 import { type CliOptions, runCli } from '../cli/cli.ts';
 import { startTestPostgres } from '../postgres/test-server.ts';
@@ -13,6 +14,9 @@ import { connectPostgres } from './demo-network.ts';
 
 export const SEQUENCERS = ['s1', 's2', 's3', 's4'];
 const ALL = [...SEQUENCERS, 'bank'];
+
+/** The variable with the address of a database. An orderer may be moved to the database `NAME-orderer`. */
+export const toVariable = (database: string): string => database.toUpperCase().replace('-', '_');
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;
 const SCOPE = `net::${NAMESPACE}::36-0`;
@@ -55,6 +59,19 @@ const buildStore = (times: readonly number[]): string => `
 const buildEvent = (times: readonly number[]): string =>
   `INSERT INTO common_sequenced_events VALUES (1, ${times.at(-1)})`;
 
+/** Stores a `SequencerSynchronizerState`, as Canton does. */
+function buildTopologyChange(serial: number, active: readonly string[], rejection?: string): string {
+  const state = encodeMessage(...active.map((name) => [3, Buffer.from(`${name}::${NAMESPACE}`)] as const));
+  const transaction = wrapVersionedMessage(encodeMessage([2, BigInt(serial)], [3, encodeMessage([13, state])]));
+  const signed = wrapVersionedMessage(encodeMessage([1, transaction]));
+  return `
+    INSERT INTO common_static_strings SELECT 2, '${SCOPE}', 3 EXCEPT TABLE common_static_strings;
+    CREATE TABLE IF NOT EXISTS common_topology_transactions
+      (store_id int, transaction_type int, serial_counter int, is_proposal bool, rejection_reason text, instance bytea);
+    INSERT INTO common_topology_transactions
+      VALUES (2, 13, ${serial}, false, nullif('${rejection ?? ''}', ''), decode('${signed.toString('hex')}', 'hex'));`;
+}
+
 export async function createSequencerSite(configured: readonly string[] = ALL) {
   const server = await startTestPostgres();
   const folder = await createTempFolder();
@@ -77,7 +94,7 @@ export async function createSequencerSite(configured: readonly string[] = ALL) {
     name,
     protocol: 'canton',
     deployment: { commands: { start: `echo ${name} >> starts; touch ${name}.up`, stop: `rm -f ${name}.up` } },
-    components: { [name === 'bank' ? 'participant' : 'sequencer']: { postgres: { url: { env: name.toUpperCase() } } } },
+    components: { [name === 'bank' ? 'participant' : 'sequencer']: { postgres: { url: { env: toVariable(name) } } } },
   });
   const config = {
     network: 'acme',
@@ -85,10 +102,13 @@ export async function createSequencerSite(configured: readonly string[] = ALL) {
     encryption: 'none',
     signing: { keyFile: './key.pem' },
   };
-  await writeFile(join(cwd, 'ledgerhold.yaml'), JSON.stringify({ ...config, nodes: configured.map(toNode) }));
+  const configure = (nodes: readonly object[]) =>
+    writeFile(join(cwd, 'ledgerhold.yaml'), JSON.stringify({ ...config, nodes }));
+  await configure(configured.map(toNode));
   await generateSigningKeyFile(join(cwd, 'key.pem'));
 
-  const urls = Object.fromEntries(ALL.map((name) => [name.toUpperCase(), server.url(name)]));
+  const databases = [...ALL, ...SEQUENCERS.map((name) => `${name}-orderer`)];
+  const urls = Object.fromEntries(databases.map((name) => [toVariable(name), server.url(name)]));
   const env = { ...process.env, ...urls, XDG_STATE_HOME: join(cwd, 'state') };
   const run = (args: readonly string[], options: Partial<CliOptions> = {}) => runCli(args, { cwd, env, ...options });
   const firstTime = (Date.now() - 600_000) * 1000;
@@ -97,12 +117,18 @@ export async function createSequencerSite(configured: readonly string[] = ALL) {
     cwd,
     sql,
     run,
+    toNode,
+    configure,
     url: (database: string) => server.url(database),
 
     /** Brings these nodes to a block of the one history. */
     async advance(height: number, names = ALL) {
       const times = Array.from({ length: height + 1 }, (_, block) => firstTime + block * 1000);
       for (const name of names) await sql(name, name === 'bank' ? buildEvent(times) : buildStore(times));
+    },
+    /** Makes `active` the synchronizer's sequencers, in the databases of `names`. */
+    async changeTopology(names: readonly string[], serial: number, active: readonly string[], rejection?: string) {
+      for (const name of names) await sql(name, buildTopologyChange(serial, active, rejection));
     },
     async backUp(names: readonly string[]) {
       for (const name of names) {

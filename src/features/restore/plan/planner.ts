@@ -1,10 +1,11 @@
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
+import { listAmbiguousOrderers } from '../survey/sequencers.ts';
 import type { RecoveryChoice } from './choose.ts';
 import { warnOfColdBackups } from './cold-backups.ts';
 import { assertNoUnchosenFall } from './falls.ts';
-import { describeQuorumOutlook } from './sequencers/cautions.ts';
+import { describeAmbiguousOrderers, describeQuorumOutlook } from './sequencers/cautions.ts';
 import { chooseWithQuorums, listPeerHelp } from './sequencers/choose.ts';
 import { type PlanFormat, type PlannedSet, type PlanSurvey, planSet, toPlannedState } from './set-plan.ts';
 import { listSynchronizerCautions, type SynchronizerCaution } from './synchronizers.ts';
@@ -28,7 +29,13 @@ export async function planRecovery(
   for (const chosen of choice.sets) await warnOfColdBackups(ctx, survey.options.vault, chosen);
 
   const judged = outlooks.flatMap(({ restored }) => restored.map(({ id }) => id));
-  const cautions = [...listSynchronizerCautions(choice, survey, judged), ...outlooks.flatMap(describeQuorumOutlook)];
+  const ambiguous =
+    survey.configured && judged.length === 0 ? listAmbiguousOrderers(survey.configured, survey.lost) : [];
+  const cautions = [
+    ...listSynchronizerCautions(choice, survey, judged),
+    ...outlooks.flatMap(describeQuorumOutlook),
+    ...describeAmbiguousOrderers(ambiguous),
+  ];
   for (const { text } of cautions) ctx.report({ type: 'warning', message: text });
 
   // Plan concurrently, because the servers of each node may hang until the connection times out.

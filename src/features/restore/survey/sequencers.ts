@@ -1,19 +1,12 @@
 import { queryWithFallback } from '../../../core/errors.ts';
-import type { KnownReading } from '../../../core/sets/positions.ts';
 import { getWeakQuorumSize } from '../../../core/sets/quorums.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { groupSequencers, type KnownSequencer, type SequencerGroup } from '../../../protocols/canton/orderer/groups.ts';
 import { hasPeersByDefault, type SynchronizerPart, toBackedUpPart } from '../../../protocols/canton/orderer/outlook.ts';
-import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
-import {
-  canJoinSurvivors,
-  groupSequencers,
-  hasBlocksFor,
-  type SequencerGroup,
-  type Standing,
-  toStanding,
-} from '../../../protocols/canton/orderer/quorum.ts';
-import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
+import { listOrdererPairs, listUnpairedOrderers } from '../../../protocols/canton/orderer/pairs.ts';
+import { canJoinSurvivors, hasBlocksFor, type Standing, toStanding } from '../../../protocols/canton/orderer/quorum.ts';
+import { parseRestartNotes, type RestartState } from '../../../protocols/canton/orderer/state.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
@@ -26,13 +19,11 @@ import {
 import { readLiveDatabase } from './survivors.ts';
 
 /** A sequencer of the config, on a synchronizer that has several. */
-export interface ConfiguredSequencer {
+export interface ConfiguredSequencer extends KnownSequencer {
   readonly id: string;
   readonly sequencer: ConfiguredPart;
   /** The sequencer's database again, if the orderer is in it. */
   readonly orderer: ConfiguredPart;
-  /** Says who it is, and which peers it has. */
-  readonly reading: KnownReading | undefined;
   /** In its newest backup. */
   readonly backedUp: Standing | undefined;
 }
@@ -55,7 +46,8 @@ export async function readSynchronizers(
   vault: Vault,
   restored: ReadonlySet<string>,
 ): Promise<Synchronizer[]> {
-  const pairs = listConfiguredPairs(ctx, restored);
+  const nodes = listComponentsByNode(ctx, restored);
+  const pairs = listConfiguredPairs(nodes);
   if (!pairs.some((pair) => isAmong(pair, restored))) return [];
 
   const known = await mapConcurrent(pairs, (pair) => addNewestBackup(vault, pair));
@@ -63,30 +55,45 @@ export async function readSynchronizers(
 
   const named = await mapConcurrent(known, async (each) => {
     if (each.reading !== undefined || isAmong(each, restored)) return each;
-    return { ...each, reading: (await readLiveDatabase(ctx, each.sequencer))?.reading };
+
+    const reading = (await readLiveDatabase(ctx, each.sequencer))?.reading;
+    const state = reading && (await queryWithFallback(() => readLiveState(ctx, each.sequencer), undefined)).answer;
+    return { ...each, reading, state: state ?? {} };
   });
-  return groupSequencers(named).filter(({ sequencers, total }) => {
+
+  const hasUnpairedOrderer = nodes.flatMap(listUnpairedOrderers).length > 0;
+  return groupSequencers(named, hasUnpairedOrderer).filter(({ sequencers, total }) => {
     const lost = sequencers.filter((each) => isAmong(each, restored));
     const areSuperValidators = lost.every(({ sequencer }) => hasPeersByDefault(getProtocol(sequencer.config.protocol)));
     return lost.length > 0 && !(areSuperValidators && canJoinSurvivors(total, lost.length));
   });
 }
 
-function listConfiguredPairs(ctx: Context, restored: ReadonlySet<string>): ConfiguredSequencer[] {
+function listComponentsByNode(ctx: Context, restored: ReadonlySet<string>) {
   const parts = listConfiguredDatabasesWithInvariants(ctx, restored);
 
-  return [...Map.groupBy(parts, ({ node }) => node).values()]
-    .flatMap((ofNode) =>
-      // `reads` is an id here.
-      listOrdererPairs(ofNode.map((part) => ({ part, component: part.id, role: part.role, reads: part.reads }))),
-    )
-    .map(({ sequencer, orderer = sequencer }) => ({
-      id: sequencer.part.id,
-      sequencer: sequencer.part,
-      orderer: orderer.part,
-      reading: undefined,
-      backedUp: undefined,
-    }));
+  // `reads` is an id here.
+  const components = parts.map((part) => ({ part, component: part.id, role: part.role, reads: part.reads }));
+  return [...Map.groupBy(components, ({ part }) => part.node).values()];
+}
+
+/** The ids of the orderers among `restored` that could belong to several sequencers of their node. */
+export const listAmbiguousOrderers = (ctx: Context, restored: ReadonlySet<string>): string[] =>
+  listComponentsByNode(ctx, restored)
+    .filter((components) => listOrdererPairs(components).length > 1)
+    .flatMap(listUnpairedOrderers)
+    .flatMap(({ part }) => (restored.has(part.id) ? part.id : []));
+
+function listConfiguredPairs(nodes: ReturnType<typeof listComponentsByNode>): ConfiguredSequencer[] {
+  return nodes.flatMap(listOrdererPairs).map(({ sequencer, orderer = sequencer }) => ({
+    id: sequencer.part.id,
+    sequencer: sequencer.part,
+    orderer: orderer.part,
+    isPaired: orderer !== sequencer,
+    reading: undefined,
+    state: {},
+    backedUp: undefined,
+  }));
 }
 
 /** What the newest backup knows about a database. Undefined if there is none. */
@@ -102,7 +109,13 @@ async function addNewestBackup(vault: Vault, pair: ConfiguredSequencer): Promise
   if (sequencer === undefined) return pair;
 
   const orderer = pair.orderer === pair.sequencer ? sequencer : await readBackedUpPart(vault, pair.orderer);
-  return { ...pair, reading: sequencer.reading, backedUp: toStanding(pair.id, sequencer, orderer) };
+  const { reading, state } = sequencer;
+  return { ...pair, reading, state, backedUp: toStanding(pair.id, sequencer, orderer) };
+}
+
+async function readLiveState(ctx: Context, { config, component }: ConfiguredPart): Promise<RestartState> {
+  const prepared = await prepareNodeWithNewestSetFallback(ctx, config, await ctx.openVault());
+  return parseRestartNotes(await openDatabase(ctx, prepared, component).readNotes());
 }
 
 /** How far a sequencer that is not restored is now. Undefined if it cannot be read, or is another one than it was. */
@@ -112,13 +125,10 @@ export async function readSurvivor(ctx: Context, survivor: ConfiguredSequencer):
   if (reading === undefined || reading.identity !== survivor.reading?.identity) return undefined;
 
   const read = async () => {
-    const prepared = await prepareNodeWithNewestSetFallback(ctx, sequencer.config, await ctx.openVault());
-    const readState = async ({ component }: ConfiguredPart) =>
-      parseRestartNotes(await openDatabase(ctx, prepared, component).readNotes());
-
     // The orderer comes last, so that it has every block of a running sequencer.
-    const state = await readState(sequencer);
-    return toStanding(id, { state, reading }, { state: orderer === sequencer ? state : await readState(orderer) });
+    const state = await readLiveState(ctx, sequencer);
+    const ofOrderer = orderer === sequencer ? state : await readLiveState(ctx, orderer);
+    return toStanding(id, { state, reading }, { state: ofOrderer });
   };
   return (await queryWithFallback(read, undefined)).answer;
 }

@@ -6,6 +6,7 @@ import { getObservedReading } from '../../../core/sets/probed.ts';
 import { getQuorumSize } from '../../../core/sets/quorums.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import type { Protocol } from '../../protocol.ts';
+import { omitInactivePeers } from './active-sequencers.ts';
 import { listOrdererPairs, type OrdererPair } from './pairs.ts';
 import { EPOCH_BLOCKS } from './quorum.ts';
 import { type HangCause, hasPrunedOwnEvent, isNewSuccessor, predictRestart } from './restart.ts';
@@ -51,6 +52,8 @@ export const hasPeersByDefault = ({ laws }: Pick<Protocol, 'laws'>): boolean =>
 export function toBackedUpPart(part: Reader, end: EndReceipt, protocol: Pick<Protocol, 'laws'>): SynchronizerPart {
   const { component, role, reads } = part;
   const reading = getReadingIfKnown(getReadingWithMembers({ ...end, reading: getObservedReading(end) }));
+  const state = parseRestartNotes(end.notes);
+
   return {
     component,
     role,
@@ -60,8 +63,8 @@ export function toBackedUpPart(part: Reader, end: EndReceipt, protocol: Pick<Pro
     at: Date.parse(end.startedAt),
     // The databases of one RDS snapshot cite the same artifact.
     snapshot: end.physical?.id ?? end.artifacts[0]?.key,
-    reading,
-    state: parseRestartNotes(end.notes),
+    reading: reading && omitInactivePeers(reading, state.activeSequencers),
+    state,
     isExact: end.reading !== undefined && end.physical === undefined,
     expectsPeers: hasPeersByDefault(protocol),
   };

@@ -23,3 +23,9 @@ export function listOrdererPairs<Part extends Reader>(components: readonly Part[
 /** The pairs whose orderer has a database of its own. */
 export const listSplitPairs = <Part extends Reader>(components: readonly Part[]) =>
   listOrdererPairs(components).flatMap(({ sequencer, orderer }) => (orderer ? [{ sequencer, orderer }] : []));
+
+/** The orderers of one node that `listOrdererPairs` gives to no sequencer. */
+export function listUnpairedOrderers<Part extends Reader>(components: readonly Part[]): Part[] {
+  const paired = listSplitPairs(components).map(({ orderer }) => orderer);
+  return components.filter((part) => part.role === ORDERER && !paired.includes(part));
+}

@@ -37,3 +37,6 @@ export const listAgreements = (outside: readonly string[], quorum: number): stri
   `Start only the ${quorum} newest sequencers, and the others after those have delivered a new block`,
   'Afterwards, compare bft_ts in ord_metadata_output_blocks for the blocks since the oldest backup',
 ];
+
+export const PAIR_ORDERERS =
+  'In the config, list each orderer in the node of its sequencer, and name that sequencer with `reads`';

@@ -1,4 +1,3 @@
-import { findOwnGeneration, isOutOfService } from '../../../core/sets/generations.ts';
 import type { KnownReading } from '../../../core/sets/positions.ts';
 import { getQuorumSize, getWeakQuorumSize } from '../../../core/sets/quorums.ts';
 import type { RestartState } from './state.ts';
@@ -90,30 +89,4 @@ export function selectFirstToStart(total: number, restored: readonly Standing[])
   return sortNewestFirst(restored)
     .slice(0, getQuorumSize(total) - survivors)
     .map(({ id }) => id);
-}
-
-/** The known sequencers of a synchronizer that has several. */
-export interface SequencerGroup<T> {
-  readonly sequencers: readonly T[];
-  /** The identities of its other sequencers. */
-  readonly outside: readonly string[];
-  readonly total: number;
-}
-
-/** Groups sequencers that list each other as members. Leaves out a generation that an upgrade has ended. */
-export function groupSequencers<T extends { readonly reading: KnownReading | undefined }>(
-  all: readonly T[],
-): SequencerGroup<T>[] {
-  const readings = all.map(({ reading }) => reading);
-  const inService = all.filter(({ reading }) => findOwnGeneration(reading) && !isOutOfService(reading, readings));
-
-  return [...Map.groupBy(inService, ({ reading }) => findOwnGeneration(reading)?.id).values()].flatMap((candidates) => {
-    const peers = new Set(candidates.flatMap(({ reading }) => reading?.peers ?? []));
-    // A renamed node, or an archive, is the same sequencer again.
-    const byIdentity = new Map(candidates.toReversed().map((each) => [each.reading?.identity, each]));
-    const sequencers = candidates.filter((each) => byIdentity.get(each.reading?.identity) === each);
-
-    const outside = [...peers].filter((identity) => !byIdentity.has(identity)).toSorted();
-    return peers.size === 0 ? [] : { sequencers, outside, total: sequencers.length + outside.length };
-  });
 }

@@ -5,6 +5,7 @@ import type { FactQuery, FactRow, Facts } from '../../../core/sets/facts.ts';
 import { parseGeneration } from '../../../core/sets/generations.ts';
 import { hasRows, PositionUnclear, requireInteger, requireSingleRow, requireTableRows } from '../../shared/tables.ts';
 import { readUnlessPositionUnclear } from '../relations.ts';
+import { ActiveSequencers } from './active-sequencers.ts';
 
 // The rows that decide whether a BFT orderer and its sequencer start. See spec/ledgers/orderer.md.
 
@@ -43,6 +44,7 @@ export interface RestartState {
   readonly sequencer?: SequencerState | undefined;
   /** The oldest block that a pruned orderer still has. */
   readonly lowestBlock?: number | undefined;
+  readonly activeSequencers?: ActiveSequencers | undefined;
   /** Why the database's state could not be read. */
   readonly unread?: string | undefined;
 }
@@ -151,11 +153,12 @@ const listNumbers = (facts: Facts, table: string, column: string): number[] =>
 
 const listUpTo = (last: number, count: number): string[] => Array.from({ length: count }, (_, at) => String(last - at));
 
-/** The notes of a receipt that hold a `RestartState`. Both states are JSON. */
+/** The notes of a receipt that hold a `RestartState`. The states are JSON. */
 export const RESTART_NOTE = {
   orderer: 'restart.orderer',
   sequencer: 'restart.sequencer',
   lowestBlock: 'restart.lowestBlock',
+  activeSequencers: 'restart.activeSequencers',
   unread: 'restart.unread',
 } as const;
 
@@ -163,11 +166,13 @@ export const buildRestartNotes = ({
   orderer,
   sequencer,
   lowestBlock,
+  activeSequencers,
   unread,
 }: RestartState): Record<string, string> => ({
   ...(orderer && { [RESTART_NOTE.orderer]: JSON.stringify(orderer) }),
   ...(sequencer && { [RESTART_NOTE.sequencer]: JSON.stringify(sequencer) }),
   ...(lowestBlock !== undefined && { [RESTART_NOTE.lowestBlock]: String(lowestBlock) }),
+  ...(activeSequencers && { [RESTART_NOTE.activeSequencers]: JSON.stringify(activeSequencers) }),
   ...(unread !== undefined && { [RESTART_NOTE.unread]: unread }),
 });
 
@@ -176,5 +181,6 @@ export const parseRestartNotes = (notes: Readonly<Record<string, string | undefi
   orderer: OrdererState.safeParse(tryParseJson(notes[RESTART_NOTE.orderer] ?? '')).data,
   sequencer: SequencerState.safeParse(tryParseJson(notes[RESTART_NOTE.sequencer] ?? '')).data,
   lowestBlock: z.int().safeParse(tryParseJson(notes[RESTART_NOTE.lowestBlock] ?? '')).data,
+  activeSequencers: ActiveSequencers.safeParse(tryParseJson(notes[RESTART_NOTE.activeSequencers] ?? '')).data,
   unread: notes[RESTART_NOTE.unread],
 });

@@ -1,11 +1,13 @@
 import { UNSEEN_PEERS } from '../../../../core/restore/peer-help.ts';
 import { getQuorumSize } from '../../../../core/sets/quorums.ts';
+import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
 import { selectFirstToStart, sortNewestFirst } from '../../../../protocols/canton/orderer/quorum.ts';
 import {
   describeQuorumProblem,
   describeStanding,
   listAgreements,
   listSizeWarnings,
+  PAIR_ORDERERS,
   SEVERAL_SEQUENCERS_GUIDE,
 } from '../../../../protocols/canton/orderer/quorum-messages.ts';
 import type { SynchronizerCaution } from '../synchronizers.ts';
@@ -19,13 +21,31 @@ export function describeQuorumOutlook(outlook: QuorumOutlook): SynchronizerCauti
   const sentences = [
     ...(peerHelp === undefined ? describeRebuild(outlook) : describeCatchUp(outlook)),
     ...describeSurvivors(outlook),
+    ...describeUnnamedOrderers(outlook),
     ...listSizeWarnings(synchronizer.total),
   ];
   return restored.slice(0, 1).map(({ id }) => ({ about: id, text: `${sentences.join('. ')}.` }));
 }
 
+function describeUnnamedOrderers({ synchronizer }: QuorumOutlook): string[] {
+  const unpaired = synchronizer.sequencers.filter(lacksOrderer);
+  if (unpaired.length === 0) return [];
+
+  return [
+    `The config names no orderer of ${formatIds(unpaired)}, so the recovery cannot predict a fork, and copying the batches and comparing the blocks are manual steps`,
+    `${PAIR_ORDERERS}, and then plan again`,
+  ];
+}
+
+/** For restored orderers that no outlook covers, because their sequencers are not known. */
+export const describeAmbiguousOrderers = (ids: readonly string[]): SynchronizerCaution[] =>
+  ids.slice(0, 1).map((about) => ({
+    about,
+    text: `the config does not name the sequencer of ${ids.join(', ')}, so the recovery supplies no batches from other orderers, and compares no blocks. ${PAIR_ORDERERS}, and then plan again.`,
+  }));
+
 function describeCatchUp({ synchronizer: { total }, restored }: QuorumOutlook): string[] {
-  const catchUp = `${formatIds(restored)} will catch up from the surviving sequencers, so no member goes back and no transaction is lost`;
+  const catchUp = `${formatIds(restored)} will catch up from the surviving sequencers, so the members need not go back, and the synchronizer loses no transaction`;
   if (total - restored.length >= getQuorumSize(total)) return [catchUp];
 
   return [

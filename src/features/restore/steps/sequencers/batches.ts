@@ -2,26 +2,23 @@ import { queryWithFallback } from '../../../../core/errors.ts';
 import { byHand, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { formatCount } from '../../../../core/text/format-count.ts';
 import { addMissingBatches, BATCH_COMMANDS, mayAddBatches } from '../../../../protocols/canton/orderer/batches.ts';
+import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
-import {
-  connect,
-  findOrdererSource,
-  formatIds,
-  type RunSequencer,
-  type RunSynchronizer,
-  readStanding,
-} from './synchronizers.ts';
+import { connect, findOrdererSource, type RunSequencer, type RunSynchronizer, readStanding } from './synchronizers.ts';
+
+const nameOrderer = (each: RunSequencer): string =>
+  lacksOrderer(each) ? `the orderer of ${each.id}` : each.orderer.id;
 
 /** The step that gives each restored orderer the batches of all others. It is safe while they run. */
 export function buildBatchStep(synchronizer: RunSynchronizer): Step {
   const { sequencers, outside, toId } = synchronizer;
   const targets = sequencers.filter(({ isOrdererRestored }) => isOrdererRestored);
-  const sources = [...sequencers.map(({ orderer }) => orderer.id), ...outside].join(', ');
+  const sources = [...sequencers.map(nameOrderer), ...outside].join(', ');
   const step = {
     id: toId('batches'),
-    title: `Add the other orderers’ batches to ${formatIds(targets.map(({ orderer }) => orderer))}`,
+    title: `Add the other orderers’ batches to ${targets.map(nameOrderer).join(', ')}`,
     phase: 'start',
     directions: [
       byHand(BATCH_COMMANDS.export, `with the address of each of these as SOURCE: ${sources}`),

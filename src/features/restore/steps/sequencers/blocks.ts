@@ -8,6 +8,7 @@ import {
   findBlockDifference,
   queryBlockTimes,
 } from '../../../../protocols/canton/orderer/blocks.ts';
+import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
 import { findQuorumProblem, MAX_EPOCHS_APART } from '../../../../protocols/canton/orderer/quorum.ts';
 import {
   describeQuorumProblem,
@@ -135,7 +136,8 @@ export function listQuorumConditions(synchronizer: RunSynchronizer): RunConditio
     id: toId('one-history'),
     title: 'the sequencers continue one history',
     read: async (run) => {
-      const noted = new Set(listNotedStandings(run, sequencers).map(({ id }) => id));
+      const withOrderer = sequencers.filter((each) => !lacksOrderer(each));
+      const noted = new Set(listNotedStandings(run, withOrderer).map(({ id }) => id));
       const unread = [...sequencers.flatMap(({ id }) => (noted.has(id) ? [] : id)), ...outside];
       if (unread.length > 0) return cannotTell(describeUnread(unread));
 

@@ -6,6 +6,7 @@ import { getQuorumSize } from '../../../../core/sets/quorums.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
 import { type OwnedSession, openSession } from '../../../../io/postgres/sessions/session.ts';
+import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
 import { SEQUENCER } from '../../../../protocols/canton/orderer/pairs.ts';
 import { canJoinSurvivors, type Standing, toStanding } from '../../../../protocols/canton/orderer/quorum.ts';
 import { parseRestartNotes } from '../../../../protocols/canton/orderer/state.ts';
@@ -15,10 +16,10 @@ import type { DatabasePlan } from '../../contracts/ledger.ts';
 import type { RunState, StepSource } from '../../contracts/recovery.ts';
 import { isInUse } from '../../deployment/clients.ts';
 import { findSetOf, type RecoveredNode, resolveRecoveredNode } from '../../deployment/node.ts';
-import { type ConfiguredSequencer, isAmong, readSynchronizers } from '../../survey/sequencers.ts';
+import { type ConfiguredSequencer, isAmong, listDatabaseIds, readSynchronizers } from '../../survey/sequencers.ts';
 
 /** A sequencer of the config, as a recovery sees it. */
-export interface RunSequencer extends Pick<ConfiguredSequencer, 'id' | 'sequencer' | 'orderer'> {
+export interface RunSequencer extends ConfiguredSequencer {
   readonly isRestored: boolean;
   readonly isOrdererRestored: boolean;
   /** Undefined for a survivor whose addresses cannot be resolved. */
@@ -72,7 +73,7 @@ export async function resolveSynchronizers(
     const sequencers = await mapConcurrent(found.sequencers, resolve);
     const restored = sequencers.filter(({ isRestored }) => isRestored);
     const isStalled = total - restored.length < getQuorumSize(total);
-    const hasPeerHelp = restored.some(({ id }) => helped.has(id));
+    const hasPeerHelp = restored.flatMap(listDatabaseIds).some((id) => helped.has(id));
 
     resolved.push({
       sequencers,
@@ -129,9 +130,9 @@ export async function isRunning(ctx: Context, each: RunSequencer): Promise<boole
   return reader !== undefined && (await isInUse(reader));
 }
 
-/** Undefined in RDS, where a recovery runs no SQL of its own. */
-export const findOrdererSource = ({ node, orderer }: RunSequencer): PostgresSource | undefined =>
-  node?.prepared?.databases.get(orderer.component);
+/** Undefined if the config does not name the orderer, and in RDS, where a recovery runs no SQL of its own. */
+export const findOrdererSource = (each: RunSequencer): PostgresSource | undefined =>
+  lacksOrderer(each) ? undefined : each.node?.prepared?.databases.get(each.orderer.component);
 
 export const connect = (ctx: Context, source: PostgresSource): Promise<OwnedSession> =>
   openSession(parseConnection(source), { environment: ctx.childEnv });
