@@ -63,7 +63,7 @@ export const backupsOf = (file: string): readonly [GroupProps, ...GroupProps[]] 
   });
 
 /**
- * Adds all stacks of a config to an app, with the names that docs/deploy.md lists. Throws like `backupsOf`, also for
+ * Adds all stacks of a config to an app, with the names that spec/aws.md lists. Throws like `backupsOf`, also for
  * placeholders that `init --aws` has written.
  */
 export const createStacks = (app: App, file: string): Stack[] =>

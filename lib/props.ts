@@ -531,7 +531,7 @@ export interface CommonNodeProps {
    */
   readonly stack?: Stack;
   /**
-   * How a recovery stops and starts it, as in docs/deployment.md.
+   * How a recovery stops and starts it, as in docs/stop-and-start.md.
    * @default - a person does
    */
   readonly deployment?: DeploymentProps;

@@ -34,7 +34,7 @@ export function renderConstructReference(): string {
   return [
     '# The construct `Ledgerhold`\n',
     '<!-- Written by `npm run generate` from the types. -->\n',
-    '[The guide](../docs/cdk.md) shows how to use it.\n',
+    '[The guide](../docs/aws/set-up.md) shows how to use it.\n',
     '| member | |\n|---|---|',
     ...members,
     '',

@@ -16,7 +16,7 @@ nodes:
     every: 4 hours
     identities:
       url: http://validator:5003/api/validator
-      # Splice's default, without authentication. After `start.sh -a`, see docs/protocols/splice-identities.md.
+      # Splice's default, without authentication. After `start.sh -a`, see docs/protocols/splice.md.
       auth: { unsafe: { user: ledger-api-user, audience: 'https://validator.example.com' } }
     components:
       # The file has SPLICE_DB_PASSWORD of Splice's .env.

@@ -1,4 +1,4 @@
-# A Canton synchronizer, backed up on AWS (docs/deploy.md).
+# A Canton synchronizer, backed up on AWS (docs/aws/set-up.md).
 # `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
 
 network: my-synchronizer
@@ -17,7 +17,7 @@ nodes:
       participant: { rds: put-your-participant-database-here }
       mediator: { rds: put-your-mediator-database-here }
       sequencer: { rds: put-your-sequencer-database-here }
-    # Recommended, to detect an emptied database or a stalled node. Each component then needs `positions` (docs/probe.md).
+    # Recommended, to detect an emptied database or a stalled node. Each component then needs `positions` (docs/aws/set-up.md).
     # probe: { subnets: [subnet-…], securityGroups: [sg-…] }
     # If it is only reachable in a private network:
     # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }

@@ -1,10 +1,10 @@
-# The chain of a consortium, backed up on AWS (docs/deploy.md).
+# The chain of a consortium, backed up on AWS (docs/aws/set-up.md).
 # `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
 
 network: my-consortium
 
 # Where the stacks are deployed. Check both.
-# `drills` restores the chain once a month in Fargate. That needs Docker, and `ledgerhold plan` prices it (docs/drills.md).
+# `drills` restores the chain once a month in Fargate. That needs Docker, and `ledgerhold plan` prices it (docs/aws/test.md).
 aws: { account: '111111111111', region: eu-central-1, drills: { every: 30 days, fargate: {} } }
 
 timeZone: UTC

@@ -1,4 +1,4 @@
-# The keys of a MultiChain node, backed up on AWS (docs/deploy.md).
+# The keys of a MultiChain node, backed up on AWS (docs/aws/set-up.md).
 # `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
 
 network: my-chain

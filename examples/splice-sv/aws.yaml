@@ -1,4 +1,4 @@
-# A Splice super validator, backed up on AWS (docs/deploy.md).
+# A Splice super validator, backed up on AWS (docs/aws/set-up.md).
 # `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
 
 network: my-super-validator
@@ -45,12 +45,12 @@ nodes:
           url: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:put-your-sequencer-login-here-AbCdEf' }
           databaseName: put-your-sequencer-db-name-here
     # The network requires a super validator to keep its history from genesis, without gaps. Snapshots cannot, so this also
-    # stores dumps (docs/retention.md). `every` must be shorter than the pruning window, and `cdk deploy` needs Docker.
+    # stores dumps (docs/aws/keep.md). `every` must be shorter than the pruning window, and `cdk deploy` needs Docker.
     archive:
       every: 7 days
       retention: { keepLast: 2, history: forever }
       vpc: { id: put-your-vpc-0a1b2c3d-here, subnets: [put-your-subnet-0a1b2c3d-here], securityGroups: [put-your-sg-0a1b2c3d-here] }
-    # Recommended, to detect an emptied database or a stalled node (docs/probe.md).
+    # Recommended, to detect an emptied database or a stalled node (docs/aws/set-up.md).
     # probe: { subnets: [subnet-…], securityGroups: [sg-…] }
     # If it is only reachable in a private network:
     # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }

@@ -1,4 +1,4 @@
-# A Splice validator, backed up on AWS (docs/deploy.md).
+# A Splice validator, backed up on AWS (docs/aws/set-up.md).
 # `cdk deploy` creates the vault and its keys. `ledgerhold init --outputs outputs.json` then writes them here.
 
 network: my-validator
@@ -24,7 +24,7 @@ nodes:
     components:
       validator-app: { rds: put-your-app-database-here }
       participant: { rds: put-your-participant-database-here }
-    # Recommended, to detect an emptied database or a stalled node. Each component then needs `positions` (docs/probe.md).
+    # Recommended, to detect an emptied database or a stalled node. Each component then needs `positions` (docs/aws/set-up.md).
     # probe: { subnets: [subnet-…], securityGroups: [sg-…] }
     # If it is only reachable in a private network:
     # vpc: { id: vpc-…, subnets: [subnet-…], securityGroups: [sg-…] }

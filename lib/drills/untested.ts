@@ -12,7 +12,7 @@ const KEYS = ['`aws.drills: { every: 30 days, fargate: {} }`', '`restore.image`'
 /** A note, because no setting of this network would resolve it. */
 const TOO_MANY_COPIES: Remark = {
   id: 'ledgerhold:untested-copies',
-  text: `no test restores the second vault’s copies, because the second account can test networks of at most ${MAX_TASK_NODES} nodes. Rehearse a recovery there: see docs/rehearsal.md.`,
+  text: `no test restores the second vault’s copies, because the second account can test networks of at most ${MAX_TASK_NODES} nodes. Rehearse a recovery there: see docs/one-machine/test.md#rehearse-a-recovery.`,
   warns: false,
 };
 
@@ -26,7 +26,7 @@ export function listUntestedRemarks(config: Config, hasProps: boolean): Remark[]
     config.nodes.flatMap(({ name, enabled }) => (enabled && !tested.some(({ node }) => node === name) ? name : []));
   const warn = (id: string, names: readonly string[], what: string, remedy: string): Remark[] => {
     const more = names.some((name) => chains.includes(name)) ? `, and give each chain its ${image}` : '';
-    const text = `${what} ${names.join(', ')}. ${remedy}${more}: see docs/drills.md.`;
+    const text = `${what} ${names.join(', ')}. ${remedy}${more}: see docs/aws/test.md.`;
     return names.length === 0 ? [] : [{ id: `ledgerhold:${id}`, text, warns: true }];
   };
   const others = listOthers(planDrillTasks(config)?.nodes).filter((name) => !has(name, 'elsewhere'));

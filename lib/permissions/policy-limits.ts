@@ -12,7 +12,7 @@ export const MAX_MANAGED_POLICIES = 10;
 const MAX_RAISED_POLICIES = 25;
 
 const USE_OWN_ROLE =
-  'Give the grant to a role of this app, and let people assume that role: see "Identity Center" in docs/cdk.md.';
+  'Give the grant to a role of this app, and let people assume that role: see docs/organization.md#identity-center.';
 
 const DIVIDE_NODES =
   'This is a role of Ledgerhold: divide the nodes between more stacks or networks, as in docs/fleet.md.';

@@ -7,7 +7,7 @@ import { renderTemplate } from './template-limits.ts';
 // These only warn, because an upgrade must not change how a deployed stack refers to another.
 
 const REMEDY =
-  'Make the references strong: set "@aws-cdk/core:defaultCrossStackReferences": "strong" in the context of cdk.json, remove any ReferenceStrength.WEAK or BOTH, and deploy all stacks. See docs/cdk.md.';
+  'Make the references strong: set "@aws-cdk/core:defaultCrossStackReferences": "strong" in the context of cdk.json, remove any ReferenceStrength.WEAK or BOTH, and deploy all stacks. See docs/aws/set-up.md.';
 
 /** A deployment with this many has failed, because CloudFormation was throttled while it read the other stacks. */
 const MAX_WEAK_REFERENCES = 75;

@@ -12,7 +12,7 @@ const NEWEST_CDK = 'aws-cdk-lib@2.278.0';
 /** What people run their apps with. The second is the last TypeScript that ts-node can load. */
 const RUNNERS = ['tsx@4.23.0', 'ts-node@10.9.2', 'typescript5@npm:typescript@5.9.3'];
 
-/** All that docs/deploy.md shows, in one module. */
+/** All that docs/aws/set-up.md shows, in one module. */
 const STACKS = `
 import { App, Aspects, Stack, Tags, Validations } from 'aws-cdk-lib';
 import { Vpc } from 'aws-cdk-lib/aws-ec2';

@@ -1,7 +1,7 @@
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { listAnchors, listLinks } from '../../scripts/site/markdown.ts';
+import { listAnchors, listLinks, slugifyHeading } from '../../scripts/site/markdown.ts';
 import { buildSidebar } from '../../scripts/site/sidebar.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
@@ -21,15 +21,21 @@ const listFiles = (folder: string): string[] =>
       return entry.isDirectory() ? listFiles(path) : entry.isFile() ? [path] : [];
     });
 const listLinkedPaths = (file: string) => listLinks(file, read(file)).map(({ path }) => path);
-const manual = globSync('docs/**/*.md', { cwd: ROOT });
+const CHAPTERS = ['set-up', 'watch', 'test', 'recover', 'keep', 'upgrade'];
+const LEDGERS = ['splice', 'canton', 'synchronizer', 'ethereum', 'multichain', 'lightning'];
+
+const pages = globSync('docs/**/*.md', { cwd: ROOT });
+/** These pages only forward the links of earlier releases. */
+const movedPages = pages.filter((page) => /^This page has moved/m.test(read(page)));
+const manual = pages.filter((page) => !movedPages.includes(page));
 
 function isBroken(path: string, anchor: string): boolean {
-  if (path.startsWith('..') || !existsSync(join(ROOT, path))) return true;
+  if (path.startsWith('..') || !existsSync(join(ROOT, path)) || movedPages.includes(path)) return true;
   return anchor !== '' && path.endsWith('.md') && !listAnchors(read(path)).has(anchor);
 }
 
 describe('the documents', () => {
-  test('the docs link only to files and headings that exist', () => {
+  test('the docs link only to files and headings that exist and have not moved', () => {
     const links = listFiles('.')
       .filter((file) => file.endsWith('.md'))
       .flatMap((file) => listLinks(file, read(file)).map((link) => ({ file, ...link })));
@@ -38,7 +44,7 @@ describe('the documents', () => {
     expect(broken.map(({ file, target }) => `${file}: ${target}`)).toEqual([]);
   });
 
-  test('every doc that code, examples or deployment files mention exists', () => {
+  test('every doc that code, examples or deployment files mention exists and has not moved', () => {
     // Not the paths in other projects' addresses, nor in the Ethereum client nimbus-eth2.
     const pattern = /(?<!https?:\S*|nimbus-eth2 `)\b(docs\/[\w/-]+\.md|spec\/[\w./-]*\w)(?:#([\w-]+))?/g;
     const mentions = ['src', 'lib', 'lambdas', 'examples', 'deploy'].flatMap(listFiles).flatMap((file) => {
@@ -65,10 +71,21 @@ describe('the manual', () => {
     expect(manual.filter((page) => !indexed.includes(page) && !runbooks.includes(page))).toEqual([]);
   });
 
-  test('the index begins with at most five pages for each kind of reader', () => {
-    const [start] = buildSidebar(read('docs/index.md'));
-    expect(start?.items?.map(({ text }) => text)).toEqual(['Operators', 'Cloud teams', 'Members', 'Auditors']);
-    for (const { items = [] } of start?.items ?? []) expect(items.length).toBeLessThanOrEqual(5);
+  test('the index begins with two books that have the same chapters, and a page for each ledger', () => {
+    const [books, ledgers] = buildSidebar(read('docs/index.md'));
+
+    expect(books?.items?.map(({ items = [] }) => items.map(({ link }) => link))).toEqual(
+      ['one-machine', 'aws'].map((book) => CHAPTERS.map((chapter) => `/${book}/${chapter}.md`)),
+    );
+    expect(ledgers?.items?.map(({ link }) => link)).toEqual(LEDGERS.map((ledger) => `/protocols/${ledger}.md`));
+  });
+
+  test.each(LEDGERS)('the sections of the page for %s follow the chapters of the books', (ledger) => {
+    const headings = [...read(`docs/protocols/${ledger}.md`).matchAll(/^## (?!If )(.+)$/gm)];
+    const sections = headings.map(([, heading = '']) => slugifyHeading(heading));
+
+    expect(sections).toEqual(expect.arrayContaining(['set-up', 'recover']));
+    expect(sections).toEqual(CHAPTERS.filter((chapter) => sections.includes(chapter)));
   });
 
   test('the docs still have a page for every runbook that an earlier release linked to', () => {
@@ -79,9 +96,9 @@ describe('the manual', () => {
     const links = globSync('test/fixtures/released/*/*links.txt', { cwd: ROOT }).flatMap((file) =>
       read(file).trim().split('\n'),
     );
-    const pages = Map.groupBy(links, (link) => link.replace(/#.*/, ''));
-    expect(pages.size).toBeGreaterThan(100);
-    const lost = [...pages].flatMap(([page, ofPage]) => {
+    const linksByPage = Map.groupBy(links, (link) => link.replace(/#.*/, ''));
+    expect(linksByPage.size).toBeGreaterThan(100);
+    const lost = [...linksByPage].flatMap(([page, ofPage]) => {
       const anchors = listAnchors(existsSync(join(ROOT, page)) ? read(page) : '');
       return ofPage.filter((link) => !anchors.has(link.replace(/.*#/, '')));
     });

@@ -203,7 +203,6 @@ function toStepFunctionsError(machine: string, { code, isTransient, reason }: Aw
     return new StepFunctionsUnavailable(message, 'Try again; a run that has already started continues.');
   }
 
-  const remedy =
-    'Check the credentials and that they may use this state machine; docs/deploy.md lists the permissions.';
+  const remedy = 'Check the credentials and that they may use this state machine; spec/aws.md lists the permissions.';
   return new StepFunctionsRefused(`Step Functions refuses ${machine}: ${reason}`, remedy);
 }

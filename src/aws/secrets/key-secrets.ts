@@ -12,7 +12,7 @@ export const SecretNotCreated = defineError('SecretNotCreated', 'external');
 export const SecretExists = defineError('SecretExists', 'refused');
 
 const GONE_REMEDY =
-  'Restore the secret, or correct `restore.keySecrets`. To get a stored key back, see docs/validator-key.md.';
+  'Restore the secret, or correct `restore.keySecrets`. To get a stored key back, see docs/protocols/ethereum.md.';
 
 /** The remedies of the errors that do not pass. A secret that is scheduled for deletion gives `InvalidRequestException`. */
 const LASTING_ERRORS: Readonly<Record<string, string>> = {

@@ -23,7 +23,7 @@ export const lacksProbe = (node: SetNode): boolean => node.probe === undefined &
 
 export const describeMissingProbe = (nodes: string): { readonly message: string; readonly remedy: string } => ({
   message: `without \`probe\`, backups of ${nodes} do not detect an emptied database, a changed identity or a stalled node, and a recovery outside the VPC cannot check positions or clients`,
-  remedy: 'Set `probe` on the node, and deploy: see docs/probe.md.',
+  remedy: 'Set `probe` on the node, and deploy: see docs/aws/set-up.md.',
 });
 
 /** Undefined if the node has no `probe`. */

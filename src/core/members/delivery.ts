@@ -197,7 +197,7 @@ export const createForeignHistoryFault = (url: string, objectKey: string): Membe
   name: 'OTHER_HISTORY',
   message: `${url} has the history of another vault: its ${objectKey} differs from this vault’s`,
   remedy:
-    'The operator can continue that vault (docs/deploy.md, "Deploy again"). Or the member registers an empty bucket or ' +
+    'The operator can continue that vault (docs/stack-changes.md). Or the member registers an empty bucket or ' +
     'folder, and keeps the old files.',
 });
 
@@ -206,7 +206,7 @@ export const createUnreadableHistoryFault = (url: string): MemberFault => ({
   name: 'OTHER_HISTORY',
   message: `${url} has files of this network that this vault did not send, and the operator may not read them`,
   remedy:
-    'If they are from an earlier vault, the operator can continue that one (docs/deploy.md, "Deploy again"). If not, allow ' +
+    'If they are from an earlier vault, the operator can continue that one (docs/stack-changes.md). If not, allow ' +
     'reading (the template’s --grant-reads) and check again, or register an empty bucket or folder.',
 });
 

@@ -2,7 +2,7 @@ import { toCanonicalBytes } from '../canonical.ts';
 import { defineError } from '../errors.ts';
 
 /**
- * Format of the secret, which is JSON. `docs/protocols/splice-identities.md` shows how to read it with standard tools.
+ * Format of the secret, which is JSON. `docs/protocols/splice.md` shows how to read it with standard tools.
  */
 export const IDENTITIES_SECRET_FORMAT = 'ledgerhold/identities-secret/1';
 

@@ -5,7 +5,7 @@ const PROVIDER_RECOVERY =
 
 /** What a managed server has instead of dumps, by the role that only its provider creates. */
 const ALTERNATIVES: Readonly<Record<string, string>> = {
-  rds_superuser: 'Name it as `rds` or `rdsCluster` instead of `postgres`, for snapshots: docs/deploy.md.',
+  rds_superuser: 'Name it as `rds` or `rdsCluster` instead of `postgres`, for snapshots: docs/aws/set-up.md.',
   cloudsqlsuperuser: PROVIDER_RECOVERY,
   alloydbsuperuser: PROVIDER_RECOVERY,
   azure_pg_admin: PROVIDER_RECOVERY,

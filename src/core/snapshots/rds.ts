@@ -108,7 +108,7 @@ export function assertReadyForSnapshot(kind: 'instance' | 'cluster', source: str
 }
 
 export const RECOVER_DELETED =
-  'If the node’s database was deleted, recover it as docs/restore-rds.md says: `ledgerhold restore run --dry-run` shows the plan.';
+  'If the node’s database was deleted, recover it as docs/aws/recover.md says: `ledgerhold restore run --dry-run` shows the plan.';
 const KMS_KEY_REMEDY = 'Enable its KMS key, and allow RDS to use the key.';
 const REMEDIES: Readonly<Record<string, string>> = {
   deleting: `${RECOVER_DELETED} If the node uses another one, name that.`,

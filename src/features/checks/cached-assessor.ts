@@ -13,7 +13,7 @@ import type { VaultContext } from '../shared/context.ts';
 import { type AssessOptions, createAssessor } from './assess.ts';
 import { createVaultReads } from './vault-reads.ts';
 
-/** Damage that no listing shows, or in a node's older records, goes unseen for this long. docs/speed.md says so. */
+/** Damage that no listing shows, or in a node's older records, goes unseen for this long. */
 const MAX_AGE_MS = 3_600_000;
 
 /** Listing a chain takes a request for every 250 runs, so it is done after each run, and else once in this time. */

@@ -43,7 +43,7 @@ export async function writeServiceUnit(
   // With a minus sign, the service also starts if the folder is missing.
   const logins = listLoginFolders(childEnv).map((login) => quote(`-${login.folder}`));
   const settings: Readonly<Record<string, string>> = {
-    Documentation: `file:${escapeSpecifiers(encodeURI(join(MANUAL_FOLDER, 'serve.md')))}`,
+    Documentation: `file:${escapeSpecifiers(encodeURI(join(MANUAL_FOLDER, 'one-machine/set-up.md')))}`,
     ExecStart: command.map((word) => quote(word).replaceAll('$', '$$$$')).join(' '),
     User: [actor, ...inherited.map((name) => `Environment=${quote(`${name}=${childEnv[name]}`)}`)].join('\n'),
     EnvironmentFile: `-${escapeSpecifiers(join(folder, SECRETS_FOLDER, 'env'))}`,

@@ -12,7 +12,7 @@ export const TAKE_OR_IGNORE =
   'Add each to the node’s `components` with `role: app`, or to its `ignoreDatabases` if it needs no backup.';
 
 export const SUCCESSOR_ADVICE =
-  'If they belong to a successor synchronizer, add them as in docs/protocols/synchronizer-upgrade.md.';
+  'If they belong to a successor synchronizer, add them as in docs/protocols/synchronizer.md.';
 
 /** The pods of Splice's Helm charts wait until they can connect to this database, which stays empty. */
 export const HELM_DATABASE = 'cantonnet';

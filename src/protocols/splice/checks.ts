@@ -102,7 +102,7 @@ function checkMissedUpgrade(backup: Manifest): CheckFinding[] {
   if (serials.length === 0 || !(own < active)) return [];
   const text = `${node} had not followed a synchronizer upgrade at ${formatSetId(node, seq)}: it was on serial ${own}, and the network on ${active}`;
   const remedy =
-    'Let it catch up while the old synchronizer runs, then back it up. See docs/protocols/splice-operations.md.';
+    'Let it catch up while the old synchronizer runs, then back it up. See docs/protocols/splice-disasters.md.';
   return [{ problem: 'UPGRADE_MISSED', level: 'warn', text, remedy }];
 }
 

@@ -65,7 +65,7 @@ export async function checkLiveGenerations(node: CheckedNode, inspector: Generat
       return [{ ...toFailFinding('GENERATION_NOT_BACKED_UP', text, `Run ${backUp}.`), endsWithBackup: true }];
 
     const lines = formatComponents(roles, live, own);
-    const remedy = advise`Add these lines to the \`components\` of ${node.name}, with the addresses of the new databases: ${lines}.${DEPLOY} Then run ${backUp}. See docs/protocols/synchronizer-upgrade.md.`;
+    const remedy = advise`Add these lines to the \`components\` of ${node.name}, with the addresses of the new databases: ${lines}.${DEPLOY} Then run ${backUp}. See docs/protocols/synchronizer.md.`;
     return [{ ...toFailFinding('GENERATION_MISSING', text, remedy), occurrence: 'GENERATION_MISSING' }];
   });
 }

@@ -22,7 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-/** As docs/deploy.md has it. */
+/** As docs/aws/set-up.md has it. */
 function build(file: string): void {
   const stack = new Stack(new App({ context: { [UNBUNDLED]: true } }), 'Mine');
   const [first] = backupsOf(file);

@@ -45,7 +45,7 @@ test.each([{}, { testRestoreEvery: every }])('a released app gets no task, and a
 test('both accounts get a task and a schedule for each node, and only a task outside the node’s VPC a public address', () => {
   const secondVault = { ...second, testRestore: { every, identitySecret, fargate: { disk: 50 } } };
   const { warnings, list } = define({ ...ON, recipients, secondVault }, IMAGE);
-  expect(warnings).not.toContain('drills.md');
+  expect(warnings).not.toContain('docs/aws/test.md');
   expect(list('TaskDefinition').map(({ properties }) => properties['EphemeralStorage'].SizeInGiB)).toEqual([
     200, 200, 50, 50,
   ]);

@@ -84,7 +84,7 @@ export const createAwsCli =
     return stdout.trim() === '' ? undefined : JSON.parse(stdout);
   };
 
-/** Sets up a config with the stack's outputs (docs/deploy.md), and a PATH with the programs that runbooks use. */
+/** Sets up a config with the stack's outputs (docs/aws/set-up.md), and a PATH with the programs that runbooks use. */
 async function setUpOperatorShell(
   { ministack, app }: DeployedNetwork,
   nodes: string,

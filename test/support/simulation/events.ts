@@ -81,7 +81,7 @@ export const EVENTS: Readonly<Record<string, Event>> = {
     sim.vault.restoreImage(image.entries);
     sim.rollbackHolds.clear();
     sim.servedAt = undefined;
-    // From docs/checks.md: the results of later tests are lost with the vault.
+    // From docs/one-machine/watch.md: the results of later tests are lost with the vault.
     for (const capture of sim.testable) if (capture.trueTime > image.trueTime) sim.testable.delete(capture);
     sim.deleted = [...sim.deleted.filter(({ store }) => store !== sim.vault), ...image.deleted];
     sim.log(`the vault comes back as it was after serve no. ${at + 1}`);

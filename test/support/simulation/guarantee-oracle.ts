@@ -2,7 +2,7 @@ import { CHAIN, HOUR, MINUTE, VALIDATOR } from './simulation.ts';
 import type { Store } from './store.ts';
 import type { Year } from './year.ts';
 
-// This file imports nothing from the product. Its figures are those of docs/checks.md, for a backup every 6 hours.
+// This file imports nothing from the product. Its figures are those of docs/one-machine/watch.md, for a backup every 6 hours.
 const LOSS_LIMIT = 9 * HOUR;
 const MAX_DELAY = 24 * HOUR;
 /** The 15 minutes of a retry, and the 20 that CloudWatch may need. */

@@ -4,7 +4,7 @@ import { type Backup, CHAIN, DAY, type Simulation } from './simulation.ts';
 
 export const KEY_RESTORES = 'yes means that the operator’s key restores it, unless the fault is too young to be found';
 
-/** From docs/checks.md. */
+/** From docs/one-machine/watch.md. */
 const READ_WITHIN = { sets: 7 * DAY, chain: 30 * DAY };
 const KEY_WITHIN = 90 * DAY;
 

@@ -1,4 +1,4 @@
-/** What a policy wants, from docs/retention.md alone. It shares no code with retention. */
+/** What a policy wants, from docs/one-machine/keep.md alone. It shares no code with retention. */
 
 import { type InventorySimulation, type Made, type Policy, toOffset } from './inventory.ts';
 import { DAY } from './simulation.ts';

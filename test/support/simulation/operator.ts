@@ -42,7 +42,7 @@ export async function runCheckedCommand<T>(
 }
 
 export function backUp(sim: Simulation, node: string, killAfterChanges?: number) {
-  // From docs/checks.md: this one counts as the scheduled run.
+  // From docs/one-machine/watch.md: this one counts as the scheduled run.
   if ((sim.clockTime + MINUTE) % INTERVAL < 1000) sim.schedulerSeenAt = sim.latestClockTime + MINUTE;
   return runCheckedCommand(
     sim,

@@ -18,7 +18,7 @@ export const GOOD_COPY = 'a good copy is never made bad';
 export const SCHEDULE = 'backups go on by themselves';
 export const HEALS = 'it becomes green, or names what to do';
 
-/** From docs/checks.md. */
+/** From docs/one-machine/watch.md. */
 const CLOCK_TOLERANCE = 5 * MINUTE;
 const MAX_QUIET = 1.25 * DAY;
 const MAX_LOSS = 1.5 * INTERVAL;

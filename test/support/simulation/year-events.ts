@@ -20,7 +20,7 @@ export const HARMLESS = 'planned work is left alone';
 export const TOLD = 'real trouble is reported in time';
 export const REMEDY = 'a printed remedy ends its finding';
 
-/** From docs/checks.md: the loss limit, and how long an alarm may take, with CloudWatch's three periods. */
+/** From docs/one-machine/watch.md: the loss limit, and how long an alarm may take, with CloudWatch's three periods. */
 const MAX_LOSS = 1.5 * INTERVAL;
 const ALARM_TIME = 35 * MINUTE;
 

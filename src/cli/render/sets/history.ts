@@ -106,6 +106,6 @@ export function formatFoundOffset(history: LedgerHistory, offset: string, render
     ...lines,
     ...formatNotChecked(notChecked),
     ...(isAmbiguous ? ['These backups may have different transactions at this offset.'] : []),
-    render('To read it, load the backup into a scratch database: docs/retention.md'),
+    render('To read it, load the backup into a scratch database: docs/ledger-history.md'),
   ];
 }

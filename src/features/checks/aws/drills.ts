@@ -20,7 +20,7 @@ export const drillsCheck: AccountCheck = {
         ...toWarnFinding(
           'RESTORE_TEST_UNSUPPORTED',
           `AWS does not test restores of ${name}, which has no database in RDS`,
-          advise`Run \`ledgerhold restore test --node ${name}\` on a machine of yours. If AWS backs it up, test it in Fargate, with ${setting('aws.drills.fargate')}: docs/drills.md.`,
+          advise`Run \`ledgerhold restore test --node ${name}\` on a machine of yours. If AWS backs it up, test it in Fargate, with ${setting('aws.drills.fargate')}: docs/aws/test.md.`,
         ),
         nodes: [name],
       })),

@@ -54,4 +54,4 @@ async function findOptionsLeftOut(ctx: CheckContext, { name }: EthereumNode): Pr
 const chooseRemedy = ({ restore }: EthereumNode): Remedy =>
   restore?.storeState === true
     ? 'Run `ledgerhold restore test`, and schedule a test for every day: a recovery starts from the state that it stores.'
-    : advise`Set ${setting('restore.storeState', 'true')} for the chain, and schedule a restore test for every day: docs/stored-state.md.${DEPLOY}`;
+    : advise`Set ${setting('restore.storeState', 'true')} for the chain, and schedule a restore test for every day: docs/protocols/ethereum.md.${DEPLOY}`;

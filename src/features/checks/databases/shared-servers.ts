@@ -14,7 +14,7 @@ import type { PreparedNode } from '../../shared/nodes.ts';
 const ADVICE = {
   rds: {
     effect: 'keeps the new name of the restored server, and you must switch the node to it',
-    remedy: 'Give the node a server of its own, or prepare for the manual steps in docs/restore-rds.md.',
+    remedy: 'Give the node a server of its own, or prepare for the manual steps in docs/rds-recovery-cases.md.',
     ifUnknown:
       'Give each component `positions`, and deploy the probe with this version. Until then, recover a node on a shared server with --new-names.',
   },

@@ -107,7 +107,7 @@ function describeExpiringHistory(node: SetNode, history: History | undefined): C
     'PRUNED_HISTORY_EXPIRES',
     text,
     alternative === undefined
-      ? advise`If you must keep them, set ${setting('retention.history', '7 years')}: docs/retention.md.${DEPLOY}`
-      : `If you must keep them, use ${alternative}: docs/retention.md.`,
+      ? advise`If you must keep them, set ${setting('retention.history', '7 years')}: docs/ledger-history.md.${DEPLOY}`
+      : `If you must keep them, use ${alternative}: docs/ledger-history.md.`,
   );
 }

@@ -118,7 +118,7 @@ function listCautions(id: string, { metadata, spec }: Resource): Obstacle[] {
       toWarnFinding(
         'WORKLOAD_MANAGED',
         `${tool} manages ${id}, and can start it during a recovery`,
-        `Before a recovery, run \`${command}\`. See docs/deployment.md.`,
+        `Before a recovery, run \`${command}\`. See docs/stop-and-start.md.`,
       ),
     ),
     ...((spec?.replicas ?? 1) > 1

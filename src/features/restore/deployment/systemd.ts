@@ -77,7 +77,7 @@ async function checkRights(ctx: Asker, node: SystemdUnits): Promise<Obstacle[]> 
   const { output: status } = await askShell(ctx, `${mayManage} > /dev/null; echo $?`);
   if (status === '0') return [];
   const remedy =
-    'Run the recovery with sudo. If sudoers or polkit has a rule for these units, set `sudo` of the `deployment` to true or false: see docs/deployment.md.';
+    'Run the recovery with sudo. If sudoers or polkit has a rule for these units, set `sudo` of the `deployment` to true or false: see docs/one-machine/set-up.md.';
   // An ordinary user cannot ask polkit about single units. 127: there is no polkit to ask.
   if (status !== '127')
     return [

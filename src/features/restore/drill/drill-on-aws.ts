@@ -101,7 +101,7 @@ async function findBackupInAws(
   return set !== undefined && listData(set.manifest.value, 'aws').length > 0 ? set.manifest.value : undefined;
 }
 
-const TURN_ON_TESTS = advise`Set ${setting('aws.drills')}: docs/drills.md.${DEPLOY} To test the second vault, use its account and the config.`;
+const TURN_ON_TESTS = advise`Set ${setting('aws.drills')}: docs/aws/test.md.${DEPLOY} To test the second vault, use its account and the config.`;
 
 /** A local server cannot restore what AWS keeps. Without this check, the drill would record the set as `unknown`. */
 function assertTestableHere(ctx: VaultContext, manifest: Manifest | undefined): void {

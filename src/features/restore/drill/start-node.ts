@@ -39,7 +39,7 @@ export interface StartOptions {
 /** The software never became healthy, which can have many reasons. */
 export const NodeNotStarted = defineError('NodeNotStarted', 'unknown', (why: string, output: string) => [
   `the node did not become healthy: ${why}${formatLastLine(output)}`,
-  'Run the command by hand with the variables that docs/drills.md lists. The backup may still be good.',
+  'Run the command by hand with the variables that docs/one-machine/test.md lists. The backup may still be good.',
 ]);
 
 /** The node was healthy, and then failed. That happens if its databases are inconsistent with each other. */

@@ -9,6 +9,6 @@ export const NoRoomToRestore = defineError(
   'refused',
   (where: string, { free, needed }: Record<'free' | 'needed', number>, removeCommand?: string) => [
     `the disk of ${where} has ${formatBytes(free)} free, and the restore needs about ${formatBytes(needed)}`,
-    `Free some space${removeCommand === undefined ? '' : ` (\`${removeCommand}\` drops unfinished copies)`}, and run this again. docs/restore.md has the way on for a disk that cannot hold both databases. If you know that it fits, add --done ${ROOM_CONDITION}.`,
+    `Free some space${removeCommand === undefined ? '' : ` (\`${removeCommand}\` drops unfinished copies)`}, and run this again. docs/one-machine/recover.md has the way on for a disk that cannot hold both databases. If you know that it fits, add --done ${ROOM_CONDITION}.`,
   ],
 );

@@ -68,7 +68,7 @@ export async function discoverCanton(
       components: Object.fromEntries(components),
     });
     if (group.some(({ prunes }) => prunes)) {
-      const message = `${name} prunes its history. To keep old transactions in backups, add \`history: 7 years\` to \`retention\`: docs/retention.md.`;
+      const message = `${name} prunes its history. To keep old transactions in backups, add \`history: 7 years\` to \`retention\`: docs/ledger-history.md.`;
       ctx.report({ type: 'warning', message });
     }
     const parts = group.map((each) => `database ${each.name}`);

@@ -94,7 +94,7 @@ export async function discoverChain(
     postgresVersions: [],
     testFolder: service && TEST_FOLDER,
     finish: async () => [
-      'The blocks do not contain your node’s key. If node-1 is your validator, name its key file as `restore.keyFile`: docs/validator-key.md.',
+      'The blocks do not contain your node’s key. If node-1 is your validator, name its key file as `restore.keyFile`: docs/protocols/ethereum.md.',
       ...describeServiceFiles(service),
     ],
   };

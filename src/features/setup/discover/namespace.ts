@@ -202,7 +202,7 @@ async function describeIdentities(ctx: DiscoveryContext, namespace: Namespace, a
     return { url, auth: { unsafe: { user: await readLogin('USER_NAME'), audience: unsafeAudience } } };
   const clientId = await readLogin('CLIENT_ID');
   if (!clientId) {
-    const message = `${app.name} has no OAuth 2 client, so its keys are backed up only inside the participant’s database. See docs/protocols/splice-identities.md.`;
+    const message = `${app.name} has no OAuth 2 client, so its keys are backed up only inside the participant’s database. See docs/protocols/splice.md.`;
     ctx.report({ type: 'warning', message });
     return IN_DATABASE;
   }

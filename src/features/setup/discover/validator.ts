@@ -47,7 +47,7 @@ export async function findIdentities(
 ): Promise<FoundIdentities> {
   const address = given ?? (await ctx.ask?.(`Address of ${name}, such as http://wallet.localhost (Enter: none): `));
   if (address === undefined || address === '') {
-    const message = `${name}: without its http address, its keys are backed up only inside the participant’s database. See docs/protocols/splice-identities.md.`;
+    const message = `${name}: without its http address, its keys are backed up only inside the participant’s database. See docs/protocols/splice.md.`;
     ctx.report({ type: 'warning', message });
     return IN_DATABASE;
   }
@@ -66,7 +66,7 @@ export async function findIdentities(
       return { url };
     } catch (error) {
       if (!(error instanceof KeysNotGivenOut)) throw error;
-      const message = `${name} does not export its keys, so they are backed up only inside the participant’s database. See docs/protocols/splice-identities.md.`;
+      const message = `${name} does not export its keys, so they are backed up only inside the participant’s database. See docs/protocols/splice.md.`;
       ctx.report({ type: 'warning', message });
       return { ...IN_DATABASE, url };
     }

@@ -85,7 +85,7 @@ function buildStepsOfNode(node: RecoveredNode, recovering: Recovering): KindStep
       byHand('do not move an RDS Proxy or a DNS name that others use too', 'every database behind it would go back'),
       byHand(
         'if Terraform writes those settings, import the restored databases and apply now, with the node kept stopped',
-        'docs/restore-rds.md says how',
+        'docs/rds-recovery-cases.md says how',
       ),
     ],
     requires: [requireOldUnused(node, beside)],
@@ -376,7 +376,7 @@ function buildRetainStep(stack: string, { name }: RecoveredNode, restored: reado
       ),
       byHand(
         'if another tool manages the database, such as Terraform, keep the old one and its groups until the recovery has ended',
-        'docs/restore-rds.md says how that tool gets the restored one',
+        'docs/rds-recovery-cases.md says how that tool gets the restored one',
       ),
     ],
     check,

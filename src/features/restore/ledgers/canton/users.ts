@@ -101,7 +101,7 @@ export function requireCantonUsersNode(config: Config, name: string | undefined)
   if (nodes.length === 0) {
     throw new UnknownNode(
       'the config has no node of protocol canton-users',
-      'Add one with the `ledgerApi` of the participant: docs/protocols/canton-users.md.',
+      'Add one with the `ledgerApi` of the participant: docs/protocols/canton.md.',
     );
   }
   const node = requireNamedOrOnlyNode({ ...config, nodes }, name);
