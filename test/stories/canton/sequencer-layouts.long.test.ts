@@ -63,6 +63,7 @@ describeWithPostgres('the sequencers of a synchronizer', () => {
       const { warnings, actors } = await preview(site, ...remaining);
 
       expect(warnings).toContain('restores 3 of the synchronizer’s 3 sequencers');
+      expect(warnings).toContain('with 3 sequencers is not tested');
       expect(actors).not.toHaveProperty('restart-survivors');
     }
   });
@@ -80,6 +81,18 @@ describeWithPostgres('the sequencers of a synchronizer', () => {
     const { warnings, actors } = await preview(site, ...SEQUENCERS);
     expect(warnings).toMatch(/restores 4 of the synchronizer’s 4 sequencers.*starts s4\/sequencer only after/);
     expect(actors).toHaveProperty('start-newest-sequencers');
+  });
+
+  test('the plan says what the operators of several sequencers must agree on and exchange', async () => {
+    const own = ['s1', 's2', 's3'];
+    await using site = await createSequencerSite(own);
+    await site.advance(20);
+    await site.backUp(own);
+    await site.lose(own);
+
+    const { warnings, actors } = await preview(site, ...own);
+    expect(warnings).toMatch(/Agree with the operators of SEQ::s4.*Exchange the rows of ord_availability_batch/);
+    expect(actors).toMatchObject({ batches: 'person' });
   });
 
   test('the dry run for one lost sequencer lists no lost transactions', async () => {

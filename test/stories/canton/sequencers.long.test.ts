@@ -99,6 +99,39 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
     );
   });
 
+  test('`status` warns of sequencers whose blocks differ, but not of one that is behind', async () => {
+    await using site = await loseAt(20, []);
+    await site.advance(3000, ['s1', 's2', 's3']);
+    const readStatus = async () => (await site.run(['status', '--json'])).json();
+    const healthy = await readStatus();
+    expect(JSON.stringify(healthy)).not.toMatch(/SEQUENCERS_FORKED|SEQUENCER_BLOCKS_UNREAD/);
+
+    const changeTimes = 'UPDATE ord_metadata_output_blocks SET bft_ts = bft_ts + 1 WHERE block_number >=';
+    await site.sql('s2', `${changeTimes} 2990`);
+    const forked = await readStatus();
+    expect(JSON.stringify(forked)).toMatch(/block 2990 has one time in s1\S+ s3\S+ and another in s2/);
+    expect(forked['ok']).toBe(healthy['ok']);
+
+    await site.sql('s4', `${changeTimes} 15`);
+    expect(JSON.stringify(await readStatus())).toMatch(/block 15 has one time in .* and another in s4/);
+  });
+
+  test('`status` saves the connection for that comparison if a sequencer has no peer', async () => {
+    await using site = await loseAt(20, []);
+    const countConnections = async () => {
+      const count = "SELECT sessions::int FROM pg_stat_database WHERE datname = 's1'";
+      const [before] = await site.sql('postgres', count);
+      await site.run(['status']);
+      while ((await site.sql('postgres', "SELECT FROM pg_stat_activity WHERE datname = 's1'")).length > 0);
+      const [after] = await site.sql('postgres', count);
+      return after.sessions - before.sessions;
+    };
+    const withPeers = await countConnections();
+
+    for (const name of SEQUENCERS) await site.sql(name, "DELETE FROM sequencer_members WHERE member LIKE 'SEQ::%'");
+    expect(await countConnections()).toBe(withPeers - 1);
+  });
+
   test('of two lost ones, the newer starts first if the survivors are behind it', async () => {
     await using site = await createSequencerSite(SEQUENCERS);
     await site.advance(20);
@@ -124,6 +157,34 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
 
     expect(stderr).toMatch(/standstill: s1\/sequencer at block 20 .*s2\/sequencer at block 100/s);
     expect(await site.listStarts()).toEqual(['s1', 's1']);
+  });
+
+  test('a standstill that restarts do not end is given up after four of them', async () => {
+    await using site = await loseAt(100, ['s1']);
+    await using _ = await site.runNodes(['s2', 's3', 's4', 'bank'], { isStuck: async () => true });
+
+    // A second counts as a minute.
+    const startedAt = Date.now();
+    const now = () => new Date(startedAt + 60 * (Date.now() - startedAt));
+    const { exit, stderr } = await site.run(['restore', 'run', '--lost', 's1', '--fenced', ...ANSWERS], { now });
+
+    expect(exit).not.toBe(0);
+    expect(stderr).toMatch(/standstill.*Read the sequencers’ logs/s);
+    expect(await site.listStarts()).toHaveLength(1 + 4);
+  });
+
+  test('a predicted fork starts no sequencer, and cannot be overruled', async () => {
+    await using site = await createSequencerSite(SEQUENCERS);
+    await site.advance(20);
+    await site.advance(30, ['s4']);
+    for (const table of ['ord_metadata_output_blocks', 'ord_pbft_messages_completed'])
+      await site.sql('s4', `DELETE FROM ${table} WHERE block_number > 25`);
+    await site.backUp(SEQUENCERS);
+    await site.lose(SEQUENCERS);
+
+    const args = ['--lost', ...SEQUENCERS, ...ANSWERS, 'epochs', 'one-history', 'orders-s4'];
+    await expect(recover(site.run, args)).rejects.toThrow(/no orderer has, so the sequencers would fork.*--abandon/s);
+    expect(await site.listStarts()).toEqual([]);
   });
 
   test('without backups within five epochs, nothing starts unless the operator overrules that', async () => {

@@ -23,6 +23,7 @@ import {
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import { formatComparison } from '../../shared/format.ts';
 import type { Check } from '../check.ts';
+import { checkSequencerBlocks } from './sequencer-blocks.ts';
 
 /** Compares the positions of the running databases, within and across nodes. A forked node does not notice it itself. */
 export const positionsCheck: Check = {
@@ -48,7 +49,11 @@ export const positionsCheck: Check = {
         ...unread.map((name) => `${node.name}/${name}`).map((id) => toUnreadFinding(id, node.name, errors.get(id))),
       ].map((finding) => ({ ...finding, subject: node.name }));
     });
-    return [...withinNodes, ...checkAcrossNodes(configured, live, ctx.setNodes)];
+    return [
+      ...withinNodes,
+      ...checkAcrossNodes(configured, live, ctx.setNodes),
+      ...(await checkSequencerBlocks(ctx, live)),
+    ];
   },
 };
 

@@ -4,14 +4,12 @@ import { listSplitPairs } from '../../../protocols/canton/orderer/pairs.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { tryReadNewestEndReceipt } from './members.ts';
+import { listComponentsByNode } from './node-components.ts';
 import type { ConfiguredPart } from './parts.ts';
 
 /** By the id of each orderer that could fetch no block from a peer: the id of its sequencer. */
 export async function listLoneOrderers(ctx: Context, parts: readonly ConfiguredPart[]): Promise<Map<string, string>> {
-  const pairs = [...Map.groupBy(parts, ({ node }) => node).values()].flatMap((ofNode) =>
-    // `reads` is an id here.
-    listSplitPairs(ofNode.map((part) => ({ part, component: part.id, role: part.role, reads: part.reads }))),
-  );
+  const pairs = listComponentsByNode(parts).flatMap(listSplitPairs);
 
   const lone = new Map<string, string>();
   for (const { orderer, sequencer } of pairs)

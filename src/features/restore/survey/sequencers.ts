@@ -11,6 +11,7 @@ import { getProtocol } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import { tryReadNewestEndReceipt } from './members.ts';
+import { listComponentsByNode, type NodeComponent } from './node-components.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
@@ -46,7 +47,7 @@ export async function readSynchronizers(
   vault: Vault,
   restored: ReadonlySet<string>,
 ): Promise<Synchronizer[]> {
-  const nodes = listComponentsByNode(ctx, restored);
+  const nodes = listComponentsByNode(listConfiguredDatabasesWithInvariants(ctx, restored));
   const pairs = listConfiguredPairs(nodes);
   if (!pairs.some((pair) => isAmong(pair, restored))) return [];
 
@@ -69,22 +70,14 @@ export async function readSynchronizers(
   });
 }
 
-function listComponentsByNode(ctx: Context, restored: ReadonlySet<string>) {
-  const parts = listConfiguredDatabasesWithInvariants(ctx, restored);
-
-  // `reads` is an id here.
-  const components = parts.map((part) => ({ part, component: part.id, role: part.role, reads: part.reads }));
-  return [...Map.groupBy(components, ({ part }) => part.node).values()];
-}
-
 /** The ids of the orderers among `restored` that could belong to several sequencers of their node. */
 export const listAmbiguousOrderers = (ctx: Context, restored: ReadonlySet<string>): string[] =>
-  listComponentsByNode(ctx, restored)
+  listComponentsByNode(listConfiguredDatabasesWithInvariants(ctx, restored))
     .filter((components) => listOrdererPairs(components).length > 1)
     .flatMap(listUnpairedOrderers)
     .flatMap(({ part }) => (restored.has(part.id) ? part.id : []));
 
-function listConfiguredPairs(nodes: ReturnType<typeof listComponentsByNode>): ConfiguredSequencer[] {
+function listConfiguredPairs(nodes: readonly NodeComponent[][]): ConfiguredSequencer[] {
   return nodes.flatMap(listOrdererPairs).map(({ sequencer, orderer = sequencer }) => ({
     id: sequencer.part.id,
     sequencer: sequencer.part,

@@ -1,4 +1,5 @@
 import { formatCount } from '../../../core/text/format-count.ts';
+import type { BlockDifference } from './blocks.ts';
 import { ORDERER_GUIDE } from './messages.ts';
 import { MAX_EPOCHS_APART, type QuorumProblem, type Standing, TESTED_SEQUENCERS } from './quorum.ts';
 
@@ -13,6 +14,12 @@ export function describeQuorumProblem(problem: QuorumProblem): string {
 
   return `the orderer of ${id} is ${formatCount(problem.epochs, 'epoch')} ahead of that of ${problem.next.id}, which can catch up on at most ${MAX_EPOCHS_APART}`;
 }
+
+export const describeFork = ({ block, sides }: BlockDifference): string =>
+  `the sequencers have forked: block ${block} has one time in ${sides.map((side) => side.join(', ')).join(', and another in ')}`;
+
+export const STOP_FORKED =
+  'If a quorum has the same time, keep it running, and stop the other sequencers and each member that has read that block from them. Otherwise, stop all sequencers and members';
 
 export function describeStanding({ id, height, decided, epoch }: Standing): string {
   const details = [

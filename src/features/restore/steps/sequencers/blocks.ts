@@ -11,8 +11,10 @@ import {
 import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
 import { findQuorumProblem, MAX_EPOCHS_APART } from '../../../../protocols/canton/orderer/quorum.ts';
 import {
+  describeFork,
   describeQuorumProblem,
   SEVERAL_SEQUENCERS_GUIDE,
+  STOP_FORKED,
 } from '../../../../protocols/canton/orderer/quorum-messages.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import {
@@ -25,9 +27,9 @@ import {
   readStanding,
 } from './synchronizers.ts';
 
-export const SequencersForked = defineError('SequencersForked', 'violation', ({ block, sides }: BlockDifference) => [
-  `the sequencers have forked: block ${block} has one time in ${sides.map((side) => side.join(', ')).join(', and another in ')}`,
-  `If a quorum has the same time, keep it running, and stop the other sequencers and each member that has read that block from them. Otherwise, stop all sequencers and members. Run \`ledgerhold restore run --abandon\`, and recover what you have stopped from backups before that block: ${SEVERAL_SEQUENCERS_GUIDE}.`,
+export const SequencersForked = defineError('SequencersForked', 'violation', (difference: BlockDifference) => [
+  describeFork(difference),
+  `${STOP_FORKED}. Run \`ledgerhold restore run --abandon\`, and recover what you have stopped from backups before that block: ${SEVERAL_SEQUENCERS_GUIDE}.`,
 ]);
 
 /** Notes where each sequencer stands while the restored ones are down, and refuses states of different histories. */
