@@ -6,7 +6,7 @@ import { isFingerprint, toFingerprint } from '../../vault/logs/trust.ts';
 
 export type Draft = Pick<
   Config,
-  'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing' | 'retention' | 'nodes'
+  'network' | 'aws' | 'vault' | 'secondVault' | 'encryption' | 'signing' | 'retention' | 'restoreTests' | 'nodes'
 >;
 
 /** A config of the lost machine, and how it relates to the vault in which it was found. */

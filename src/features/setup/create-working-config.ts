@@ -111,7 +111,12 @@ export async function createWorkingConfig(
     ...toNewConfigJson(written),
     network,
     found: [...discovery.found],
-    unit: await writeServiceUnit(ctx, file, listVaultFolders({ vault }, path), discovery.sockets),
+    unit: await writeServiceUnit(
+      ctx,
+      file,
+      listVaultFolders({ vault, restoreTests: { dir: discovery.testFolder } }, path),
+      discovery.sockets,
+    ),
     missingPostgres: await offerMissingPostgres(ctx, discovery.postgresVersions),
     ...(discovery.finish && { steps: await discovery.finish() }),
   };

@@ -13,13 +13,18 @@ const ROOT_CAPABILITIES = 'CAP_CHOWN CAP_DAC_OVERRIDE CAP_FOWNER CAP_KILL CAP_SE
 const escapeSpecifiers = (text: string): string => text.replaceAll('%', '%%');
 const quote = (text: string): string => JSON.stringify(escapeSpecifiers(text));
 
-/** The folders that the service must write. With a minus sign, it also starts while the second vault is missing. */
+interface WrittenPlaces extends Pick<Config, 'vault' | 'secondVault'> {
+  readonly restoreTests?: { readonly dir?: string | undefined } | undefined;
+}
+
+/** The folders that the service must write. With a minus sign, it also starts while a folder is missing. */
 export function listVaultFolders(
-  { vault, secondVault }: Pick<Config, 'vault' | 'secondVault'>,
+  { vault, secondVault, restoreTests }: WrittenPlaces,
   toAbsolutePath: (path: string) => string,
 ): string[] {
   const first = vault.folder === undefined ? [] : [toAbsolutePath(vault.folder)];
-  return secondVault?.folder === undefined ? first : [...first, `-${toAbsolutePath(secondVault.folder)}`];
+  const optional = [secondVault?.folder, restoreTests?.dir].filter((folder) => folder !== undefined);
+  return [...first, ...optional.map((folder) => `-${toAbsolutePath(folder)}`)];
 }
 
 /**

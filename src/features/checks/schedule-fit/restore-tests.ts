@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import {
   type DrillTaskPlan,
   isDrilledInFargate,
@@ -160,6 +161,12 @@ export function judgeTaskDisk(
 
 async function checkOwnDisk(ctx: CheckContext, node: AnyNode, bytes: number): Promise<CheckFinding[]> {
   const folder = getTestParentFolder(ctx);
+  if (!existsSync(folder)) {
+    const text = `${node.name}: no restore test can run, because ${folder} does not exist`;
+    const remedy = advise`Create that folder or mount its disk, and restart \`serve\`. Or correct ${setting('restoreTests.dir')}.`;
+    return [toWarnFinding('RESTORE_TEST_FOLDER_MISSING', text, remedy)];
+  }
+
   const free = await readFreeBytes(folder);
   // A running test has taken its space already.
   if (bytes <= free || (await isOtherProcessTesting(folder, ctx.vault.url))) return [];

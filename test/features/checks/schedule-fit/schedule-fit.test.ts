@@ -1,4 +1,4 @@
-import { utimes } from 'node:fs/promises';
+import { mkdir, utimes } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
 import { isSetNode } from '../../../../src/config/order.ts';
 import { PLAIN_SETUP, renderRemedy } from '../../../../src/core/checks/remedy.ts';
@@ -186,6 +186,15 @@ describe('restore tests', () => {
       expect.stringMatching(/1 day 6 h in all.*`restoreTests.every` to 2 days/),
     ]);
     expect(await readWarnings('restoreTests: { every: 2 days }', nodes)).toEqual([]);
+  });
+
+  test('of `serve` need their folder to exist', async () => {
+    const setting = 'restoreTests: { every: 7 days, dir: ./scratch }';
+    await folder.sealSet('one');
+    expect(await readWarnings(setting)).toEqual([expect.stringMatching(/scratch does not exist\. Create that folder/)]);
+
+    await mkdir(folder.resolve('scratch'));
+    expect(await readWarnings(setting)).toEqual([]);
   });
 
   test('on AWS are compared with the time limits of their runner', async () => {

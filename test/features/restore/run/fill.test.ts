@@ -222,6 +222,14 @@ test.each([
   expect(events[0]?.message).toMatch(/^copied 20\S* MB of .*, 10\S* MB\/s, about .* left$/);
 });
 
+test('the unit of a new machine lets the service write to the folder of the restore tests', async () => {
+  const result = { status: 'RECOVERED', recovery: { steps: [{ id: 'backup-toy-1' }], after: [] } } as never;
+  ctx = await folder.load([SET_NODE], { more: 'restoreTests: { every: 7 days, dir: /mnt/scratch }' });
+  await askForScheduler({ ...ctx, childEnv: {} }, result);
+
+  expect(readFileSync(folder.resolve('ledgerhold.service'), 'utf8')).toMatch(/^ReadWritePaths=.* "-\/mnt\/scratch"$/m);
+});
+
 test('a recovery ends with the command and the unit of the scheduler, unless that runs', async () => {
   const result = { status: 'RECOVERED', recovery: { steps: [{ id: 'backup-toy-1' }], after: [] } } as never;
   const listAdvice = async () => (await askForScheduler({ ...ctx, childEnv: {} }, result)).recovery.after;
