@@ -55,7 +55,7 @@ export async function checkSequencerBackups(node: CheckedNode, inspector: Inspec
 
   const findings: CheckFinding[] = [];
   for (const group of groupSequencers(all, hasUnpairedOrderer))
-    if (group.sequencers[0]?.node.name === node.name) findings.push(await judgeGroup(group, inspector));
+    if (group.isBft && group.sequencers[0]?.node.name === node.name) findings.push(await judgeGroup(group, inspector));
   return findings;
 }
 

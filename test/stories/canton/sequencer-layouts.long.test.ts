@@ -154,11 +154,16 @@ describeWithPostgres('the sequencers of a synchronizer', () => {
     for (const name of SEQUENCERS) await site.sql(name, `TRUNCATE ${ORDERER_ROWS}`);
     await site.backUp(['bank', ...SEQUENCERS]);
     expect((await site.run(['doctor', '--json'])).stdout).not.toMatch(/4 sequencers/);
-    await site.lose(SEQUENCERS);
+    await site.advance(100);
+    for (const name of SEQUENCERS) await site.sql(name, `TRUNCATE ${ORDERER_ROWS}`);
 
-    const { actors } = await preview(site, ...SEQUENCERS);
-    expect(actors).toHaveProperty('start-s1');
-    expect(Object.keys(actors).filter((id) => /sequencers|block|batches/.test(id))).toEqual([]);
+    const listStarts = async (lost: readonly string[]) => {
+      const ids = Object.keys((await preview(site, ...lost)).actors);
+      expect(ids.filter((id) => /sequencers|block|batches/.test(id))).toEqual([]);
+      return ids.filter((id) => id.startsWith('start-'));
+    };
+    expect(await listStarts(['s1'])).toEqual(['start-s1']);
+    expect(await listStarts(SEQUENCERS)).toContain('start-bank');
   });
 
   test('orderers get their batches in a manual step, or from the recovery once `reads` pairs them', async () => {

@@ -1,5 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
-import { getWeakQuorumSize } from '../../../core/sets/quorums.ts';
+import { getQuorumSize, getWeakQuorumSize } from '../../../core/sets/quorums.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { groupSequencers, type KnownSequencer, type SequencerGroup } from '../../../protocols/canton/orderer/groups.ts';
@@ -40,7 +40,8 @@ export const isAmong = (each: ConfiguredSequencer, ids: ReadonlySet<string>): bo
 
 /**
  * The synchronizers with several sequencers of which a database is among `restored`. Leaves out a super validator that
- * catches up from its peers. Connects only to a peer that has no backup.
+ * catches up from its peers, and another kind of ordering unless a quorum survives.
+ * Connects only to a peer that has no backup.
  */
 export async function readSynchronizers(
   ctx: Context,
@@ -63,8 +64,10 @@ export async function readSynchronizers(
   });
 
   const hasUnpairedOrderer = nodes.flatMap(listUnpairedOrderers).length > 0;
-  return groupSequencers(named, hasUnpairedOrderer).filter(({ sequencers, total }) => {
+  return groupSequencers(named, hasUnpairedOrderer).filter(({ sequencers, total, isBft }) => {
     const lost = sequencers.filter((each) => isAmong(each, restored));
+    if (!isBft && total - lost.length < getQuorumSize(total)) return false;
+
     const areSuperValidators = lost.every(({ sequencer }) => hasPeersByDefault(getProtocol(sequencer.config.protocol)));
     return lost.length > 0 && !(areSuperValidators && canJoinSurvivors(total, lost.length));
   });

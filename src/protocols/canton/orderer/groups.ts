@@ -17,6 +17,8 @@ export interface SequencerGroup<T> {
   /** The identities of its other sequencers. */
   readonly outside: readonly string[];
   readonly total: number;
+  /** False for another kind of ordering, such as CometBFT. */
+  readonly isBft: boolean;
 }
 
 const hasOrderer = ({ state, isPaired }: KnownSequencer): boolean =>
@@ -27,7 +29,7 @@ export const lacksOrderer = (sequencer: KnownSequencer): boolean =>
   sequencer.state.sequencer !== undefined && !hasOrderer(sequencer);
 
 /**
- * Groups the BFT sequencers of each synchronizer that has several. Leaves out a generation that an upgrade has ended.
+ * Groups the sequencers of each synchronizer that has several. Leaves out a generation that an upgrade has ended.
  * `hasUnpairedOrderer`: the config has an orderer whose sequencer it does not name.
  */
 export function groupSequencers<T extends KnownSequencer>(
@@ -40,12 +42,10 @@ export function groupSequencers<T extends KnownSequencer>(
 
   const usesOtherOrdering = (candidates: readonly T[]): boolean =>
     !hasUnpairedOrderer && candidates.some(lacksOrderer) && !candidates.some(hasOrderer);
-  return [...generations.values()]
-    .filter((candidates) => !usesOtherOrdering(candidates))
-    .flatMap((candidates) => toGroup(candidates) ?? []);
+  return [...generations.values()].flatMap((candidates) => toGroup(candidates, !usesOtherOrdering(candidates)) ?? []);
 }
 
-function toGroup<T extends KnownSequencer>(candidates: readonly T[]): SequencerGroup<T> | undefined {
+function toGroup<T extends KnownSequencer>(candidates: readonly T[], isBft: boolean): SequencerGroup<T> | undefined {
   const active = findActiveIdentities(candidates);
   const listed = candidates.flatMap(({ reading }) => reading?.peers ?? []);
   const hasSeveral = active === undefined ? listed.length > 0 : active.length > 1;
@@ -58,7 +58,7 @@ function toGroup<T extends KnownSequencer>(candidates: readonly T[]): SequencerG
     .filter(({ reading }) => active?.includes(reading?.identity ?? '') ?? true);
 
   const outside = [...new Set(active ?? listed)].filter((identity) => !byIdentity.has(identity)).toSorted();
-  return { sequencers, outside, total: sequencers.length + outside.length };
+  return { sequencers, outside, total: sequencers.length + outside.length, isBft };
 }
 
 /** By the newest topology that any of them has. A removed sequencer may never have seen its own removal. */

@@ -15,14 +15,18 @@ import { listPrunedSurvivors, type QuorumOutlook } from './outlook.ts';
 
 const formatIds = (all: readonly { readonly id: string }[]): string => all.map(({ id }) => id).join(', ');
 
+const OTHER_ORDERING =
+  'The backups have no BFT orderer, so the recovery compares no blocks, and the ordering service must still have every block since the backup. This is not tested';
+
 /** Says how a synchronizer with several sequencers comes back, and which survivors were seen. */
 export function describeQuorumOutlook(outlook: QuorumOutlook): SynchronizerCaution[] {
   const { synchronizer, restored, peerHelp } = outlook;
   const sentences = [
     ...(peerHelp === undefined ? describeRebuild(outlook) : describeCatchUp(outlook)),
     ...describeSurvivors(outlook),
-    ...describeUnnamedOrderers(outlook),
-    ...listSizeWarnings(synchronizer.total),
+    ...(synchronizer.isBft
+      ? [...describeUnnamedOrderers(outlook), ...listSizeWarnings(synchronizer.total)]
+      : [OTHER_ORDERING]),
   ];
   return restored.slice(0, 1).map(({ id }) => ({ about: id, text: `${sentences.join('. ')}.` }));
 }

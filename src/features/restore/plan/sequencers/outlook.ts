@@ -62,7 +62,8 @@ export function predictQuorum(
   const peerHelp = canJoin && !restored.some(isAtPoint) ? findPeerHelp(survivors, arePeersConfirmed) : undefined;
 
   const all = [...standings, ...survivors.complete, ...survivors.incomplete];
-  const problem = peerHelp === undefined && all.length === synchronizer.total ? findQuorumProblem(all) : undefined;
+  const isPredictable = synchronizer.isBft && all.length === synchronizer.total;
+  const problem = peerHelp === undefined && isPredictable ? findQuorumProblem(all) : undefined;
   const rolledBack = restored.flatMap(({ id }) => live.get(id) ?? []);
   return { synchronizer, restored, standings, survivors, rolledBack, canJoin, peerHelp, problem };
 }

@@ -68,8 +68,9 @@ export async function resolveSynchronizers(
     return { ...each, isRestored: isAmong(each, ids), isOrdererRestored: ids.has(each.orderer.id), node, control };
   };
 
+  const withOrderers = (await readSynchronizers(ctx, source.vault, ids)).filter(({ isBft }) => isBft);
   const resolved: RunSynchronizer[] = [];
-  for (const [index, { outside, total, ...found }] of (await readSynchronizers(ctx, source.vault, ids)).entries()) {
+  for (const [index, { outside, total, ...found }] of withOrderers.entries()) {
     const sequencers = await mapConcurrent(found.sequencers, resolve);
     const restored = sequencers.filter(({ isRestored }) => isRestored);
     const isStalled = total - restored.length < getQuorumSize(total);
