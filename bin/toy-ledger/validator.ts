@@ -3,6 +3,7 @@ import { Client } from 'pg';
 import { startSimulatedLedgerTraffic } from '../../src/cli/demo/network/causal-load.ts';
 import { createDemoTables, type DemoDatabases, type Sql } from '../../src/cli/demo/network/databases.ts';
 import { deriveParticipant } from './participant.ts';
+import { createWallets } from './wallets.ts';
 
 /**
  * Without an action, it creates the tables and a short history. `destroy` commits what only the transaction log has, and
@@ -47,7 +48,10 @@ export async function handler(request: ToyRequest): Promise<ToyState> {
 }
 
 async function fill(databases: DemoDatabases): Promise<void> {
-  await createDemoTables(databases, deriveParticipant());
+  const identity = deriveParticipant();
+  await createDemoTables(databases, identity);
+  await createWallets(databases, identity);
+
   const load = await startSimulatedLedgerTraffic({ ...databases, updatesPerSecond: 100, now });
   await load.waitForOffset(FIRST_UPDATES);
   await load.stop();

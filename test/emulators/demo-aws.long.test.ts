@@ -226,6 +226,10 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(result.stdout).toMatch(evidence);
     });
 
+    test('the AWS demo’s recovery leaves four tasks, and none about wallets', () => {
+      expect(result.stdout.match(/(?<=│ - )\w+ \w+/g)).toEqual(['Let no', 'Never start', 'If an', 'When you']);
+    });
+
     test('the AWS demo leaves a healthy vault, which the console can open', async () => {
       expect(await runOnVault('status', '--check')).toMatchObject({ status: 0 });
       const child = start(['--console']);
