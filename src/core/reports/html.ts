@@ -1,4 +1,5 @@
 import { escapeInvisible } from '../text/printable.ts';
+import { needsAttention, sortWorstFirst } from './order.ts';
 import { createTimeFormatter, type FormatTime } from './period.ts';
 import {
   type Basis,
@@ -60,18 +61,13 @@ export function formatReportHtml(report: Report, signing?: Signing): string {
 <h1>${network ?? 'Unknown network'}</h1>
 <p class="period">${period} <span class="soft">(all times in ${timeZone})</span></p>
 ${formatVerdict(report)}
-${formatSummary(controls)}
-${formatScope(report, signing, formatTime)}
+${formatAttention(controls)}
+<h2>Controls</h2>
 ${controls.map((control, index) => formatControl(control, index + 1, report, formatTime))}
-<h2>How to read this report</h2>
-<dl>
-<dt>${formatBasis('verified')}</dt><dd>From documents whose signatures and digests were checked for this report.</dd>
-<dt>${formatBasis('recorded')}</dt><dd>Depends on the config, on unsigned records, or on the absence of a record.</dd>
-<dt>${formatBasis('unknown')}</dt><dd>Could not be established. It never counts as met.</dd>
-<dt>Evidence</dt><dd>Keys in the vault, with the first 16 digits of their SHA-256; the JSON file has all 64. Each manifest has the digest of the one before it, so it also pins all earlier ones.</dd>
-</dl>
-<h2>What this report does not show</h2>
-<ul>${limits.map((limit) => markup`<li>${limit.split('`').map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`))}</li>`)}</ul>
+${formatUnconfigured(controls)}
+${formatScope(report, signing, formatTime)}
+${formatFold(markup`<h2>What this report does not show</h2>`, formatLimits(limits))}
+${formatFold(markup`<h2>How to read this report</h2>`, formatLegend())}
 ${formatAuthenticity(signing)}
 </main>
 </body>
@@ -107,17 +103,55 @@ const formatResult = (result: ControlResult): Markup =>
 
 const formatBasis = (basis: Basis): Markup => markup`<span class="basis basis-${basis}">${basis}</span>`;
 
-const formatSummary = (controls: readonly Control[]): Markup => markup`<table>
-<thead><tr><th scope="col">Control</th><th scope="col" class="outcome">Result</th><th scope="col">Nodes or members</th></tr></thead>
-<tbody>${controls.map(
-  ({ id, title, result, summary }, index) =>
-    markup`<tr><th scope="row"><a href="#${id}">${index + 1}. ${title}</a></th><td>${formatResult(result)}</td><td>${summary}</td></tr>\n`,
-)}${Object.entries(OPTIONAL_CONTROLS)
-  .filter(([id]) => !controls.some((control) => control.id === id))
-  .map(
-    ([, title]) => markup`<tr class="soft"><th scope="row">${title}</th><td>not configured</td><td></td></tr>\n`,
-  )}</tbody>
+/** The body follows the `details` element, because a browser does not print the content of a closed one. */
+const formatFold = (heading: Markup, body: Markup): Markup =>
+  markup`<details><summary>${heading}</summary></details><div class="fold">${body}</div>`;
+
+/** Each control has all its rows below. */
+const MAX_ATTENTION_ROWS = 5;
+
+/** The findings that are not met or unknown, worst first. */
+function formatAttention(controls: readonly Control[]): Content {
+  const open = sortWorstFirst(controls.filter(needsAttention));
+  if (open.length === 0) return '';
+
+  const rows = open.map((control) => formatAttentionRow(control, controls.indexOf(control) + 1));
+  return markup`<h2>Needs attention</h2>
+<table class="attention">
+<thead><tr><th scope="col" class="control">Control</th><th scope="col" class="outcome">Result</th><th scope="col">Finding</th></tr></thead>
+<tbody>${rows}</tbody>
 </table>`;
+}
+
+function formatAttentionRow({ id, title, result, rows }: Control, number: number): Markup {
+  const open = sortWorstFirst(rows.filter(needsAttention));
+  const findings = open.slice(0, MAX_ATTENTION_ROWS).map((row) => {
+    const ownResult = row.result === result ? '' : ` (${RESULT_LABELS[row.result]})`;
+    // The text of a row may only count its problems.
+    const [detail] = row.result === 'not-met' ? row.details : [];
+    const example = detail === undefined ? '' : markup`<p class="soft">${detail}</p>`;
+    return markup`<p><strong>${row.subject}</strong>${ownResult}: ${row.text}</p>${example}`;
+  });
+  const more = open.length > MAX_ATTENTION_ROWS ? markup`<p>and ${open.length - MAX_ATTENTION_ROWS} more</p>` : '';
+
+  return markup`<tr><th scope="row"><a href="#${id}">${number}. ${title}</a></th><td>${formatResult(result)}</td><td>${findings}${more}</td></tr>\n`;
+}
+
+function formatUnconfigured(controls: readonly Control[]): Content {
+  const absent = Object.entries(OPTIONAL_CONTROLS).filter(([id]) => !controls.some((control) => control.id === id));
+  if (absent.length === 0) return '';
+  return markup`<p class="soft">These controls are not configured: ${absent.map(([, title]) => title).join('; ')}.</p>`;
+}
+
+const formatLimits = (limits: readonly string[]): Markup =>
+  markup`<ul>${limits.map((limit) => markup`<li>${limit.split('`').map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`))}</li>`)}</ul>`;
+
+const formatLegend = (): Markup => markup`<dl>
+<dt>${formatBasis('verified')}</dt><dd>From documents whose signatures and digests were checked for this report.</dd>
+<dt>${formatBasis('recorded')}</dt><dd>Depends on the config, on unsigned records, or on the absence of a record.</dd>
+<dt>${formatBasis('unknown')}</dt><dd>Could not be established. It never counts as met.</dd>
+<dt>Evidence</dt><dd>Keys in the vault, with the first 16 digits of their SHA-256; the JSON file has all 64. Each manifest has the digest of the one before it, so it also pins all earlier ones.</dd>
+</dl>`;
 
 const formatScope = (
   { vault, createdAt, createdBy, trustedKeys }: Report,
@@ -135,14 +169,12 @@ function formatControl(control: Control, number: number, report: Report, formatT
   const { id, title, criterion, result, summary, rows } = control;
   const table = markup`<table>
 <thead><tr><th scope="col" class="subject">${id === 'members' ? 'Member' : 'Node'}</th><th scope="col" class="outcome">Result</th><th scope="col" class="grade">Basis</th><th scope="col">Finding and evidence</th></tr></thead>
-<tbody>${rows.map((row) => formatRow(row, report, formatTime))}</tbody>
+<tbody>${sortWorstFirst(rows).map((row) => formatRow(row, report, formatTime))}</tbody>
 </table>`;
-  return markup`<section id="${id}">
-<h2><span>${number}. ${title}</span>${formatResult(result)}</h2>
-<p class="criterion soft">${criterion}</p>
-${rows.length === 0 ? markup`<p>No rows: ${summary}.</p>` : table}
-</section>
-`;
+  const heading = markup`<h3>${number}. ${title}</h3><span class="soft">${summary}</span>${formatResult(result)}`;
+  const body = markup`<p class="criterion soft">${criterion}</p>
+${rows.length === 0 ? '' : table}`;
+  return markup`<section id="${id}">${formatFold(heading, body)}</section>\n`;
 }
 
 function formatRow(row: Row, report: Report, formatTime: FormatTime): Markup {

@@ -3,6 +3,7 @@ import { ChainSettings } from '../chain/settings.ts';
 import { Instant, NetworkName, Sha256 } from '../names.ts';
 import { PruningWindows } from '../sets/pruning-windows.ts';
 import { RetentionPolicy } from '../sets/retention-policy.ts';
+import { WORST_FIRST } from './order.ts';
 
 /** A company's own targets for a node, in seconds. */
 export const NodeObjectives = z.strictObject({
@@ -134,8 +135,6 @@ export const RESULT_LABELS: Readonly<Record<ControlResult, string>> = {
   unknown: 'unknown',
   'not-applicable': 'not applicable',
 };
-
-const WORST_FIRST: readonly ControlResult[] = ['not-met', 'unknown', 'met', 'not-applicable'];
 
 export const pickWorstResult = (parts: readonly { readonly result: ControlResult }[]): ControlResult =>
   WORST_FIRST.find((result) => parts.some((part) => part.result === result)) ?? 'not-applicable';

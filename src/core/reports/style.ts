@@ -5,11 +5,19 @@ export const REPORT_STYLE = `
 * { box-sizing: border-box; print-color-adjust: exact; }
 body { margin: 0; background: #e9edf2; color: var(--ink); overflow-wrap: anywhere;
   font: 14px/1.45 system-ui, "Segoe UI", "Helvetica Neue", Arial, sans-serif; font-variant-numeric: tabular-nums; }
-main { max-width: 1000px; margin: 24px auto; padding: 48px 56px; background: #fff; border-top: 6px solid var(--brand); }
+main { max-width: 1000px; margin: 24px auto; padding: 32px 56px; background: #fff; border-top: 6px solid var(--brand); }
 h1, h2 { font-family: Georgia, "Times New Roman", serif; font-weight: 400; color: var(--brand); line-height: 1.2; }
 h1 { margin: 4px 0 6px; font-size: 2.15em; }
-h2 { display: flex; justify-content: space-between; align-items: baseline; gap: 16px; margin: 2em 0 .35em; font-size: 1.35em; }
-h2 .result { font: 600 .72em system-ui, Arial, sans-serif; }
+h2 { margin: 1.3em 0 .35em; font-size: 1.35em; }
+h3 { flex: 1; margin: 0; font-size: 1em; font-weight: 600; }
+summary { display: flex; align-items: baseline; gap: 2px 12px; padding: 7px 0; cursor: pointer; list-style: none; }
+summary h2 { margin: 0; }
+summary .result { width: 8.5em; }
+main > details { margin-top: 10px; }
+section { border-bottom: 1px solid var(--line); }
+section .fold { padding-bottom: 14px; }
+section tbody tr:last-child > * { border-bottom: 0; }
+.attention p { margin: 0 0 2px; }
 p, ul { margin: .4em 0; }
 ul { padding-left: 1.2em; }
 a { color: inherit; text-decoration: none; }
@@ -36,14 +44,20 @@ thead th { border-bottom: 1.5px solid var(--brand); }
 tbody th { font-weight: 600; }
 td .result.not-applicable { font-weight: 400; white-space: normal; }
 td ul { margin: 2px 0 0; font-size: .93em; }
-.subject { width: 17%; } .outcome { width: 16%; } .grade { width: 12%; }
+.control { width: 30%; } .subject { width: 17%; } .outcome { width: 16%; } .grade { width: 12%; }
 .cited { margin: 4px 0 0; font-size: .86em; color: var(--soft); }
 .cited code { display: block; }
 .timeline { display: block; width: 100%; height: 10px; margin: 6px 0 2px; }
 .axis { display: flex; justify-content: space-between; font-size: .78em; color: var(--soft); }
 .timeline .kept { fill: #a9d3b9; } .timeline .exceeded { fill: var(--not-met); }
 .timeline .off { fill: #e3e7ec; } .timeline .unknown { fill: #e9c877; }
+@media screen {
+  summary::before { content: "▸" / ""; color: var(--soft); }
+  details[open] > summary::before, :target summary::before { content: "▾" / ""; }
+  :not(:target) > details:not([open]) + .fold { display: none; }
+}
 @media screen and (max-width: 700px) {
+  summary .soft { display: none; } summary .result { width: auto; }
   main { margin: 0; padding: 24px 16px; }
   thead { display: none; }
   tr { display: flex; flex-wrap: wrap; gap: 2px 12px; padding: 8px 0; border-bottom: 1px solid var(--line); }
@@ -56,6 +70,6 @@ td ul { margin: 2px 0 0; font-size: .93em; }
   body { background: none; font-size: 9pt; }
   main { max-width: none; margin: 0; padding: 12px 0 0; }
   tr, pre, dl, li, .verdict, .criterion { break-inside: avoid; }
-  h2, .criterion, thead { break-after: avoid; }
+  h2, details, .criterion, thead { break-after: avoid; }
 }
 `;

@@ -4,7 +4,7 @@ import { getReportPolicy } from '../../../src/config/reports/report-policy.ts';
 import { listData } from '../../../src/core/kinds/kinds.ts';
 import { toInstant } from '../../../src/core/names.ts';
 import { formatReportHtml } from '../../../src/core/reports/html.ts';
-import type { Control, Report, ReportPolicy } from '../../../src/core/reports/report.ts';
+import { type Control, OPTIONAL_CONTROLS, type Report, type ReportPolicy } from '../../../src/core/reports/report.ts';
 import type { Manifest } from '../../../src/core/sets/manifest.ts';
 import { SnapshotsUnavailable } from '../../../src/core/snapshots/janitor.ts';
 import type { VaultVersions } from '../../../src/core/vault.ts';
@@ -58,7 +58,7 @@ test('a config of release 0.6.0 adds no control to the JSON, and the page says t
   const retention = nodes[0]?.retention;
   const report = await (await createDay()).report(withNode({ retention }, { ...policy, network: POLICY.network }));
   expect(report.controls.map(({ id }) => id).join()).toBe('integrity,rpo,encryption,second-copy,restore-tests,members');
-  expect(formatReportHtml(report).match(/not configured/g)).toHaveLength(4);
+  expect(formatReportHtml(report)).toContain(`not configured: ${Object.values(OPTIONAL_CONTROLS).join('; ')}.`);
 });
 
 test('each new key of the config asks for its control', () => {

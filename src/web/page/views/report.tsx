@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { sortWorstFirst } from '../../../core/reports/order.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { type Query, saveFile } from '../api.ts';
 import { Button } from '../components/buttons.tsx';
@@ -48,7 +49,7 @@ export function ReportView() {
               </div>
               <Button label="Download, unsigned" icon="download" onClick={() => saveFile(html)} />
             </div>
-            {report.controls.map((control) => (
+            {sortWorstFirst(report.controls).map((control) => (
               <ControlPanel key={control.id} control={control} />
             ))}
             <Panel title="For an auditor">
@@ -82,7 +83,7 @@ const ControlPanel = ({ control: { title, criterion, result, rows } }: { control
     ) : (
       <div class="report">
         <Table
-          rows={rows}
+          rows={sortWorstFirst(rows)}
           getKey={({ subject, text }) => subject + text}
           columns={[
             { title: 'Subject', cell: ({ subject }) => <strong>{subject}</strong> },
