@@ -273,6 +273,10 @@ async function findStoredLocation(
   );
 }
 
+/** The signature cannot show who has edited the config on that machine. */
+const REVIEW_HEADING =
+  'the stored config is signed by your backup machine. If that machine may have been compromised, check these settings before you run another command:';
+
 /**
  * The only way to take over a stored config: it first shows what the config would do. Undefined if the vault has none.
  * Decrypts only if there is a `configFile` to write. Rejects with `ConfigUnverified` or `UsageError`.
@@ -304,9 +308,9 @@ export async function chooseStoredConfig(
     verified,
     async (version) => (await decrypt(version).catch(ignoreError(LedgerholdError)))?.text,
   );
-  const heading = 'an intruder may have edited the stored config. Check these settings before you run another command:';
   // Warnings are shown also with `--quiet` and `--json`.
-  for (const message of [heading, ...review.map((line) => `  ${line}`)]) ctx.report({ type: 'warning', message });
+  for (const message of [REVIEW_HEADING, ...review.map((line) => `  ${line}`)])
+    ctx.report({ type: 'warning', message });
   const isDecrypted = text !== undefined && chosen.encrypted !== undefined;
   return { stored: isDecrypted ? { ...chosen, text, omitted: [] } : chosen, isDecrypted, review };
 }

@@ -216,6 +216,8 @@ test('a stored config is shown before it is written, with what has changed, and 
     'removed: notify.command: mail first-word',
   ]);
   for (const line of review) expect(events).toContainEqual({ type: 'warning', message: `  ${line}` });
+  const heading = expect.stringMatching(/^the stored config is signed by your backup machine\. If .* compromised/);
+  expect(events).toContainEqual({ type: 'warning', message: heading });
 
   await rm(at('new', configFile));
   await store('bank', 'notify: { slack: { url: "https://chat.example.com/hooks/a1b2c3d4e5f6g7h8" } }');
