@@ -115,6 +115,6 @@ describe('init', () => {
     const findings = json()['findings'] as { readonly level: string; readonly text: string }[];
     const wrong = findings.filter(({ level }) => level === 'fail').map(({ text }) => text);
     expect(wrong).not.toEqual([]);
-    for (const each of wrong) expect(each).toMatch(/RpcRefused/);
+    for (const each of wrong) expect(each).toMatch(/answers 401 to a JSON-RPC call/);
   });
 });

@@ -27,6 +27,7 @@ export function formatProblems<S extends Symptom>(problems: readonly Problem<S>[
     const lines = [`${getLabel(main).padEnd(STATE_WIDTH)}  ${render(sentence)}${formatLevel(main)}`];
 
     const details = isVerbose ? others.map((other) => render(describeOther(other, main))) : [];
+    if (isVerbose && isErrorName(main.problem)) details.push(`Error code: ${main.problem} (docs/errors.md)`);
     if (preventedChecks.length > 0) details.push(`Not checked: ${preventedChecks.join(', ')}.`);
 
     // Neighbors with the same advice share it.
@@ -37,6 +38,9 @@ export function formatProblems<S extends Symptom>(problems: readonly Problem<S>[
     return [...lines, ...details.map((line) => `${INDENT}${line}`)];
   });
 }
+
+/** The other kinds of problem are in capitals. */
+const isErrorName = (problem: string): boolean => /^[A-Z][a-z]/.test(problem);
 
 function describeOther(other: Symptom, main: Symptom): string {
   const hasOwnRemedy = other.remedy !== undefined && other.remedy !== main.remedy;

@@ -12,6 +12,7 @@ import {
   type ProblemFinding,
   replaceRefusedAdvice,
 } from './results.ts';
+import { joinDamageOfBothVaults } from './shared-damage.ts';
 import { judgeNetwork, WORST_STATE_FIRST } from './verdict.ts';
 
 /** A finding other than `ok`, with what it shares with the other findings of its check. */
@@ -22,6 +23,10 @@ export interface CheckProblem {
   readonly nodes: readonly string[];
   readonly cause: string | undefined;
 }
+
+/** Corrects each finding by what the other checks have found. */
+export const relateFindings = (results: readonly CheckResult[]): CheckResult[] =>
+  joinDamageOfBothVaults(replaceRefusedAdvice(results));
 
 /** Gives each problem its nodes and its cause. `nodeNames` are the subjects that are nodes. */
 export function listCheckProblems(results: readonly CheckResult[], nodeNames: readonly string[]): CheckProblem[] {
@@ -54,7 +59,7 @@ export function listCheckProblems(results: readonly CheckResult[], nodeNames: re
 export function toAssessment(run: CheckRun): Assessment {
   const { now, results, skipped, recovery, maintenance = [], audits = [], retired = [], setup = PLAIN_SETUP } = run;
 
-  const problems = listCheckProblems(replaceRefusedAdvice(results), listNodeNames(run));
+  const problems = listCheckProblems(relateFindings(results), listNodeNames(run));
   const { unchecked = [], checked = [] } = Object.groupBy(problems, ({ result, found }) =>
     isUnchecked(result.check, found) ? 'unchecked' : 'checked',
   );

@@ -112,6 +112,9 @@ export const getCause = ({ name, source, message }: LedgerholdError): Cause => (
 /** Several checks may find that a backup is damaged. */
 export const getDamageCause = (backup: string): Cause => ({ error: 'BackupDamaged', source: backup });
 
+/** The same for a backup's copy in the second vault. */
+export const getCopyDamageCause = (backup: string): Cause => ({ error: 'CopyDamaged', source: backup });
+
 export const formatCause = ({ error, source }: Cause): string => `${error} ${source}`;
 
 /** For a check that runs once for the network: says which nodes these findings concern. */
@@ -132,7 +135,7 @@ export function toErrorFinding(error: unknown): ProblemFinding {
   const { name, message, kind, remedy } = error;
   const finding = {
     problem: name,
-    text: `${name}: ${message}`,
+    text: message,
     occurrence: name,
     cause: getCause(error),
     thrown: error,

@@ -1,5 +1,6 @@
 import { parseSetSeq } from '../names.ts';
 import { type DrillRecord, findDecidingStep } from '../sets/drill.ts';
+import { getStepText } from '../sets/drill-step-labels.ts';
 import { parseErrorName } from '../text/released.ts';
 import { DAMAGE_ERRORS, type Result } from './record.ts';
 
@@ -22,5 +23,7 @@ export function toRestoreResults(drill: Omit<DrillRecord, 'signer'>): Extract<Re
   if (step?.outcome !== 'failed') return [];
   const { kind, error = '' } = step.kind === undefined ? parseOldStep(step) : step;
   if ((kind !== 'load' && kind !== 'open' && kind !== 'check') || NOT_TO_BLAME.includes(error)) return [];
-  return [{ kind: 'restore', seq, failure: `${step.name}: ${step.text}`, ...(step.data && { data: step.data }) }];
+  return [
+    { kind: 'restore', seq, failure: `${step.name}: ${getStepText(step)}`, ...(step.data && { data: step.data }) },
+  ];
 }

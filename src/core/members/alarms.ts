@@ -1,3 +1,4 @@
+import { describeStoredFailure } from '../text/failure.ts';
 import { getAgeSeconds } from '../time/age.ts';
 import { MANUAL_SUSPENSION_FAULT, type MemberFault } from './members.ts';
 
@@ -44,11 +45,11 @@ export function evaluateMemberAlarms(
     BACKFILL_STALLED: undefined,
   };
   const stopping = findStoppingFault(member);
-  if (stopping !== undefined) return { ...messages, MEMBER_SUSPENDED: `${stopping.name}: ${stopping.message}` };
+  if (stopping !== undefined) return { ...messages, MEMBER_SUSPENDED: describeStoredFailure(stopping) };
   const oldest = member.behindSince.filter((since) => since !== null).toSorted()[0];
   if (!environmentBackupTarget || targetSince === null || state === 'suspended' || oldest === undefined)
     return messages;
-  const why = fault === null ? '' : `; ${fault.name}: ${fault.message}`;
+  const why = fault === null ? '' : `; ${describeStoredFailure(fault)}`;
   // Backfill: files from before the member became a backup target raise an alarm if their delivery stalls or lasts.
   if (Date.parse(oldest) < Date.parse(targetSince)) {
     const lastProgressAt = lastReceiptAt !== null && lastReceiptAt > targetSince ? lastReceiptAt : targetSince;

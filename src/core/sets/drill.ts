@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { formatSetId, Instant, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { tryParseJson } from '../parsing/json.ts';
 import { Comparison } from './comparison.ts';
+import { getStepLabel, getStepText } from './drill-step-labels.ts';
 import { Fingerprint, type Manifest } from './manifest.ts';
 
 /**
@@ -66,6 +67,12 @@ export const findDecidingStep = (steps: readonly Step[]): Step | undefined =>
   steps.find(({ outcome }) => outcome === 'failed') ??
   steps.find(({ outcome }) => outcome === 'unknown') ??
   steps.at(-1);
+
+/** The deciding step and what it says, such as `Import the blocks: unknown ancestor`. */
+export function describeDecidingStep(steps: readonly Step[]): string {
+  const step = findDecidingStep(steps);
+  return step === undefined ? 'it has no steps' : `${getStepLabel(step.name)}: ${getStepText(step)}`;
+}
 
 /** Builds the record of a restore test of any kind, on AWS or on one machine. */
 export function buildDrillRecord(

@@ -323,7 +323,7 @@ export function describeReadersBehindPruning(
     const source = readings.find(({ component }) => component === upper.component);
     const bound = findLowestUnprunedPosition(source?.reading, upper.counter, scope);
     if (bound === undefined || BigInt(lower.value) >= bound) return [];
-    const reader = `${lower.component} (${lower.counter} ${formatCounterValue(lower.value, unit)})`;
+    const reader = `${lower.component} (${formatCounter({ name: lower.counter, value: lower.value, unit })})`;
     const needed = formatCounterValue(String(bound), unit);
     return [`${reader} cannot catch up: ${upper.component} has pruned what follows, and needs at least ${needed}`];
   };
@@ -364,14 +364,23 @@ const createForkMessageFormatter =
   (invariant: Invariant) =>
   ({ lower, upper, unit, scope, difference }: Comparison): string => {
     const formatComponentCounter = (comparedSide: typeof lower) =>
-      `${comparedSide.component} (${comparedSide.counter} ${formatCounterValue(comparedSide.value, unit)})`;
+      `${comparedSide.component} (${formatCounter({ name: comparedSide.counter, value: comparedSide.value, unit })})`;
     const by = unit === 'microseconds' ? formatMicrosAsSeconds(BigInt(difference)) : difference;
     const where = scope === undefined ? '' : ` on ${scope}`;
     return `${formatComponentCounter(lower)} is ${by} ahead of ${formatComponentCounter(upper)}${where}: ${invariant.broken}`;
   };
 
-const formatCounterValue = (value: string, unit: string): string =>
-  unit === 'microseconds' ? `${value}, ${formatIsoMicroseconds(BigInt(value)) ?? 'no date'}` : value;
+/** A time is shown as a date, with all its digits. */
+export const formatCounterValue = (value: string, unit: string): string =>
+  unit === 'microseconds' ? (formatIsoMicroseconds(BigInt(value)) ?? value) : value;
+
+/** Every counter in microseconds is the time at which a synchronizer has sequenced an event. */
+export const formatCounterName = (name: string, unit: string): string =>
+  unit === 'microseconds' ? 'sequencing time' : name;
+
+/** `ledger-end 70`, or `sequencing time 2027-01-04T15:07:46.339664Z`. */
+export const formatCounter = ({ name, value, unit }: Readonly<Record<'name' | 'value' | 'unit', string>>): string =>
+  `${formatCounterName(name, unit)} ${formatCounterValue(value, unit)}`;
 
 /** Components that must belong to one node, but name different ones. */
 const describeIdentityMismatches = ({ sameIdentity, readings }: InvariantInput): string[] =>

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { formatSetId, Instant, NodeName, Seq, Sha256 } from '../names.ts';
 import { GENERATION_ROLES, type Generation, isLaterGeneration } from './generations.ts';
-import { getReadingIfKnown, type Reading } from './positions.ts';
+import { formatCounterName, formatCounterValue, getReadingIfKnown, type Reading } from './positions.ts';
 
 /** In place of a counter: the id of an RDS database or EBS volume that was replaced. */
 export const SOURCE_COUNTER = 'source';
@@ -117,10 +117,17 @@ export function hasMigrated(earlier: Reading | undefined, later: Reading | undef
   return before !== undefined && now !== undefined && now > before;
 }
 
-export const formatPositionDrop = ({ component, counter, from, to }: PositionDrop): string =>
-  counter === SOURCE_COUNTER
-    ? `${from} of ${component} was replaced by ${to}`
-    : `${counter} of ${component} fell from ${from} to ${to}`;
+/** The counters in microseconds. A stored drop has no unit, and earlier releases reject a record with another field. */
+const TIME_COUNTERS: readonly string[] = ['sequenced-ts', 'position'];
+
+export function formatPositionDrop({ component, counter, from, to }: PositionDrop): string {
+  if (counter === SOURCE_COUNTER) return `${from} of ${component} was replaced by ${to}`;
+
+  const isTime = TIME_COUNTERS.includes(counter) && [from, to].every((value) => /^-?\d+$/.test(value));
+  const unit = isTime ? 'microseconds' : 'offset';
+  const [before, after] = [from, to].map((value) => formatCounterValue(value, unit));
+  return `${formatCounterName(counter, unit)} of ${component} fell from ${before} to ${after}`;
+}
 
 export function describeRollback({ node, seq, drops }: Rollback): { message: string; remedy: string } {
   const kept = formatSetId(node, seq);

@@ -96,7 +96,7 @@ export async function resumeHaltedNodes(
               ? `users can reach ${node} again: a restore had closed its gate at ${at}, and had not opened it again`
               : `${node} runs again: a backup had stopped it at ${at}, and had not started it again`,
         }
-      : { node, text: `${error.name}: ${error.message}`, remedy: error.remedy },
+      : { node, text: error.message, remedy: error.remedy },
   );
 }
 

@@ -4,6 +4,7 @@ import {
   type CheckProblem,
   isUnchecked,
   listCheckProblems,
+  relateFindings,
   toAssessment,
   toHealthFinding,
 } from '../../core/checks/assessment.ts';
@@ -18,7 +19,6 @@ import {
   getProblemKind,
   NEEDS,
   type Need,
-  replaceRefusedAdvice,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
@@ -112,7 +112,7 @@ export async function runDoctor(ctx: Context, request: DoctorRequest = {}): Prom
         remedy === undefined ? toOkFinding(text) : toFailFinding('NODE_HALTED', text, remedy),
       ),
     ),
-    ...replaceRefusedAdvice(run.results),
+    ...relateFindings(run.results),
   ];
 
   return { ...toReport(ctx, results), assessment: toAssessment(run) };

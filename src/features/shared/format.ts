@@ -1,4 +1,5 @@
 import type { Comparison } from '../../core/sets/positions.ts';
+import { formatCounterValue } from '../../core/sets/positions.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 
 export { formatSeconds };
@@ -31,7 +32,10 @@ export function formatTimeAgo(instant: string, now: Date): string {
 }
 
 /** Formats two compared positions, such as `app-behind-participant: validator-app 66 ≤ participant 70`. */
-export function formatComparison({ law, scope, lower, upper }: Comparison): string {
+export function formatComparison({ law, scope, lower, upper, unit }: Comparison): string {
   const on = scope === undefined ? '' : ` on ${scope}`;
-  return `${law}: ${lower.component} ${lower.value} ≤ ${upper.component} ${upper.value}${on}`;
+  const [below, above] = [lower, upper].map(
+    ({ component, value }) => `${component} ${formatCounterValue(value, unit)}`,
+  );
+  return `${law}: ${below} ≤ ${above}${on}`;
 }

@@ -2,6 +2,7 @@ import type { Recovery } from '../../core/checks/findings.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
 import {
   type CheckFinding,
+  getCopyDamageCause,
   getDamageCause,
   toFailFinding,
   toOkFinding,
@@ -19,8 +20,8 @@ import {
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import { isLossAccepted } from '../../core/sets/accepted-loss.ts';
-import { findDecidingStep } from '../../core/sets/drill.ts';
-import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
+import { describeDecidingStep } from '../../core/sets/drill.ts';
+import { describeStoredFailure } from '../../core/text/failure.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isBlockDamage } from '../chain/block-evidence.ts';
@@ -76,9 +77,10 @@ function toDamageFinding(checked: CheckedNode, damage: Damage): CheckFinding {
     ? 'Check that the genesis is the one that the nodes run with, and run `ledgerhold verify --all`. If that fails again, export the chain from another node under another name.'
     : `Put the file back from another copy of the ${isInRepository(file) ? 'repository' : 'vault'}, and run \`ledgerhold verify --all\`.${otherwise}`;
   const finding = { ...toFailFinding('FILE_DAMAGED', `${what}: ${text}`, remedy), occurrence: `${vault} ${file}` };
-  return vault === 'first' && seq !== undefined
-    ? { ...finding, cause: getDamageCause(formatSetId(node, seq)) }
-    : finding;
+
+  // A chain's file belongs to no single backup.
+  const damaged = seq === undefined ? file : formatSetId(node, seq);
+  return { ...finding, cause: vault === 'first' ? getDamageCause(damaged) : getCopyDamageCause(damaged) };
 }
 
 const toUnreadableFinding = (key: string): CheckFinding => ({
@@ -155,10 +157,9 @@ async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise
   const remedy = `Fix the cause, then run ${command}.`;
   const toFinding = (set: string, why: string) =>
     toWarnFinding('RESTORE_TEST_FAILED', `the restore test of ${set} did not pass: ${why}`, remedy);
-  const { name = 'no step', text = '' } = findDecidingStep(drill?.steps ?? []) ?? {};
   if (drill?.outcome === 'failed')
     return [
-      { ...toFinding(drill.set, `${getStepLabel(name)}: ${text}`), alarm: 'DRILL_FAILED', occurrence: drill.endedAt },
+      { ...toFinding(drill.set, describeDecidingStep(drill.steps)), alarm: 'DRILL_FAILED', occurrence: drill.endedAt },
     ];
   // A later test that could not run does not end the alarm.
   if (failure !== undefined)
@@ -167,7 +168,7 @@ async function checkNewestTest(node: CheckedNode, inspector: Inspector): Promise
     return [
       toWarnFinding(
         'RESTORE_TEST_UNFINISHED',
-        `${drill.set} was not tested, because its restore test could not finish: ${getStepLabel(name)}: ${text}`,
+        `${drill.set} was not tested, because its restore test could not finish: ${describeDecidingStep(drill.steps)}`,
         remedy,
       ),
     ];
@@ -181,12 +182,11 @@ async function checkOlderTest(node: CheckedNode, inspector: Inspector): Promise<
   const test = await findUnpassedOlderTest(inspector.vault, node.name, await inspector.readTrust());
   if (test === undefined) return [];
 
-  const { name = 'no step', text = '' } = findDecidingStep(test.steps) ?? {};
   const hasFailed = test.outcome === 'failed';
   const command = formatTestCommand(node, await inspector.readRecovery(node), ` --set ${parseSetSeq(test.set)}`);
   const finding = toWarnFinding(
     hasFailed ? 'OLDER_TEST_FAILED' : 'OLDER_TEST_UNFINISHED',
-    `the older backup ${test.set} ${hasFailed ? 'failed its restore test' : 'was not tested'}: ${getStepLabel(name)}: ${text}`,
+    `the older backup ${test.set} ${hasFailed ? 'failed its restore test' : 'was not tested'}: ${describeDecidingStep(test.steps)}`,
     `Fix the cause, then run ${command}. If that is not possible, test the next kept backup.`,
   );
   return [{ ...finding, alarm: 'OLDER_TEST_FAILED', occurrence: `${test.set} ${test.outcome}` }];
@@ -238,7 +238,11 @@ export const tasksCheck: VaultCheck = {
               alarm: 'SET_DAMAGED',
             }
           : {
-              ...toWarnFinding('TASK_FAILED', `${node.name}: ${TASK_TEXTS[task]}: ${name}: ${message}`, remedy),
+              ...toWarnFinding(
+                'TASK_FAILED',
+                `${node.name}: ${TASK_TEXTS[task]}: ${describeStoredFailure({ name, message })}`,
+                remedy,
+              ),
               occurrence: name,
               ...(task === 'retention' && { alarm: 'RETENTION_FAILED' }),
             },

@@ -13,6 +13,7 @@ import {
 import { assertBackupAllowed, listPossiblyReplacedSources } from '../../core/restore/backup-guard.ts';
 import { describeOpenRun } from '../../core/restore/open-step.ts';
 import { describeRollback, isProvisional } from '../../core/sets/rollback.ts';
+import { describeStoredFailure } from '../../core/text/failure.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
@@ -270,7 +271,7 @@ const lastRunCheck: VaultCheck = {
     // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
     const finding = toWarnFinding(
       'BACKUP_FAILED',
-      `${node.name}: the backup for ${lease.slot} failed: ${name}: ${message}`,
+      `${node.name}: the backup for ${lease.slot} failed: ${describeStoredFailure({ name, message })}`,
       remedy,
     );
     if (name === 'Interrupted') return [finding];
@@ -369,7 +370,7 @@ const restoreLogCheck: VaultCheck = {
       const { text, remedy } = describeOpenRun(name, recovery.by, recovery.run);
       return [
         {
-          ...toFailFinding('RestoreUnfinished', `RestoreUnfinished: ${text}`, remedy),
+          ...toFailFinding('RestoreUnfinished', text, remedy),
           occurrence: 'RestoreUnfinished',
           kind: 'refused',
         },

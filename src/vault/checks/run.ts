@@ -1,7 +1,7 @@
 import type { CheckFinding, CheckInfo, CheckResult } from '../../core/checks/results.ts';
 import { toErrorFinding } from '../../core/checks/results.ts';
 import type { Clock } from '../../core/ports.ts';
-import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 
 /** One check of one subject. */
 export interface CheckJob {
@@ -24,7 +24,14 @@ export async function runCheckJob(
   const checkedAt = clock.now();
   const findings = await withTimeLimit(timeoutSeconds, signal, run).catch((error: unknown) => {
     signal?.throwIfAborted();
-    return [toErrorFinding(error)];
+
+    const finding = toErrorFinding(error);
+    if (!(error instanceof CheckTimedOut)) return [finding];
+
+    // Without the check's title, so that a vault that delays every check is reported once.
+    return [
+      { ...finding, text: `${check.needs === 'vault' ? 'a check of the vault' : 'a check'} got ${error.message}` },
+    ];
   });
   return { check, subject, checkedAt, findings };
 }

@@ -3,6 +3,7 @@ import { FILE_COPY_LAG_SECONDS } from '../../core/copies/copies.ts';
 import { ignoreError, ignoreViolation, type LedgerholdError } from '../../core/errors.ts';
 import { hasKind } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
+import { formatSetId } from '../../core/names.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { ColdObject, type StoredObject, type Vault, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
@@ -33,8 +34,10 @@ export type SecondVaultState =
       /** When the lag raises an alarm, in epoch milliseconds. */
       readonly overdueAt: number;
     }
-  /** `behind` and `forked` describe this vault; `foreign` (another network), `damaged` and `unreachable` the second. */
-  | { readonly state: 'behind' | 'forked' | 'foreign' | 'damaged' | 'unreachable'; readonly error: LedgerholdError };
+  /** `behind` and `forked` describe this vault; `foreign` (another network) and `unreachable` the second. */
+  | { readonly state: 'behind' | 'forked' | 'foreign' | 'unreachable'; readonly error: LedgerholdError }
+  /** `about`: the id of the backup whose copy is damaged, or the key of a chain's file. */
+  | { readonly state: 'damaged'; readonly error: LedgerholdError; readonly about: string };
 
 /**
  * Compares one node's backups with those in the second vault, and checks the files of the newest backup there. Reads
@@ -70,8 +73,13 @@ export async function inspectSecondVault(
   const readManifest = (from: Vault, seq: number) => readSealedManifest(from, log, node, seq).catch(ignoreViolation);
   const readCopy = memoize((seq: number) => readManifest(withBorrowedDocuments(second, vault), seq));
   const damaged = await listDamagedKeysOfNewestCopy(second, node, compared, readCopy);
-  if (damaged.length > 0) return { state: 'damaged', error: new CopyDamaged(second, damaged) };
   const { ours, theirs } = compared;
+  const [firstDamaged] = damaged;
+  if (firstDamaged !== undefined) {
+    const about = compared === chain ? firstDamaged : formatSetId(node, theirs);
+    return { state: 'damaged', error: new CopyDamaged(second, damaged), about };
+  }
+
   const state = format === undefined ? 'empty' : 'lagging';
   const newest = theirs === 0 ? undefined : (await readCopy(theirs))?.value;
   const needsSnapshots = copiesSnapshots && newest !== undefined && 'components' in newest && hasKind(newest, RDS);

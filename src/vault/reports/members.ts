@@ -107,7 +107,7 @@ function judgeDeliveries(deliveries: readonly Delivery[], member: Member | undef
     basis: basis === 'verified' && dropped.length > 0 ? 'recorded' : basis,
     text: `${delivered.length} of ${formatCount(deliveries.length, 'run')} delivered.${wait}`,
     details: [
-      ...(fault === null ? [] : [`Now ${member?.state}: ${fault.name}: ${fault.message}`]),
+      ...(fault === null ? [] : [`Now ${member?.state}: ${fault.message}`]),
       ...(open.length === 0 ? [] : [`${open.length} still to be delivered`]),
       ...(dropped.length === 0 ? [] : [`${dropped.length} no longer due: the member paused, left or was suspended`]),
       ...late.map(

@@ -1,6 +1,6 @@
 import { buildControl, type Control, type RowParts } from '../../core/reports/report.ts';
 import { DrillRecord, findDecidingStep } from '../../core/sets/drill.ts';
-import { getStepLabel } from '../../core/sets/drill-step-labels.ts';
+import { getStepLabel, getStepText } from '../../core/sets/drill-step-labels.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
@@ -57,7 +57,7 @@ async function judgeTests(facts: ReportFacts, node: ReportedNode): Promise<RowPa
     text: `${count} in the period. The last, of ${set} on ${formatTime(last.value.endedAt)}, ${ending}.`,
     details: others.toReversed().map(({ value }) => {
       const step = findDecidingStep(value.steps);
-      return `${formatTime(value.endedAt)}, ${value.set}, ${value.outcome}${step ? `: ${getStepLabel(step.name)}: ${step.text}` : ''}`;
+      return `${formatTime(value.endedAt)}, ${value.set}, ${value.outcome}${step ? `: ${getStepLabel(step.name)}: ${getStepText(step)}` : ''}`;
     }),
     figures: {
       tests: inPeriod.length,

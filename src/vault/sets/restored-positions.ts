@@ -1,6 +1,8 @@
 import {
   type ComponentReading,
   evaluateInvariants,
+  formatCounterName,
+  formatCounterValue,
   matchesCapturedPositions,
   OrderViolated,
   type Reading,
@@ -62,7 +64,8 @@ export function formatReading(reading: Reading | undefined): string {
   if (reading === undefined) return 'nothing';
   if (reading.status === 'unknown') return `"${reading.reason}"`;
   const counters = reading.counters.map(
-    ({ name, scope, value }) => `${name}${scope === undefined ? '' : ` of ${scope}`} ${value}`,
+    ({ name, scope, value, unit }) =>
+      `${formatCounterName(name, unit)}${scope === undefined ? '' : ` of ${scope}`} ${formatCounterValue(value, unit)}`,
   );
   return [reading.identity ?? 'no identity', ...counters].join(', ');
 }

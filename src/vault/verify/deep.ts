@@ -6,6 +6,7 @@ import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts
 import {
   type ComponentReading,
   evaluateInvariants,
+  formatCounter,
   matchesRecordedReading,
   type Reading,
 } from '../../core/sets/positions.ts';
@@ -151,6 +152,6 @@ async function parseSecretArtifact(
 function describeReading(reading: Reading | undefined): string {
   if (reading === undefined) return 'nothing';
   if (reading.status === 'unknown') return `no readable positions (${reading.reason})`;
-  const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');
+  const counters = reading.counters.map(formatCounter).join(', ');
   return [reading.identity ?? 'no identity', counters].filter((part) => part !== '').join(', ');
 }

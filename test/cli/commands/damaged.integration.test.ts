@@ -74,7 +74,11 @@ describe('one damaged byte in the vault', () => {
     expect(exit).toBe(1);
     const findings = json()['findings'] as { check: string; level: string; text: string; remedy?: string }[];
     expect(findings.filter(({ check }) => check === 'documents')).toEqual([
-      expect.objectContaining({ level: 'fail', text: expect.stringMatching(/^ChainDamaged: .*[0-9a-f]{64}/) }),
+      expect.objectContaining({
+        level: 'fail',
+        problem: 'ChainDamaged',
+        text: expect.stringMatching(/has changed.*[0-9a-f]{64}/),
+      }),
       expect.objectContaining({ level: 'fail', text: expect.stringContaining(getLeaseKey('toy-1', SLOTS[0], 2)) }),
     ]);
     expect(findings.filter(({ text }) => text.includes('NotADocument'))).toEqual([]);

@@ -76,7 +76,11 @@ describeWithEmulator('ministack', 'ledgerhold doctor --before-deploy', (python) 
     const findings = (await runDoctor()).json['findings'] as { check: string; text: string }[];
     expect(findings.filter(({ check }) => check === 'left')).toMatchObject([
       { level: 'fail', text: 's3://old/ has no vault of acme, but one of other' },
-      { level: 'fail', text: expect.stringMatching(/^RetainedUnusable: the key .* cannot be used: PendingDeletion/) },
+      {
+        level: 'fail',
+        problem: 'RetainedUnusable',
+        text: expect.stringMatching(/^the key .* cannot be used: PendingDeletion/),
+      },
     ]);
   });
 });

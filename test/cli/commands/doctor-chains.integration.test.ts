@@ -111,7 +111,7 @@ describe('doctor', () => {
     wiped.setHead(0);
     const after = await complaints();
     expect(after.exit).toBe(4);
-    expect(after.problems).toMatch(/^fail consortium: ConsensusStalled: /m);
+    expect(after.problems).toMatch(/^fail consortium: the validators do not agree on any block/m);
   });
 
   test('doctor distinguishes a lagging RPC node from one on another chain', async () => {
@@ -120,13 +120,14 @@ describe('doctor', () => {
     await configure(monitor.url, [one.url]);
     expect((await cli(['backup', '--slot', 'first'])).exit).toBe(0);
     monitor.setHead(50);
-    expect((await complaints()).problems).toContain('fail consortium: NodeBehind');
+    expect((await complaints()).problems).toContain('fail consortium: the monitor is at block 50, but the history');
     const others = [await buildToyChain(buildBranch(40, 2)), await extendChain(chain, 1, buildBranch(40, 3))];
     for (const { blocks } of others) {
       const other = await node(blocks);
       await configure(other.url, [other.url]);
-      const { exit, problems } = await complaints();
-      expect([exit, problems]).toEqual([5, expect.stringContaining('fail consortium: AnotherChain')]);
+      const { exit, findings } = await complaints();
+      expect(exit).toBe(5);
+      expect(findings).toContainEqual(expect.objectContaining({ level: 'fail', problem: 'AnotherChain' }));
       expect((await cli(['backup', '--slot', 'next'])).json()).toMatchObject({ error: { name: 'AnotherChain' } });
     }
   });

@@ -53,8 +53,8 @@ describe('comparing the databases’ ledger positions', () => {
   test('consistency errors show times to the microsecond where that matters', () => {
     const at = { unit: 'microseconds', scope: 'sync::35-0' } as const;
     expect(judged([reader(1795245965459317n, at), source(1795245959889441n, at)])).toHaveProperty('violations', [
-      'reader (read 1795245965459317, 2026-11-21T07:26:05.459317Z) is 5.569876 s ahead of source ' +
-        '(written 1795245959889441, 2026-11-21T07:25:59.889441Z) on sync::35-0: it forks',
+      'reader (sequencing time 2026-11-21T07:26:05.459317Z) is 5.569876 s ahead of source ' +
+        '(sequencing time 2026-11-21T07:25:59.889441Z) on sync::35-0: it forks',
     ]);
   });
 

@@ -133,7 +133,10 @@ test('a health check that hangs is stopped at the deadline', async () => {
   await site.configure({ secondVault: `{ s3: ${s3} }` });
   const { notChecked } = await assessNetwork(await site.load(), { reach: ['config'], deadlineSeconds: 1 });
   expect(notChecked).toContainEqual(
-    expect.objectContaining({ id: 'second-vault', reason: 'CheckTimedOut: no answer within 1 s' }),
+    expect.objectContaining({
+      id: 'second-vault',
+      reason: expect.stringMatching(/^a check.* got no answer within 1 s$/),
+    }),
   );
 });
 

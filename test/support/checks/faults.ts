@@ -568,7 +568,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'multichain-replica': {
     cause: async (site) =>
       (await backUpMultiChain(site)).extend(`state: { folder: '${site.folder}', stop: 'false', start: 'false' }`),
-    message: /ReplicaNotHere/,
+    message: /is not its data folder, or cannot be checked/,
   },
   'sv-identities': {
     cause: async (site, validator) => {
@@ -943,7 +943,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       const entry = { act: 'begun' as const, plan: DIGEST, at, planned: at, user: 'ann', by: 'ann' };
       return appendRestoreEntry(site.vault, site.keys.signer, { ...USERS, ...entry });
     }),
-    message: /RestoreUnfinished/,
+    message: /users is part of a restore/,
     alarm: 'CHECK_FAILED',
     gauge: ['FailedChecks', 0],
   },

@@ -28,7 +28,7 @@ export function formatChainStatus(chain: ChainStatus, now: Date, isVerbose: bool
     ...buildRecoveryRows(chain, now),
     [
       'last run',
-      `${last === undefined ? 'none yet' : formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(chain)}`,
+      `${last === undefined ? 'none yet' : formatTimeAgo(last.value.sealedAt, now)}${formatOverdueSuffix(chain, now)}`,
     ],
     ['history', head && `blocks 0 to ${head.number}, ${formatCount(files, 'file')}, ${formatBytes(bytes)}`],
     [

@@ -67,7 +67,7 @@ function formatCopy(copy: Result['copies'][number], dryRun: boolean, render: Ren
     ...(fork === undefined ? [] : [`everything that was set aside is kept in ${fork}`]),
     ...damage.map((text) => `damaged: ${text}`),
     ...formatList(ignored.map((key) => `ignored, because no version is valid: ${key}`)),
-    ...(error === undefined ? [] : [`${error.name}: ${error.message}`, render(error.remedy)]),
+    ...(error === undefined ? [] : [error.message, render(error.remedy)]),
   ];
   return [`${url} ${STATES[state]}`, ...details.map((line) => `  ${line}`)];
 }

@@ -7,7 +7,7 @@ import {
   listUnopenedComponents,
   splitCoverage,
 } from '../../../core/sets/drill.ts';
-import { getStepLabel, ORDERING_STEP } from '../../../core/sets/drill-step-labels.ts';
+import { getStepLabel, getStepText, ORDERING_STEP } from '../../../core/sets/drill-step-labels.ts';
 import type { DrillReport } from '../../../features/restore/drill/run-drill.ts';
 import type { DrillResult } from '../../../features/restore/shared/drill-steps.ts';
 import { formatMilliseconds, formatTable } from '../../../features/shared/format.ts';
@@ -51,11 +51,11 @@ export function formatDrillReport(
   return [
     `${set} ${VERDICTS[outcome]}${matches === undefined ? '' : `: ${matches}`}.`,
     ...formatTable(
-      shown.map(({ name, outcome: how, milliseconds, text }) => [
+      shown.map(({ name, outcome: how, milliseconds, ...step }) => [
         `  ${getStepLabel(name)}`,
         how,
         formatMilliseconds(milliseconds),
-        render(text),
+        render(getStepText(step)),
       ]),
     ),
     ...(isVerbose && coverage ? [`Of the recovery’s steps, it ${describeCoverage(coverage)}.`] : []),

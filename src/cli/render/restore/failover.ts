@@ -1,6 +1,6 @@
 import { describeNoWritesEvidence } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { formatIsoMicroseconds, type Reading } from '../../../core/sets/positions.ts';
+import { formatCounter, type Reading } from '../../../core/sets/positions.ts';
 import type { FailoverResult } from '../../../features/restore/failover/failover.ts';
 import {
   describeStepsForOutsideMembers,
@@ -136,8 +136,5 @@ const formatPromotionSteps = (
 
 function formatPosition(reading: Reading): string {
   if (reading.status === 'unknown') return 'position unknown';
-  const values = reading.counters.map(({ name, unit, value }) => {
-    return `${name} ${(unit === 'microseconds' ? formatIsoMicroseconds(BigInt(value)) : undefined) ?? value}`;
-  });
-  return [...new Set(values)].join(', ');
+  return [...new Set(reading.counters.map(formatCounter))].join(', ');
 }

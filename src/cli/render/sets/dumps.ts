@@ -1,4 +1,4 @@
-import { type Comparison, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
+import { type Comparison, formatCounter, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { DumpsResult } from '../../../features/verify/verify-dumps.ts';
 import type { RenderAdvice } from '../../command.ts';
@@ -17,7 +17,7 @@ export function formatDumpsResult(
         identity === null
           ? (readsFrom?.map((id) => `of ${shortenIdentity(id)}`).join(', ') ?? '-')
           : shortenIdentity(identity),
-        counters.map(({ name, value }) => `${name} ${value}`).join(', '),
+        counters.map(formatCounter).join(', '),
       ]),
     ),
     ...comparisons.filter(({ difference }) => BigInt(difference) <= 0n).map(formatInOrderLagLine),

@@ -22,7 +22,7 @@ export function formatPruneResult({ dryRun, nodes }: PruneResult, isVerbose: boo
 
 function formatPrunedNode(pruned: PrunedNode, dryRun: boolean, listsBackups: boolean, render: RenderAdvice): string[] {
   const { node, skipped, expired, kept, snapshots = [], busySnapshots = [], notes = [], error } = pruned;
-  const failure = error === undefined ? [] : [`${node}: ${error.name}: ${error.message}`, `  ${render(error.remedy)}`];
+  const failure = error === undefined ? [] : [`${node}: ${error.message}`, `  ${render(error.remedy)}`];
   const ending = [
     ...formatChanges(node, pruned.changes, render),
     ...notes.map((note) => `${node}: ${render(note)}.`),

@@ -6,6 +6,7 @@ import {
 import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
+import { formatCounter, formatCounterValue } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import { getRecoveryPoint } from '../../../core/sets/recovery-point.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
@@ -128,7 +129,7 @@ function buildReadingRows(reading: EndReceipt['reading'], render: RenderAdvice):
     ...(reading.identity === null ? [] : [['  identity', reading.identity]]),
     ...reading.counters.map(({ name, scope, value, unit }) => [
       '  position',
-      `${name} ${value} (${unit})${scope === undefined ? '' : ` on ${scope}`}`,
+      `${formatCounter({ name, value, unit })}${unit === 'microseconds' ? '' : ` (${unit})`}${scope === undefined ? '' : ` on ${scope}`}`,
     ]),
   ];
 }
@@ -138,8 +139,8 @@ function formatOrderVerdict(verdict: Verdict, render: RenderAdvice): string[] {
   return [
     ...(verdict.comparisons.length === 0 ? [] : ['']),
     ...verdict.comparisons.map(
-      ({ law, lower, upper }) =>
-        `${lower.component} (at ${lower.value}) must not be ahead of ${upper.component} (at ${upper.value}): ${law}`,
+      ({ law, lower, upper, unit }) =>
+        `${lower.component} (at ${formatCounterValue(lower.value, unit)}) must not be ahead of ${upper.component} (at ${formatCounterValue(upper.value, unit)}): ${law}`,
     ),
     ...why.map((reason) => `${verdict.status}: ${render(reason)}`),
   ];

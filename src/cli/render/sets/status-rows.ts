@@ -1,7 +1,7 @@
 import type { Recovery } from '../../../core/checks/findings.ts';
-import { type DrillRecord, findDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
-import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
+import { type DrillRecord, describeDecidingStep, listUnopenedComponents } from '../../../core/sets/drill.ts';
 import type { Lease } from '../../../core/sets/manifest.ts';
+import { getAgeSeconds } from '../../../core/time/age.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { NodeStatus } from '../../../features/status/network/node-status.ts';
 import type { RenderAdvice } from '../../command.ts';
@@ -23,11 +23,17 @@ export const formatRowsThatHaveText = (rows: readonly StatusRow[]): string[] =>
 export const formatSchedule = ({ enabled, everySeconds }: Pick<NodeStatus, 'enabled' | 'everySeconds'>): string =>
   enabled ? `every ${formatSeconds(everySeconds)}` : 'not enabled';
 
-/** `, OVERDUE: DiskTooFull`, or an empty string. */
-export function formatOverdueSuffix({ overdue, lastFailure }: Pick<NodeStatus, 'overdue' | 'lastFailure'>): string {
-  if (!overdue) return '';
-  const cause = lastFailure?.error?.name;
-  return cause === undefined ? ', OVERDUE' : `, OVERDUE: ${cause}`;
+interface Timeliness extends Pick<NodeStatus, 'overdue' | 'lastFailure' | 'recovery'> {
+  readonly last: { readonly value: { readonly sealedAt: string } } | undefined;
+}
+
+/** `, OVERDUE`, or an empty string. A backup that is on time but unusable is not overdue: `recovery.reason` names its fault. */
+export function formatOverdueSuffix({ overdue, lastFailure, recovery, last }: Timeliness, now: Date): string {
+  const { reason, maxLossSeconds = Infinity } = recovery ?? {};
+  const isOnTime = last !== undefined && getAgeSeconds(last.value.sealedAt, now) <= maxLossSeconds;
+  if (!overdue || (isOnTime && reason !== undefined)) return '';
+
+  return lastFailure === undefined ? ', OVERDUE' : ', OVERDUE: the last run failed';
 }
 
 export const formatActiveRun = ({ slot, fence, at }: Lease, now: Date): string =>
@@ -35,16 +41,14 @@ export const formatActiveRun = ({ slot, fence, at }: Lease, now: Date): string =
 
 /** Without `isVerbose`, the cause is left to the findings. */
 export const formatFailedRun = ({ slot, at, error }: Lease, now: Date, isVerbose: boolean): string =>
-  `backup for ${slot}, ${formatTimeAgo(at, now)}: ${error?.name}${isVerbose ? `: ${error?.message}` : ''}`;
+  `backup for ${slot}, ${formatTimeAgo(at, now)}${isVerbose ? `: ${error?.name}: ${error?.message}` : ''}`;
 
 /** Why a drill did not pass; or how long the recovery took, and which components were not opened. */
 function formatDrill(drill: DrillRecord, now: Date, isVerbose: boolean, render: RenderAdvice): string {
   const { set, outcome, endedAt, rtoMilliseconds, steps } = drill;
   const ended = `${outcome}, ${set}, ${formatTimeAgo(endedAt, now)}`;
-  if (outcome !== 'passed') {
-    const { name = 'no step', text = '' } = findDecidingStep(steps) ?? {};
-    return isVerbose ? `${ended}: ${getStepLabel(name)}: ${render(text)}` : ended;
-  }
+  if (outcome !== 'passed') return isVerbose ? `${ended}: ${render(describeDecidingStep(steps))}` : ended;
+
   const took =
     rtoMilliseconds === 0 ? 'nothing was restored' : `recovery took ${formatSeconds(rtoMilliseconds / 1000)}`;
   const unopened = listUnopenedComponents(drill);
@@ -75,14 +79,14 @@ const PAUSED = 'backups are paused';
 
 /** A node's one line: `validator-1  restorable: yes, from validator-1/7; 3 h would be lost; restore tested 2 days ago`. */
 export function formatSummary(
-  status: Pick<NodeStatus, 'node' | 'state' | 'recovery' | 'enabled' | 'overdue' | 'lastFailure' | 'catchUpUntil'>,
+  status: Timeliness & Pick<NodeStatus, 'node' | 'state' | 'enabled' | 'catchUpUntil'>,
   now: Date,
   isPaused = false,
 ): string {
   const { node, recovery, enabled, catchUpUntil } = status;
   const next = recovery?.nextRunAt === undefined ? [] : [`next backup ${formatTimeUntil(recovery.nextRunAt, now)}`];
   const parts = [
-    `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status)}`,
+    `restorable: ${recovery === undefined ? 'unknown' : formatRecovery(recovery)}${formatOverdueSuffix(status, now)}`,
     ...(recovery?.restoreTested === undefined ? [] : [recovery.restoreTested.text]),
     ...[recovery?.read, recovery?.copied].flatMap((each) => (each?.isImpossible === true ? each.text : [])),
     ...(recovery?.lock === undefined ? [] : [`files ${formatLock(recovery.lock)}`]),

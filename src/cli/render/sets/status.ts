@@ -114,11 +114,11 @@ export const buildNodeNoteRows = (
 
 function buildLastBackupRows(node: NodeStatus, now: Date): StatusRow[] {
   const { last, logLag } = node;
-  if (last === undefined) return [['last backup', `none yet${formatOverdueSuffix(node)}`]];
+  if (last === undefined) return [['last backup', `none yet${formatOverdueSuffix(node, now)}`]];
   return [
     [
       'last backup',
-      `${node.node}/${last.value.seq}, ${formatTimeAgo(node.recoveryPoint ?? last.value.sealedAt, now)}${formatOverdueSuffix(node)}`,
+      `${node.node}/${last.value.seq}, ${formatTimeAgo(node.recoveryPoint ?? last.value.sealedAt, now)}${formatOverdueSuffix(node, now)}`,
     ],
     ['databases', last.value.verdict.status === 'proven' ? ORDER_WORDS.proven : undefined],
     ...Object.entries(node.rpoSeconds).map(([component, seconds]) => [

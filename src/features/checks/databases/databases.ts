@@ -10,7 +10,7 @@ import {
 } from '../../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { type Facts } from '../../../core/sets/facts.ts';
-import { describeOrderOnly, type Reading } from '../../../core/sets/positions.ts';
+import { describeOrderOnly, formatCounter, type Reading } from '../../../core/sets/positions.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import {
   formatSourceWithoutCredentials,
@@ -174,7 +174,7 @@ function toPositionFinding(component: string, reading: Reading): CheckFinding {
   }
   if (reading.orderOnly)
     return { ...toOkFinding(describeOrderOnly(component)), remedy: 'Check yourself that the app uses this database.' };
-  const counters = reading.counters.map(({ name, value }) => `${name} ${value}`).join(', ');
+  const counters = reading.counters.map(formatCounter).join(', ');
   const who = reading.identity === null ? '' : `, ${reading.identity}`;
   return toOkFinding(`${component}: ${counters === '' ? 'no counters' : counters}${who}`);
 }

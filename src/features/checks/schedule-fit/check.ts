@@ -69,5 +69,5 @@ async function checkNode(
 /** Other checks report a vault or a key that cannot be read, with the remedy and the exit code. */
 function toUnmeasured({ name }: AnyNode, error: unknown): MeasuredNode {
   if (!(error instanceof LedgerholdError)) throw error;
-  return { findings: [toOkFinding(`${name}: the schedule is not measured, because of ${error.name}`)] };
+  return { findings: [toOkFinding(`${name}: the schedule is not measured: ${error.message}`)] };
 }

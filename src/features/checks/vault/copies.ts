@@ -6,6 +6,7 @@ import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
 import {
   type CheckFinding,
   getCause,
+  getCopyDamageCause,
   toFailFinding,
   toOkFinding,
   toSkippedFinding,
@@ -20,7 +21,7 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import { isSameVault, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { withTimeLimit } from '../../../io/async/time-limit.ts';
+import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import { readCopiedBackups } from '../../../vault/copies/copied-backups.ts';
 import type { SecondVaultState } from '../../../vault/copies/inspect-copy.ts';
 import { inspectSecondVault } from '../../../vault/copies/inspect-copy.ts';
@@ -130,10 +131,11 @@ function describeSecondVault(ctx: CheckContext, node: string, url: string, found
         `${url} is not checked: ${error.message}`,
         'Run `ledgerhold status --vault URL` in its account.',
       );
+    const text = error instanceof CheckTimedOut ? `the second vault ${url}: ${error.message}` : error.message;
     const finding = {
-      ...toFailFinding('SECOND_VAULT_FAULT', error.message, error.remedy),
+      ...toFailFinding('SECOND_VAULT_FAULT', text, error.remedy),
       occurrence: state,
-      cause: getCause(error),
+      cause: found.state === 'damaged' ? getCopyDamageCause(found.about) : getCause(error),
       kind: error.kind,
     };
     return state === 'behind' || state === 'forked' ? { ...finding, alarm: 'VAULT_BEHIND' } : finding;

@@ -27,11 +27,11 @@ export const networkCheck: Check = {
   run: async ({ vault, config }) => {
     const { network = config.network } = (await readVaultFormat(vault)) ?? {};
     if (network === config.network) return [];
-    const { name, message, remedy, kind } = new ForeignVault(
+    const { message, remedy, kind } = new ForeignVault(
       `the vault ${vault.url} belongs to network ${network}, not ${config.network}`,
       'Name another vault, or correct `network`.',
     );
-    return [{ ...toFailFinding('VAULT_OF_OTHER_NETWORK', `${name}: ${message}`, remedy), kind }];
+    return [{ ...toFailFinding('VAULT_OF_OTHER_NETWORK', message, remedy), kind }];
   },
 };
 

@@ -1,7 +1,6 @@
 import { explainUntestable } from '../../../config/restore/restore-tests.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
-import { findDecidingStep } from '../../../core/sets/drill.ts';
-import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
+import { describeDecidingStep } from '../../../core/sets/drill.ts';
 import { backUpNode } from '../../backup/back-up-node.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
@@ -62,11 +61,10 @@ export async function testRestore(
     // The drill's own record says why it has not passed.
     await record();
     if (result.outcome === 'passed') return { set, outcome: 'passed' };
-    const { name = 'no step', text } = findDecidingStep(result.steps) ?? {};
     return {
       set,
       outcome: result.outcome === 'failed' ? 'failed' : 'not run',
-      reason: `${getStepLabel(name)}: ${text}`,
+      reason: describeDecidingStep(result.steps),
     };
   } catch (error) {
     ctx.signal.throwIfAborted();

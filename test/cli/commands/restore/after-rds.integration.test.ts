@@ -55,9 +55,9 @@ describe('after a restore in RDS', () => {
   test('after a restore, doctor reports a config that still names the old RDS instance', async () => {
     await using network = await startBank();
     await restore(network, 'plan.json');
-    expect((await network.cli('doctor')).stdout).toContain('SourceReplaced');
+    expect((await network.cli('doctor', '--json')).stdout).toContain('SourceReplaced');
     await network.editConfig('rds: ledger', 'rds: ledger-bank-1');
-    const { stdout } = await network.cli('doctor');
+    const { stdout } = await network.cli('doctor', '--json');
     expect(stdout).not.toContain('SourceReplaced');
     expect(stdout).toContain('bank/1 was not taken from the sources in the config');
   });

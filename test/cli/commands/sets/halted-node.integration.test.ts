@@ -56,7 +56,7 @@ nodes:
     expect((await cli('backup', '--json')).json()).toMatchObject({ code: 'HALTED_ELSEWHERE' });
     const { stdout } = await cli('doctor');
     expect(stdout).toContain('another run has stopped replica at 2026-11-21T07:00:00.000Z');
-    expect(stdout).not.toMatch(/HostUnreachable|ReplicaNotHere|NotJsonRpc/);
+    expect((await cli('doctor', '--json')).stdout).not.toMatch(/HostUnreachable|ReplicaNotHere|NotJsonRpc/);
     expect(asked).toBe(0);
   });
 
@@ -70,7 +70,7 @@ nodes:
 
   test('`serve` raises an alarm for a node that it finds stopped', async () => {
     await note(null);
-    expect((await cli('serve', '--once')).stderr).toMatch(/LeftStopped: replica DOES NOT RUN.*RUN_FAILED/s);
+    expect((await cli('serve', '--once')).stderr).toMatch(/Z replica DOES NOT RUN.*RUN_FAILED/s);
   });
 
   test('a node that fails to restart after a backup is reported at the end of the run', async () => {

@@ -72,7 +72,7 @@ test('a 403 from the vault’s bucket is reported as access denied, not as a wro
   s3.plan('HeadBucket', { status: 403, code: 'AccessDenied' }, 2);
   s3.plan('GetBucketVersioning', { status: 403, code: 'AccessDenied' });
   expect(await listMessages(configOf('', deployed(OURS)))).toEqual([
-    expect.stringMatching(/^fail VaultUnavailable: .*AccessDenied/),
+    expect.stringMatching(/^fail s3:.* refused: .*AccessDenied/),
   ]);
 });
 

@@ -66,14 +66,14 @@ test('doctor fails each RDS database that is a read replica, a cluster member, i
   rds.addInstance('sequencer-1', {}, holdStatus('inaccessible-encryption-credentials'));
   const findings = await found();
   expect(findings).toEqual([
-    expect.stringMatching(/^fail SourceUnusable: .*read replica of primary/),
-    expect.stringMatching(/^fail SourceUnusable: .*no cluster mediator-1/),
-    expect.stringMatching(/^fail SourceUnusable: .*inaccessible-encryption-credentials/),
+    expect.stringMatching(/^fail .*read replica of primary/),
+    expect.stringMatching(/^fail .*no cluster mediator-1/),
+    expect.stringMatching(/^fail .*inaccessible-encryption-credentials/),
   ]);
   rds.addInstance('sequencer-1', { DBClusterIdentifier: 'mediator-1' });
   expect((await found())[2]).toMatch(/^fail .*cluster mediator-1/);
   rds.addInstance('sequencer-1', {}, holdStatus('dreaming'));
-  expect((await found())[2]).toMatch(/^unknown UnknownStatus: .*dreaming/);
+  expect((await found())[2]).toMatch(/^unknown .*dreaming/);
 });
 
 const formatSecondVault = (

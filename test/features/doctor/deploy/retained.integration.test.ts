@@ -118,9 +118,7 @@ test('doctor refuses a KMS key that is pending deletion, and says how to cancel 
   const s3 = bucket();
   await s3.vaultOf('acme');
   const look = () => Promise.reject(new RetainedUnusable('the key K is PendingDeletion', 'Cancel it.'));
-  expect((await runCheck(s3, context(RETAINED), look))[1]).toBe(
-    'fail RetainedUnusable: the key K is PendingDeletion Cancel it.',
-  );
+  expect((await runCheck(s3, context(RETAINED), look))[1]).toBe('fail the key K is PendingDeletion Cancel it.');
 });
 
 test('doctor reports a deleted stack’s vault that the config does not reuse', async () => {
@@ -160,5 +158,5 @@ test('`doctor` warns that it could not check a deleted stack’s vault if access
       Object.assign(new VaultUnavailable('s3://old refused: no', 'Allow it.'), { denial: { isExplicit: false } }),
     );
   const found = await runCheck({ ...bucket(), open: denied }, context(RETAINED));
-  expect(found[0]).toMatch(/^warn not checked: VaultUnavailable: s3:\/\/old refused/);
+  expect(found[0]).toMatch(/^warn not checked: s3:\/\/old refused/);
 });
