@@ -116,6 +116,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
       .getByText(/^3 days/)
       .waitFor();
     await panel('Nodes').getByRole('img', { name: 'Backups on 1 day of the last 30' }).first().waitFor();
+    expect(await panel('Nodes').locator('.reason').first().innerText()).not.toBe('');
     const problems = panel('Problems').getByRole('listitem');
     await problems.getByText(/the backup for .* failed.*password authentication failed/i).waitFor();
     const overdue = problems.filter({ hasText: 'RPO_EXCEEDED' });
@@ -128,6 +129,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     await page.getByRole('heading', { name: 'Do', exact: true }).waitFor();
 
     await view.open('Recovery');
+    await overdue.waitFor();
     const [preview = '', recover = ''] = await panel('To restore').locator('.command code').allInnerTexts();
     const type = (line: string, variables?: typeof env) =>
       consortium.validator.run(line.replace('IDENTITY_FILE', 'identity.txt').split(' ').slice(1), variables);
@@ -148,6 +150,7 @@ describeWithChromium('the console of a consortium', (getBrowser) => {
     await panel('1 failed run').locator('summary').click();
     await panel('1 failed run')
       .getByText(/password authentication failed/)
+      .last()
       .waitFor();
     await panel('1 failed run')
       .getByRole('row', { name: /^participant/ })

@@ -25,12 +25,20 @@ export interface Problem<S extends Symptom = Symptom> {
 }
 
 /** Lists the problems of an assessment, worst first. */
-export function listProblems(assessment: Json<typeof Assessment>): Problem[] {
-  return groupSymptoms([
+export const listProblems = (assessment: Json<typeof Assessment>): Problem[] => groupSymptoms(listSymptoms(assessment));
+
+/** Lists the problems of these nodes or members, worst first, without what the same causes do to others. */
+export function listProblemsOf(assessment: Json<typeof Assessment>, subjects: readonly string[]): Problem[] {
+  const concernsSubjects = ({ subject, nodes }: Symptom) => [subject, ...nodes].some((name) => subjects.includes(name));
+  return groupSymptoms(listSymptoms(assessment).filter(concernsSubjects));
+}
+
+function listSymptoms(assessment: Json<typeof Assessment>): Symptom[] {
+  return [
     ...assessment.findings.map(toSymptom),
     ...listNodesWithReason(assessment, 'NO_SCHEDULER').map(toSchedulerSymptom),
     ...assessment.notChecked.flatMap(toSkippedSymptoms),
-  ]);
+  ];
 }
 
 export const toSymptom = (finding: Json<typeof HealthFinding>): Symptom => ({

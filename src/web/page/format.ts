@@ -31,3 +31,9 @@ export const formatFrequency = (timesADay: number): string =>
   `${['Once', 'Twice'][timesADay - 1] ?? `${timesADay} times`} a day`;
 
 export const formatPercent = (fraction: number): string => `${100 * Math.min(1, Math.max(0, fraction || 0))}%`;
+
+const MAX_BRIEF_LENGTH = 120;
+
+/** The beginning of a message that is shown in full elsewhere. */
+export const abbreviate = (text: string): string =>
+  text.length <= MAX_BRIEF_LENGTH ? text : `${text.slice(0, MAX_BRIEF_LENGTH).replace(/\s+\S*$/, '')} …`;

@@ -1,7 +1,8 @@
 import type { NodeVerdict, State } from '../../core/checks/findings.ts';
-import { listProblems } from '../../core/checks/problems.ts';
+import { listProblems, listProblemsOf } from '../../core/checks/problems.ts';
 import { isUrgent } from '../../core/checks/verdict.ts';
 import { formatCount } from '../../core/text/format-count.ts';
+import { omitSubject } from '../../core/text/subject.ts';
 import type { ConsoleStateJson, ViewData } from '../../features/console/contract.ts';
 
 /** `good` is the state `ok` without complete evidence, which is not shown in green. */
@@ -21,6 +22,27 @@ export const describeNodeState = ({
   label: STATE_LABELS[state],
   tone: state === 'ok' && !isConfirmed ? 'good' : state,
 });
+
+/** A node's row in the Overview shows these in its own words: as its restore point, evidence and schedule. */
+const SHOWN_IN_ROW: readonly string[] = ['NOT_RESTORABLE', 'UNCONFIRMED', 'KEY_UNTESTED', 'NO_SCHEDULER'];
+
+/** Names the worst problem of a node. Undefined if the rest of its row explains its state. */
+export function explainNodeState(
+  assessment: ViewData<'overview'>['assessment'],
+  { node, state }: NodeVerdict,
+): string | undefined {
+  const [worst, ...others] = listProblemsOf(assessment, [node]).filter(
+    ({ main }) => main.state === state && !SHOWN_IN_ROW.includes(main.problem),
+  );
+  if (worst === undefined) return undefined;
+
+  const text = omitSubject(worst.main.message, node);
+  return others.length === 0 ? text : `${others.length + 1} problems, the first: ${text}`;
+}
+
+/** `serve` may have run a minute ago, and have ended since. */
+export const describeMissingScheduler = (seenAt: string | undefined): string =>
+  seenAt === undefined ? 'No scheduler seen' : 'Scheduler seems stopped';
 
 /** Puts the verdict into one line. */
 export function describeVerdict(

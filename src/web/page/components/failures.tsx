@@ -1,6 +1,6 @@
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { NodeActivityJson } from '../../../features/console/contract.ts';
-import { formatTime } from '../format.ts';
+import { abbreviate, formatTime } from '../format.ts';
 import { useView } from '../store.ts';
 import { Notice, Panel } from './layout.tsx';
 import { RunSteps } from './run.tsx';
@@ -15,12 +15,13 @@ export function FailedRuns({ node }: { node: NodeActivityJson }) {
       {runs.map((run, n) => (
         <details key={run.slot} class="failure" open={n === 0 && run.isUnresolved}>
           <summary>
-            {formatTime(run.failedAt)}, <Ago at={run.failedAt} />: {run.error.name}
+            {formatTime(run.failedAt)}, <Ago at={run.failedAt} />: {abbreviate(run.error.message)}
           </summary>
           <div class="padded">
-            <Notice tone="fail" title={run.error.name}>
+            <Notice tone="fail" title="The backup failed">
               <Sentence text={run.error.message} />
               {run.error.remedy !== undefined && <Sentence text={run.error.remedy} />}
+              <Note>Error code: {run.error.name}</Note>
               {run.execution !== null && <Note>Execution on AWS: {run.execution}</Note>}
             </Notice>
           </div>

@@ -1,4 +1,4 @@
-import { listProblems, type Problem, type Symptom } from '../../../core/checks/problems.ts';
+import { listProblemsOf, type Problem, type Symptom } from '../../../core/checks/problems.ts';
 import { omitSubject } from '../../../core/text/subject.ts';
 import { findCommand, toConsoleAction } from '../findings.ts';
 import { formatTime } from '../format.ts';
@@ -88,13 +88,15 @@ function SymptomText({ symptom }: { symptom: Symptom }) {
   );
 }
 
-/** The Overview's problems that concern these nodes or members. */
-export function SubjectProblems({ subjects }: { subjects: readonly string[] }) {
-  const { assessment, command } = useView('overview').value?.data ?? {};
-  const concernsSubjects = ({ subject, nodes }: Symptom) => [subject, ...nodes].some((name) => subjects.includes(name));
+interface SubjectProblemsProps {
+  subjects: readonly string[];
+  /** A kind of problem that the view already shows in its own way. */
+  except?: string | undefined;
+}
 
-  const problems = (assessment === undefined ? [] : listProblems(assessment)).filter(({ main, others }) =>
-    [main, ...others].some(concernsSubjects),
-  );
-  return <Problems problems={problems} command={command} />;
+/** The Overview's problems that concern these nodes or members. */
+export function SubjectProblems({ subjects, except }: SubjectProblemsProps) {
+  const { assessment, command } = useView('overview').value?.data ?? {};
+  const problems = assessment === undefined ? [] : listProblemsOf(assessment, subjects);
+  return <Problems problems={problems.filter(({ main }) => main.problem !== except)} command={command} />;
 }

@@ -165,14 +165,18 @@ type MemberFaults = Pick<Member, 'member' | 'state' | 'fault' | 'check' | 'retry
 const listFaults = ({ state, fault, check }: MemberFaults) =>
   state === 'left' ? [] : [fault ?? [], check?.faults.filter(({ name }) => name !== fault?.name) ?? []].flat();
 
+const describeFault = ({ member, state }: MemberFaults): string =>
+  state === 'suspended' ? `Deliveries to ${member} are suspended` : `Deliveries to ${member} have a problem`;
+
 export function Faults({ member }: { member: MemberFaults }) {
   const { state, retry } = member;
   return (
     <>
       {listFaults(member).map(({ name, message, remedy }) => (
-        <Notice key={name} tone={state === 'degraded' ? 'warn' : 'fail'} title={`${member.member}: ${name}`}>
+        <Notice key={name} tone={state === 'degraded' ? 'warn' : 'fail'} title={describeFault(member)}>
           <Sentence text={message} />
           <Sentence text={remedy} />
+          <Note>Error code: {name}</Note>
           {retry !== null && (
             <Note>
               Next try <Ago at={retry.at} />, after {formatCount(retry.failures, 'failure')} in a row

@@ -19,13 +19,20 @@ import {
   capitalize,
   Note,
   Sentence,
+  Text,
   TextNote,
   TimeNote,
 } from '../components/text.tsx';
-import { formatNumber } from '../format.ts';
+import { abbreviate, formatNumber } from '../format.ts';
 import { linkToNode } from '../route.ts';
 import { now, useView } from '../store.ts';
-import { describeNodeState, describeVerdict, STATE_LABELS } from '../verdict.ts';
+import {
+  describeMissingScheduler,
+  describeNodeState,
+  describeVerdict,
+  explainNodeState,
+  STATE_LABELS,
+} from '../verdict.ts';
 
 type Overview = ViewData<'overview'>;
 
@@ -138,7 +145,7 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
             </>
           ),
         },
-        { title: 'State', kind: 'wide', cell: (row) => <NodeState verdict={row.verdict} recovery={row.recovery} /> },
+        { title: 'State', kind: 'wide', cell: (row) => <NodeState {...row} assessment={assessment} /> },
         { title: 'Evidence', kind: 'wide', cell: (row) => <Evidence recovery={row.recovery} /> },
         { title: 'Data at risk', cell: (row) => <Loss recovery={row.recovery} checkedAt={checkedAt} /> },
         { title: 'Schedule', cell: (row) => <Schedule {...row} /> },
@@ -156,13 +163,24 @@ const NOT_JUDGED = { label: STATE_LABELS.unknown, tone: 'unknown' } as const;
 
 const RESTORABLE_NOTES = { yes: 'Can be restored', no: 'Cannot be restored', unknown: 'May not be restorable' };
 
-function NodeState({ verdict, recovery }: RecoveryProps & { verdict: NodeVerdict | undefined }) {
+interface NodeStateProps extends RecoveryProps {
+  verdict: NodeVerdict | undefined;
+  assessment: Overview['assessment'];
+}
+
+function NodeState({ verdict, recovery, assessment }: NodeStateProps) {
   const { restorable = 'unknown', backup, reason } = recovery ?? { reason: 'not in the config' };
   const { label, tone } = verdict === undefined ? NOT_JUDGED : describeNodeState(verdict);
   const from = backup === undefined ? '' : ` from ${backup}`;
+  const problem = verdict && explainNodeState(assessment, verdict);
   return (
     <>
       <Badge tone={tone}>{label}</Badge>
+      {problem !== undefined && (
+        <div class="reason">
+          <Text text={capitalize(abbreviate(problem))} />
+        </div>
+      )}
       <TextNote text={`${RESTORABLE_NOTES[restorable]}${from}`} />
       {reason !== undefined && <TextNote text={reason} />}
     </>
@@ -237,11 +255,11 @@ function Schedule({ activity, recovery, everySeconds, maintenanceUntil, isPaused
       {nextRunAt !== undefined && <TimeNote label="next" at={nextRunAt} />}
       {isUnscheduled && (
         <div>
-          <Badge tone="warn">No scheduler seen</Badge>
+          <Badge tone="warn">{describeMissingScheduler(schedulerSeenAt)}</Badge>
         </div>
       )}
       {schedulerSeenAt !== undefined && (
-        <TimeNote label={isUnscheduled ? 'last seen' : 'scheduler seen'} at={schedulerSeenAt} />
+        <TimeNote label={isUnscheduled ? 'last ran' : 'scheduler seen'} at={schedulerSeenAt} />
       )}
     </>
   );

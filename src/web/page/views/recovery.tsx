@@ -1,7 +1,8 @@
-import { getStepLabel } from '../../../core/sets/drill-step-labels.ts';
+import { getStepLabel, getStepText } from '../../../core/sets/drill-step-labels.ts';
 import type { NodeActivityJson, RestoreTestJson, ViewData } from '../../../features/console/contract.ts';
 import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Loaded, NodePage, Notice, Panel, Snippet } from '../components/layout.tsx';
+import { SubjectProblems } from '../components/problems.tsx';
 import { Table } from '../components/table.tsx';
 import { Badge, BasisLabel, capitalize, Note, Sentence, Signed, Text, TextNote, When } from '../components/text.tsx';
 import { formatDuration, formatPercent, formatTime } from '../format.ts';
@@ -26,7 +27,9 @@ function NodeRecovery({ node }: { node: string }) {
               )}
             </Notice>
           ))}
-          {open === null ? <NewRecovery node={node} steps={steps} /> : <OpenRecovery recovery={open} />}
+          {open !== null && <OpenRecovery recovery={open} />}
+          <SubjectProblems subjects={[node]} except={open === null ? undefined : 'RestoreUnfinished'} />
+          {open === null && <NewRecovery node={node} steps={steps} />}
           <Panel
             title="Restore tests"
             command={testCommand}
@@ -155,13 +158,13 @@ function Steps({ test: { outcome, steps } }: { test: RestoreTestJson }) {
   const decisive = outcome === 'passed' ? undefined : steps.find((step) => step.outcome === outcome);
   return (
     <>
-      {decisive !== undefined && <Sentence text={decisive.text} />}
+      {decisive !== undefined && <Sentence text={getStepText(decisive)} />}
       <details class="test-steps">
         <summary>{steps.length === 1 ? '1 step' : `${steps.length} steps`}</summary>
         {steps.map((step, n) => (
           <p key={n}>
             <Text text={getStepLabel(step.name)} />: {step.outcome}, {formatDuration(step.milliseconds / 1000)}
-            <TextNote text={step.text} />
+            <TextNote text={getStepText(step)} />
           </p>
         ))}
       </details>
