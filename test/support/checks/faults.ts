@@ -827,7 +827,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     cause: afterUsers(async (site) =>
       tryRecordResults(await site.load(), 'prune', new Map([['users', [toRetentionFailure(new Error('no right'))]]])),
     ),
-    message: /retention failed: Error: no right/,
+    message: /retention failed: no right/,
     alarm: 'RETENTION_FAILED',
     isOnlyLogged: true,
   },
