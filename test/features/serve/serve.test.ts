@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from '@jest/globals';
+import type { Assessment } from '../../../src/core/checks/findings.ts';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
 import { createAlarmBoard, type Notification } from '../../../src/features/serve/alarms/alarm-board.ts';
 import { runSchedulerOnce } from '../../../src/features/serve/scheduler/once.ts';
@@ -475,6 +476,64 @@ describe.each([
     void run([node('a')], { ...ports, alarms }, AbortSignal.any([]));
     await time.pass('2026-11-21T06:32Z');
     expect(done.filter((line) => line.endsWith('ping'))).toHaveLength(pings);
+  });
+});
+
+describe('a backup that another process has taken', () => {
+  /** Serves node `a` until 01:02, when `subject` gets such a backup. The check takes a minute, and the copy a second. */
+  async function serveWithManualBackup(outcome: 'copies' | 'fails' | 'skips', subject = 'a', problem = 'COPY_PENDING') {
+    const pending = new Set(['a']);
+    const copiedAt: string[] = [];
+    let isFirstCopy = true;
+
+    const copy: SlotSteps['copy'] = async (signal, nodes) => {
+      if (!isFirstCopy) copiedAt.push(time.now().toISOString().slice(11, 16));
+      await time.pause(1, signal);
+      if (!isFirstCopy && outcome === 'fails') throw new Error('not mounted');
+      if (isFirstCopy || outcome === 'copies') for (const name of nodes) pending.delete(name);
+      isFirstCopy = false;
+      return [];
+    };
+    const assess = async (): Promise<Assessment> => {
+      const checkedAt = time.now().toISOString();
+      const found = toTestAssessment([...pending].map((name) => ({ id: 'second-vault', subject: name })));
+      await time.pause(60);
+      return { ...found, checkedAt, findings: found.findings.map((each) => ({ ...each, problem })) };
+    };
+    const { time, ports, runs, listNotices } = server('2026-11-21T00:00Z', { copy }, { assess });
+
+    start([node('a')], ports);
+    await time.pass('2026-11-21T01:02Z');
+    pending.add(subject);
+    return { time, copiedAt, runs, listNotices };
+  }
+
+  test.each(['COPY_PENDING', 'COPY_OVERDUE'])('is copied once, after the check that finds %s', async (problem) => {
+    const { time, copiedAt, runs, listNotices } = await serveWithManualBackup('copies', 'a', problem);
+    await time.pass('2026-11-21T03:59Z');
+    expect([copiedAt, runs().length, listNotices()]).toEqual([['01:08'], 1, []]);
+  });
+
+  test('is retried with backoff if its copy fails, although each check finds it', async () => {
+    const { time, copiedAt, listNotices } = await serveWithManualBackup('fails');
+    await time.pass('2026-11-21T03:00Z');
+    expect(copiedAt).toEqual(['01:08', '01:09', '01:11', '01:15', '01:23', '01:39', '02:09', '02:39']);
+    expect(listNotices()).toEqual(['11-21T01:08 SECOND_VAULT_BEHIND raised']);
+  });
+
+  test('gets one attempt for each periodic check while the copy skips it, as during a fill', async () => {
+    const { time, copiedAt } = await serveWithManualBackup('skips');
+    await time.pass('2026-11-21T01:30Z');
+    expect(copiedAt).toEqual(['01:08', '01:15', '01:22', '01:29']);
+  });
+
+  test.each([
+    ['its node is not served', 'b', 'COPY_PENDING'],
+    ['the second vault has a fault', 'a', 'SECOND_VAULT_FAULT'],
+  ])('starts no copy if %s', async (_, subject, problem) => {
+    const { time, copiedAt } = await serveWithManualBackup('copies', subject, problem);
+    await time.pass('2026-11-21T03:59Z');
+    expect(copiedAt).toEqual([]);
   });
 });
 

@@ -2,6 +2,7 @@ import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
 import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
 import type { ChainManifest } from '../../../core/chain/chain.ts';
 import { describeData } from '../../../core/checks/confirmations.ts';
+import type { HealthFinding } from '../../../core/checks/findings.ts';
 import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
 import {
   type CheckFinding,
@@ -75,6 +76,10 @@ export const secondVaultCheck: Check = {
     });
   },
 };
+
+/** Whether the finding says that a working second vault lacks the newest backups of its subject. */
+export const isCopyMissing = ({ problem }: HealthFinding): boolean =>
+  problem === 'COPY_PENDING' || problem === 'COPY_OVERDUE';
 
 /** An older backup may lack its copy although the newest has one. Under `serve`, the copy itself reports its failure. */
 async function findSingleCopies(ctx: CheckContext, node: string, second: Vault): Promise<CheckFinding | undefined> {

@@ -1,3 +1,4 @@
+import type { Assessment } from '../../../core/checks/findings.ts';
 import { settlesWithin } from '../../../io/async/time-limit.ts';
 import { pingIfAllIsWell, refreshAlarms } from '../alarms/monitor.ts';
 import { type RunQueue } from '../slots/turns.ts';
@@ -18,7 +19,7 @@ export function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: Ab
     hasSucceeded ||= isSuccess;
     requested.fire();
   };
-  const run = async (startupCheck: Promise<unknown>) => {
+  const run = async (startupCheck: Promise<unknown>, onChecked: (assessment: Assessment) => void) => {
     let next = requested.next();
     await startupCheck;
     for (let untilPing = pingSeconds; ; ) {
@@ -31,6 +32,7 @@ export function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: Ab
       hasSucceeded = false;
       if (untilPing <= 0) untilPing = pingSeconds;
       const assessment = await refreshAlarms(ports, signal);
+      onChecked(assessment);
       // No backup ends during planned work, so each pass stands in for one.
       const isPlanned = assessment.maintenance !== undefined || assessment.findings.some(({ waits }) => waits);
       if (isPingDue || isPlanned) await pingIfAllIsWell(assessment, ports, signal);

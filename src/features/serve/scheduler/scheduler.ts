@@ -28,7 +28,7 @@ export async function runScheduler(
   const sealed = createRepeatableEvent();
   const names = nodes.map(({ name }) => name);
   const evidence = createEvidenceLoop(names, ports, end.signal, monitor.request);
-  const copies = createCopyLoop(ports, queue, end.signal, (copied) => {
+  const copies = createCopyLoop(names, ports, queue, end.signal, (copied) => {
     for (const { node } of copied) evidence.request(node);
     monitor.request();
   });
@@ -47,7 +47,7 @@ export async function runScheduler(
     runAuditLoop(ports, end.signal, monitor.request),
     runRetiredNodeLoop(ports, end.signal, monitor.request),
     runDeliveryLoop(ports, sealed, end, monitor.request),
-    monitor.run(startupCheck.ended),
+    monitor.run(startupCheck.ended, copies.requestMissing),
   ];
   // If one loop ends, all end. Wait for all of them.
   await Promise.allSettled(loops.map((loop) => loop.catch((error: unknown) => end.abort(error))));

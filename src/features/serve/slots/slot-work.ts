@@ -138,9 +138,12 @@ async function runSlotRetention(job: SlotJob): Promise<unknown[]> {
   return [];
 }
 
+/** A node whose backups are to be copied. A failure's alarm names `slot`. */
+export type CopyRequest = Pick<ServedSlot, 'node' | 'slot'>;
+
 /** Makes one copy for all these slots, and resolves to its errors by node. Rejects only when `signal` aborts. */
 export async function updateSecondVault(
-  slots: readonly ServedSlot[],
+  slots: readonly CopyRequest[],
   ports: SlotPorts,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, unknown>> {
