@@ -126,7 +126,7 @@ describe('a new machine', () => {
     expect(await describeAt('production', '2026-11-01T03:00:00Z')).toEqual([]);
   });
 
-  test('asks after a recovery for the new page to be put away', async () => {
+  test('asks after a recovery to write the page again before it is stored, because the config may have changed', async () => {
     await seal(await readSpareKeys(), SECOND);
     const recovery = { nodes: ['toy-1'], after: [] };
     const result = {
@@ -135,7 +135,11 @@ describe('a new machine', () => {
       record: { startedAt: '2026-11-01T12:00:00Z' },
     } as unknown as RunResult;
     const listAfter = async (folder: string) => (await askForNewPage(await load(folder), result)).recovery.after;
-    expect(await listAfter('spare')).toEqual([expect.stringContaining(at('spare/ledgerhold-recovery.txt'))]);
+    const [advice, ...others] = await listAfter('spare');
+    expect(advice).toContain(
+      `Run \`ledgerhold init --page\`, and store ${at('spare/ledgerhold-recovery.txt')} offline`,
+    );
+    expect(others).toEqual([]);
     expect(await listAfter('production')).toEqual([]);
   });
 

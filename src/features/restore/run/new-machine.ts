@@ -47,6 +47,9 @@ export async function askForNewPage(ctx: Context, result: RunResult): Promise<Ru
   const { status, recovery, record } = result;
   if (status !== 'RECOVERED' || ctx.config.vault.readOnly === true) return result;
   if ((await listBackupsOfOtherMachines(ctx, recovery.nodes, new Date(record.startedAt))).length === 0) return result;
-  const request = `Put the new recovery page away offline, in place of the old one: ${getRecoveryPagePath(ctx)}. This machine signs with a new key, which the old page does not know. \`${ctx.formatCommand(['init', '--page'])}\` writes it again.`;
+
+  // The config may have changed since the page was written, for example to name a new vault.
+  const command = ctx.formatCommand(['init', '--page']);
+  const request = `Run \`${command}\`, and store ${getRecoveryPagePath(ctx)} offline in place of the old recovery page. This machine signs with a new key, which the old page does not know.`;
   return { ...result, recovery: { ...recovery, after: [...recovery.after, request] } };
 }
