@@ -140,7 +140,7 @@ describe('a hold', () => {
 describe('a pin', () => {
   test('makes `plan` and `doctor` name the growth, until it is released', async () => {
     await takeBackups('pre-upgrade');
-    const growth = /toy-1\/1 is pinned \(pre-upgrade\).* adds 18\d backups each year/;
+    const growth = /toy-1\/1 is pinned \(pre-upgrade\), .* at least every 2 days .* adds 18\d backups each year/;
     for (const command of ['plan', 'doctor']) expect(JSON.stringify(await run(command))).toMatch(growth);
     await expectToExpire([2, 4]);
     expect(await run('hold', '--release', 'toy-1/1')).toMatchObject({ expires: ['toy-1/1', 'toy-1/3'] });
