@@ -12,7 +12,7 @@ const KEYS = ['`aws.drills: { every: 30 days, fargate: {} }`', '`restore.image`'
 /** A note, because no setting of this network would resolve it. */
 const TOO_MANY_COPIES: Remark = {
   id: 'ledgerhold:untested-copies',
-  text: `no test restores the second vault’s copies, because the second account can test networks of at most ${MAX_TASK_NODES} nodes. Rehearse a recovery there: see docs/one-machine/test.md#rehearse-a-recovery.`,
+  text: `no test restores the second vault’s copies, because the second account can test networks of at most ${MAX_TASK_NODES} nodes. Rehearse a recovery there: see docs/second-vault.md#test-a-restore-of-the-copies.`,
   warns: false,
 };
 

@@ -23,7 +23,7 @@ export function formatVerifyResult(result: VerifyResult, render: RenderAdvice): 
     ...formatColdFiles(all, render),
     ...(isOtherKey ? ['Check that this is the vault’s public key. After a key rotation, give the old one too.'] : []),
     ...(result.mode === 'structure' || isOtherKey ? [] : formatIntactBackups(sets, render)),
-    ...(hasChainFailed ? [render('What to do about each problem of a chain: docs/members.md#verify-your-copy')] : []),
+    ...(hasChainFailed ? [render('What to do about each problem of a chain: docs/members.md#findings-of-verify')] : []),
     ...formatComparedCopies(result),
     ...(result.checkpointFile?.written === true ? [`checkpoint saved in ${result.checkpointFile.file}`] : []),
     ...[...skipped, ...snapshots].map(({ text }) => `Not checked: ${render(text)}`),

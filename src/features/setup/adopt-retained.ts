@@ -89,7 +89,7 @@ async function discoverFirstVault(
   if (vault.s3 === undefined || signing.kms === undefined || encryption === 'none') {
     throw new NothingRetained(
       `${ctx.configFile} does not name the vault and the keys of an earlier deployment`,
-      'Write `vault`, `signing` and `encryption` as the outputs of that stack had them. docs/keys.md says how to find the keys.',
+      'Write `vault`, `signing` and `encryption` as the outputs of that stack had them. docs/aws/keep.md says how to find the keys.',
     );
   }
   if (secondVault?.s3?.bucket === vault.s3.bucket) {

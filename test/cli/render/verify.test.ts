@@ -24,7 +24,7 @@ test('if a chain fails verification, `verify` links to the docs page with the ne
   const chains = [{ node: 'main', status: 'violated', findings }];
   const report = { status: 'violated', sets: [], chains, members: [], findings: [], claimed: [], skipped: [] };
   const result = { mode: 'bytes', compared: [], report } as unknown as VerifyResult;
-  expect(formatVerifyResult(result, createAdviceRenderer()).at(-1)).toContain('docs/members.md#verify-your-copy');
+  expect(formatVerifyResult(result, createAdviceRenderer()).at(-1)).toContain('docs/members.md#findings-of-verify');
 });
 
 test('with the wrong public key, `verify` blames the key instead of advising a new backup', () => {

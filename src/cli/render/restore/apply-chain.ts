@@ -35,7 +35,7 @@ export function renderRestoredChain(result: ChainRestored, render: RenderAdvice)
   ];
 }
 
-const IF_HALTED = 'If the network has halted, start no node yet: read docs/restore-chain.md first.';
+const IF_HALTED = 'If the network has halted, start no node yet: read docs/protocols/ethereum.md first.';
 
 /** A node has got new blocks since the plan was made, so the steps for a halted network are probably not needed. */
 const hasNetworkGrown = ({ plan, survivors }: ChainRestored): boolean =>
