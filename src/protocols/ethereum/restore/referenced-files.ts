@@ -59,7 +59,7 @@ export function listReferencedFiles(client: Client, options: ClientOptions, conf
     const isTurnedOff = values.get(`${option}-enabled`) === 'false';
     if (namesFile(client, option) && path !== '' && !path.includes('://') && !isTurnedOff) files.push({ path, option });
   }
-  if (client !== 'besu') return files;
+  if (client !== 'besu') return [...files, ...listDefaultKeystore(values)];
 
   for (const option of ['permissions-nodes-config-file', 'permissions-accounts-config-file'])
     if (values.get(`${option}-enabled`) === 'true' && !values.has(option))
@@ -71,4 +71,12 @@ export function listReferencedFiles(client: Client, options: ClientOptions, conf
     if (isLogVariable(client, variable) && variable.endsWith('_FILE')) files.push({ path, option: variable });
 
   return files;
+}
+
+/** geth signs Clique blocks with an account that it unlocks, and no option has to name that account's keystore. */
+function listDefaultKeystore(values: ReadonlyMap<string, string>): ReferencedFile[] {
+  const unlocksAccount = values.has('unlock') || values.has('password');
+  const isNamed = values.has('keystore') || values.has('node-keystoredir');
+
+  return unlocksAccount && !isNamed ? [{ path: 'keystore', option: 'keystore', isInDatadir: true }] : [];
 }

@@ -53,6 +53,9 @@ test.each<[Client, string, string, string[]]>([
   ['besu', '--permissions-nodes-config-file-enabled', '', ['permissions_config.toml']],
   ['besu', '--permissions-nodes-config-file-enabled=false @/more', 'permissions-nodes-config-file="/a"', ['/more']],
   ['geth', '--password /a --log.file /log', '[Node]\nKeyStoreDir = "/b"', ['/b', '/a']],
+  ['geth', '--password /a', '', ['/a', 'keystore']],
+  ['quorum', '--unlock 0', '', ['keystore']],
+  ['geth', '--nodekey /a', '', ['/a']],
 ])('%s with %s names the files that it reads', (client, commandLine, config, paths) => {
   expect(listReferencedFiles(client, toOptions(commandLine), config).map(({ path }) => path)).toEqual(paths);
 });

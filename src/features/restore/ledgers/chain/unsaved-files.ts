@@ -1,7 +1,7 @@
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { isWithin, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
 import { KEY_OPTIONS, listReferencedFiles } from '../../../../protocols/ethereum/restore/referenced-files.ts';
 import { getMounts } from './container.ts';
 
@@ -22,10 +22,22 @@ export function listUnsavedFiles(setup: NodeSetup): string[] {
 
   const paths = listReferencedFiles(client, { args: places.args, environment }, configText)
     .filter(({ option }) => !(isKeyKeptElsewhere && KEY_OPTIONS.includes(option)))
-    .map(({ path, isInDatadir }) => (isInDatadir ? join(places.datadir, path) : toHostPath(getMounts(places), path)))
+    .map(({ path, isInDatadir }) => (isInDatadir ? locateInDatadir(places, path) : toHostPath(getMounts(places), path)))
     .filter((path) => path !== undefined);
 
   return [...new Set(paths)].filter((path) => !isBackedUp(resolve(path)));
+}
+
+/** A container may have another mount at that place of its data directory. */
+function locateInDatadir(places: NodeSetup['places'], path: string): string | undefined {
+  const mounts = getMounts(places);
+  const [outer] = Object.entries(mounts ?? {})
+    .filter(([, source]) => isWithin(source, places.datadir))
+    .toSorted(([, one], [, other]) => other.length - one.length);
+  if (outer === undefined) return join(places.datadir, path);
+
+  const [target, source] = outer;
+  return toHostPath(mounts, join(target, relative(source, places.datadir), path));
 }
 
 export const describeUnsavedFiles = (paths: readonly string[]): string =>
