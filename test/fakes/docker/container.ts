@@ -23,11 +23,24 @@ const spec: ContainerSpec = JSON.parse(process.argv[2] ?? '');
 const root = join(spec.folder, 'root');
 const run = (program: string, ...args: string[]) => execFileSync(program, args, { stdio: 'inherit' });
 
-function mount({ source, target, isReadOnly }: ContainerSpec['mounts'][number]): void {
+/** Like runc, it fails if the mount point is missing from a read-only mount. */
+function createMountPoint(source: string, target: string): void {
   const path = join(root, target);
   const isFolder = statSync(source).isDirectory();
-  mkdirSync(isFolder ? path : dirname(path), { recursive: true });
-  if (!isFolder && statSync(path, { throwIfNoEntry: false }) === undefined) writeFileSync(path, '');
+
+  try {
+    mkdirSync(isFolder ? path : dirname(path), { recursive: true });
+    if (!isFolder && statSync(path, { throwIfNoEntry: false }) === undefined) writeFileSync(path, '');
+  } catch (error) {
+    const problem = `error mounting "${source}" to rootfs at "${target}": ${String(error)}`;
+    process.stderr.write(`docker: Error response from daemon: ${problem}\n`);
+    process.exit(125);
+  }
+}
+
+function mount({ source, target, isReadOnly }: ContainerSpec['mounts'][number]): void {
+  const path = join(root, target);
+  createMountPoint(source, target);
 
   run('mount', '--rbind', source, path);
   if (isReadOnly) run('mount', '-o', 'remount,bind,ro', path);

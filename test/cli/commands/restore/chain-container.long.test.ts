@@ -1,5 +1,5 @@
 import { createECDH } from 'node:crypto';
-import { chownSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { chownSync, existsSync, globSync, mkdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { reserveFreePorts } from '../../../../src/io/process/supervised-program.ts';
@@ -10,7 +10,7 @@ import { describeFolders } from '../../../support/restore/decoy.ts';
 
 const IMAGE = 'ethereum/client-go:v1.13.15';
 const UID = 1500;
-const VOLUMES = { '/config': 'config', '/keys': 'keys', '/data': 'data' };
+const VOLUMES = { '/config': 'config', '/keys': 'keys', '/data': 'data', '/data/keystore': 'keys/keystore' };
 
 /** The only signer of a Clique chain, as an unprivileged user. Resolves to the machine, and the node's service. */
 async function startSigner(geth: string): Promise<[ComposeMachine, object]> {
@@ -33,7 +33,7 @@ async function startSigner(geth: string): Promise<[ComposeMachine, object]> {
 
   const script = `geth --datadir /data init /config/genesis.json
     exec geth --datadir /data --networkid 13374 --nodiscover --nat none --cache 64 --syncmode full \\
-      --nodekey /keys/nodekey --keystore /keys/keystore --password /keys/password --identity $$(hostname) \\
+      --nodekey /keys/nodekey --password /keys/password --identity $$(hostname) \\
       --http --http.addr 0.0.0.0 --http.api eth,net,web3,debug,admin \\
       --mine --miner.etherbase 0x${signer} --unlock 0x${signer} --allow-insecure-unlock`;
   const service = {
@@ -53,13 +53,16 @@ describeWithGeth('1.13.15', 'a geth signer under Compose, on a host without geth
     await using machine = started;
     await machine.waitForBlock(3);
 
-    expect(await machine.run('init', machine.url)).toMatchObject({ exit: 0 });
+    const init = await machine.run('init', machine.url);
+    expect(init).toMatchObject({ exit: 0 });
+    expect(init.stdout + init.stderr).toContain(machine.at('keys/keystore'));
     expect(parse(readFileSync(machine.at('ledgerhold.yaml'), 'utf8')).nodes[0].restore).toMatchObject({
       datadir: machine.at('data'),
       args: expect.arrayContaining(['--state.scheme=hash', '--nodekey=/keys/nodekey']),
       container: { image: IMAGE, service: 'validator', user: `${UID}:${UID}` },
     });
-    expect((await machine.run('doctor')).stdout).toContain(machine.at('keys/password'));
+    const unsaved = ['keys/password', 'keys/keystore'].map((path) => machine.at(path)).join(', ');
+    expect((await machine.run('doctor')).stdout).toContain(unsaved);
 
     await machine.backUpFiles('keys/nodekey', ['keys/keystore', 'keys/password']);
     expect(await machine.run('backup')).toMatchObject({ exit: 0 });
@@ -77,6 +80,12 @@ describeWithGeth('1.13.15', 'a geth signer under Compose, on a host without geth
     expect(new Set(ofNode.map((word) => word.endsWith(',readonly')))).toEqual(new Set([true]));
 
     for (const folder of ['data', 'keys']) rmSync(machine.at(folder), { recursive: true });
+
+    // A new volume lacks the mount point of the keystore.
+    mkdirSync(machine.at('data'));
+    const tested = await machine.run('restore', 'test', '--identity', 'identity.txt');
+    expect(tested.json()).toMatchObject({ outcome: 'passed' });
+    rmdirSync(machine.at('data'));
 
     machine.defineService(service, { ...VOLUMES, '/data': 'elsewhere' });
     expect((await machine.recover('--dry-run')).json()).toMatchObject({ error: { name: 'DatadirNotMounted' } });

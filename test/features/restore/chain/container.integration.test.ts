@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -6,6 +6,9 @@ import { importFile } from '../../../../src/features/restore/ledgers/chain/clien
 import { askClient } from '../../../../src/features/restore/ledgers/chain/compatible-client.ts';
 import { readComposeModel, readServiceMounts } from '../../../../src/features/restore/ledgers/chain/compose-service.ts';
 import { findMountProblem } from '../../../../src/features/restore/ledgers/chain/mounted-datadir.ts';
+import { listNodeMounts } from '../../../../src/features/restore/ledgers/chain/node-mounts.ts';
+import { listUnsavedFiles } from '../../../../src/features/restore/ledgers/chain/unsaved-files.ts';
+import type { Mounts } from '../../../../src/protocols/ethereum/restore/mounts.ts';
 
 let dir: string;
 const getEnvironment = () => ({ PATH: `${dir}:/usr/bin:/bin` });
@@ -69,6 +72,51 @@ test.each<[string | undefined, string[], object[]]>([
   const problem = await findMountProblem(ctx, { client: 'besu', project, service: 'node', datadir: '/srv/data' });
 
   expect(problem?.text).toEqual(text && expect.stringContaining(text));
+});
+
+test.each([
+  [[], expect.stringContaining('Add --datadir.ancient=/data/geth/chaindata/ancient')],
+  [['--datadir.ancient=/data/geth/chaindata/ancient'], undefined],
+])('a volume over geth’s old blocks is refused unless an option names it: %j', async (options, remedy) => {
+  const volumes = [bind('/srv/data', '/data'), bind('/srv/slow', '/data/geth/chaindata/ancient')];
+  const node = { command: ['--datadir=/data', ...options], volumes };
+  installDocker(`echo '${JSON.stringify({ name: 'p', services: { node } })}'`);
+  const ctx = { childEnv: getEnvironment(), signal: AbortSignal.any([]) };
+  const project = { dir, start: 'docker compose up', stop: '', postgresService: '' };
+
+  const problem = await findMountProblem(ctx, { client: 'geth', project, service: 'node', datadir: '/srv/data' });
+
+  expect(problem?.remedy).toEqual(remedy);
+});
+
+test.each([
+  [{ '/data': '/srv/data' }, '/srv/data/keystore'],
+  [{ '/all': '/srv' }, '/srv/data/keystore'],
+  [{ '/data': '/srv/data', '/data/keystore': '/srv/accounts' }, '/srv/accounts'],
+])('with the mounts %j, the keystore of an unlocked account is %s', (mounts, keystore) => {
+  const places = { args: ['--unlock=0x01'], datadir: '/srv/data', container: { ...container, mounts } };
+  const setup = { client: 'geth', places, environment: {}, configText: undefined, isKeyKeptElsewhere: false } as const;
+
+  expect(listUnsavedFiles({ ...setup, isBackedUp: () => false })).toEqual([keystore]);
+});
+
+test('a read-only folder is mounted entry by entry only if it lacks a mount point', () => {
+  for (const folder of ['data/geth/chaindata', 'data/keystore', 'accounts'])
+    mkdirSync(join(dir, folder), { recursive: true });
+  writeFileSync(join(dir, 'key'), '');
+  const complete = { '/data': join(dir, 'data'), '/data/keystore': join(dir, 'accounts') };
+  const lacking = { ...complete, '/data/geth/nodekey': join(dir, 'key') };
+  const listSources = (mounts: Mounts, isWritable: boolean) =>
+    Object.fromEntries(listNodeMounts(mounts, isWritable).map(({ target, source }) => [target, source]));
+
+  expect(listSources(complete, false)).toEqual(complete);
+  expect(listSources(lacking, true)).toEqual(lacking);
+  expect(listSources(lacking, false)).toEqual({
+    '/data/keystore': join(dir, 'accounts'),
+    '/data/geth/nodekey': join(dir, 'key'),
+    '/data/geth/chaindata': join(dir, 'data/geth/chaindata'),
+  });
+  expect(listNodeMounts(lacking, false).filter(({ isWritable }) => isWritable)).toEqual([]);
 });
 
 test('no volume is advised that would hide Besu’s program, or the data of a running node', async () => {

@@ -14,6 +14,7 @@ import {
 } from '../../../../protocols/ethereum/restore/docker-run.ts';
 import type { Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
 import { ClientFailed, ClientMissing, OwnerUnreachable } from './errors.ts';
+import { listNodeMounts } from './node-mounts.ts';
 
 // The client's container runs as this process's user, so that both can work in the same folders. The data directory is
 // mounted, never copied, and goes to the node's user afterwards.
@@ -109,12 +110,6 @@ function listOwnMounts({ places, work, ancientFolder }: ContainedClient): Mount[
 export const toClientPath = (chain: ContainedClient, path: string): string =>
   chain.places.container === undefined ? path : toContainerWord(listOwnMounts(chain), path);
 
-/** Docker refuses a source that is missing. The client says so itself if it needs one. */
-const listNodeMounts = ({ places, isTest = false }: ContainedClient): Mount[] =>
-  Object.entries(getMounts(places) ?? {})
-    .filter(([, source]) => existsSync(source))
-    .map(([target, source]) => ({ source, target, isWritable: !isTest }));
-
 /** A port that Docker publishes leads to the container's interface, not to its loopback address. */
 export const hasOwnNetwork = ({ container }: Pick<ClientPaths, 'container'>): boolean =>
   container !== undefined && container.network !== 'host';
@@ -138,7 +133,7 @@ export function startContainer(
     ...container,
     name,
     user: `${uid}:${gid}`,
-    mounts: [...listNodeMounts(chain), ...own],
+    mounts: [...listNodeMounts(container.mounts ?? {}, chain.isTest !== true), ...own],
     variables: Object.keys(environment).filter((variable) => isClientVariable(client, variable)),
     port: hasOwnNetwork(chain.places) ? port : undefined,
   };

@@ -5,6 +5,7 @@ import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { isWithin } from '../../../../protocols/ethereum/restore/mounts.ts';
 import type { Asker } from '../../deployment/deployment.ts';
+import { DEFAULT_ANCIENT_FOLDER } from './ancient-folder.ts';
 import {
   adviseMount,
   locateServicePath,
@@ -12,6 +13,7 @@ import {
   readComposeModel,
   readServiceClient,
   readServiceMounts,
+  type ServiceClient,
   type ServiceMounts,
 } from './compose-service.ts';
 
@@ -43,8 +45,10 @@ export async function findMountProblem(ctx: Asker, question: MountQuestion): Pro
   }
 
   const volumes = await readServiceMounts(ctx, model, service);
-  const inContainer = readServiceClient(client, service, volumes.mounts, question.readHostFile)?.datadir;
-  if (inContainer !== undefined) return compareDatadirs(question, volumes, inContainer);
+  const { datadir: inContainer, values } =
+    readServiceClient(client, service, volumes.mounts, question.readHostFile) ?? {};
+  if (inContainer !== undefined)
+    return compareDatadirs(question, volumes, inContainer) ?? findAncientVolume(name, volumes, inContainer, values);
 
   if (mountsFolder(volumes, datadir)) return undefined;
   return { text: `the service ${name} does not mount ${datadir}`, remedy: remedyForAny };
@@ -87,4 +91,23 @@ function compareDatadirs(
   const database = CLIENT_COMMANDS[client].database[0] ?? '';
   if (locateServicePath(volumes, join(inContainer, database)) === join(onHost, database)) return undefined;
   return { text: `${start}, but has another volume for ${database}`, remedy: 'Remove that volume from the service.' };
+}
+
+/** Unless an option names such a volume, the import writes the old blocks into the folder that the volume hides. */
+function findAncientVolume(
+  service: string | undefined,
+  { mounts, unplaced }: ServiceMounts,
+  inContainer: string,
+  values: ServiceClient['values'] | undefined,
+): MountProblem | undefined {
+  if (values?.has('datadir-ancient') === true || values?.has('eth-databasefreezer') === true) return undefined;
+
+  const folder = join(inContainer, DEFAULT_ANCIENT_FOLDER);
+  const targets = [...Object.keys(mounts), ...unplaced.map(({ target }) => target)];
+  if (!targets.some((target) => isWithin(folder, target))) return undefined;
+
+  return {
+    text: `the service ${service} has another volume for ${folder}, and no option names it`,
+    remedy: `Add --datadir.ancient=${folder} to the service’s options and to \`restore.args\`.`,
+  };
 }
