@@ -18,6 +18,8 @@ export interface FakeArchive {
   readonly files?: Readonly<Record<string, string>>;
   /** When the files were stored. Default: after all backups. */
   readonly storedAt?: number;
+  /** The same for single segments. */
+  readonly segmentsStoredAt?: Readonly<Record<string, number>>;
   /** There is a second repository, and its folder is gone. */
   readonly hasLostRepo?: boolean;
   /** Replaces what `info` answers. */
@@ -46,9 +48,12 @@ export function buildSegment(segment: string, entries: readonly LogEntry[], size
 /** Puts a `pgbackrest` into `folder` that answers for every stanza with this archive. */
 export async function writeFakeBackrest(folder: string, archive: FakeArchive): Promise<void> {
   const files: Record<string, string | Buffer> = { ...archive.files };
+  const storedAt: Record<string, number | undefined> = {};
   for (const [segment, commits] of Object.entries(archive.segments)) {
     const name = formatSegmentName(segment);
-    files[`${name.slice(0, 16)}/${name}-ab.gz`] = gzipSync(buildSegment(segment, commits));
+    const path = `${name.slice(0, 16)}/${name}-ab.gz`;
+    files[path] = gzipSync(buildSegment(segment, commits));
+    storedAt[path] = archive.segmentsStoredAt?.[segment];
   }
   const database = { id: 1, 'repo-key': 1 };
   const info = {
@@ -71,8 +76,8 @@ export async function writeFakeBackrest(folder: string, archive: FakeArchive): P
       timestamp: { stop: stop / 1000 },
     })),
   };
-  const time = (archive.storedAt ?? Date.UTC(2100, 0)) / 1000;
-  const listing = Object.fromEntries(Object.keys(files).map((path) => [path, { type: 'file', time }]));
+  const getTime = (path: string) => (storedAt[path] ?? archive.storedAt ?? Date.UTC(2100, 0)) / 1000;
+  const listing = Object.fromEntries(Object.keys(files).map((path) => [path, { type: 'file', time: getTime(path) }]));
   const answers = { info: JSON.stringify(archive.info ?? [info]), listing: JSON.stringify(listing) };
   for (const [path, content] of Object.entries({ ...files, ...answers })) {
     await mkdir(dirname(join(folder, path)), { recursive: true });

@@ -225,7 +225,7 @@ const MAX_LAG_SECONDS = 900;
 interface ArchiveState {
   readonly archive: Omit<
     Archive,
-    'planRecovery' | 'hasSteppedBackOver' | 'listRivals' | 'listTimelines' | 'completeUntil'
+    'planRecovery' | 'findLaterCommitInBackup' | 'hasSteppedBackOver' | 'listRivals' | 'listTimelines' | 'completeUntil'
   >;
   readonly archiver: WalArchiverStatus;
   readonly now: number;

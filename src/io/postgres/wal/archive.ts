@@ -4,7 +4,14 @@ import { parseLsn } from '../../../core/restore/lsn.ts';
 import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
 import { ArchiveLost, type Backrest, type Info, type LogFolder } from './backrest.ts';
 import { isWalSegment } from './records.ts';
-import { type BackupsWithLog, type BaseBackup, chooseRecovery, hasSteppedBackOver } from './recovery-target.ts';
+import {
+  type BackupsWithLog,
+  type BaseBackup,
+  chooseRecovery,
+  findLaterCommitInBackup,
+  hasSteppedBackOver,
+  type LaterCommitInBackup,
+} from './recovery-target.ts';
 import { estimateLastCommit, openStoredLog, readLogTail, type StoredLog } from './stored-log.ts';
 import { findContiguousSegmentRuns, parseTimelineHistory, parseTimelineId, type WalTimeline } from './timelines.ts';
 
@@ -49,6 +56,8 @@ export interface Archive {
    * `isLatest`: the time stands for the end of that span.
    */
   planRecovery(targetEpochMs: number, isLatest?: boolean): Promise<ServerRecovery>;
+  /** For the recovery that was planned for this time. */
+  findLaterCommitInBackup(recovery: ServerRecovery, time: number): Promise<LaterCommitInBackup | undefined>;
 }
 
 export interface RivalTimeline {
@@ -82,6 +91,8 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
         : '. If the node ran on another timeline, give `restore plan --at` the option `--timeline NODE/COMPONENT=NUMBER`';
     throw new ArchiveLost(backrest.stanza, `it has no base backup ${which} with all the log that it needs${other}`);
   }
+
+  const findSpan = (time: number) => spans.findLast(({ from, to }) => from <= time && time <= to) ?? last;
   return {
     major,
     spans: spans.map(({ from, to, missing, unread }) => ({ from, to, missing, unread })),
@@ -98,12 +109,8 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
     },
     listTimelines: async (time) => repositories.find((each) => each.spans.includes(last))?.listTimelines?.(time) ?? [],
     hasSteppedBackOver: (time) => hasSteppedBackOver(last, time),
-    planRecovery: (targetEpochMs, isLatest = false) =>
-      chooseRecovery(
-        spans.findLast(({ from, to }) => from <= targetEpochMs && targetEpochMs <= to) ?? last,
-        targetEpochMs,
-        isLatest,
-      ),
+    planRecovery: (time, isLatest = false) => chooseRecovery(findSpan(time), time, isLatest),
+    findLaterCommitInBackup: ({ backup }, time) => findLaterCommitInBackup(findSpan(time), backup, time),
   };
 }
 

@@ -1,6 +1,6 @@
 import { formatLsn } from '../../../core/restore/lsn.ts';
 import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
-import { findStopPoint, type StopPoint, type StopPointAtTime } from './stop-point.ts';
+import { findLaterCommitBefore, findStopPoint, type StopPoint, type StopPointAtTime } from './stop-point.ts';
 import { hasCommits, readLogTail, type StoredLog } from './stored-log.ts';
 import { parseTimelineId } from './timelines.ts';
 
@@ -57,6 +57,29 @@ export async function hasSteppedBackOver({ backups, log }: BackupsWithLog, time:
 
   const { firstLater } = await findStopPoint(log, findFirstSegment(log, backup), time);
   return firstLater !== undefined && firstLater.lsn >= backup.stopLsn;
+}
+
+export interface LaterCommitInBackup {
+  /** Milliseconds since 1970. */
+  readonly committedAt: number;
+  /** The latest time that is restored from an earlier base backup. */
+  readonly safeUntil: number;
+}
+
+/** A base backup that was made after the clock stepped back can be older than a time, and have later commits. */
+export async function findLaterCommitInBackup(
+  { backups, log }: BackupsWithLog,
+  label: string,
+  time: number,
+): Promise<LaterCommitInBackup | undefined> {
+  const backup = backups.find((each) => each.label === label);
+  if (backup === undefined) return undefined;
+
+  const later = await findLaterCommitBefore(log, { last: findFirstSegment(log, backup), lsn: backup.stopLsn }, time);
+  if (later === undefined) return undefined;
+
+  const firstAfter = backups.find(({ stopLsn }) => stopLsn > later.lsn) ?? backup;
+  return { committedAt: later.time, safeUntil: firstAfter.from - 1000 };
 }
 
 const findFirstSegment = (log: StoredLog, { start }: BaseBackup): number =>

@@ -52,21 +52,12 @@ if [ -n "$newest" ]; then cat "$newest"; fi`);
   return [...history.matchAll(/^\d+\s+([\dA-F]+\/[\dA-F]+)\t(?!no recovery target)/gm)].at(-1)?.[1];
 }
 
-export interface ReplayEnd {
-  readonly position: string;
-  /** Milliseconds since 1970. Undefined if no commit was replayed. */
-  readonly lastCommitAt: number | undefined;
-}
-
 /** The same from a server whose folder is not known. Undefined once it has been restarted. */
-export async function queryReplayEnd(
+export async function queryReplayedPosition(
   source: PostgresSource,
   environment: NodeJS.ProcessEnv,
-): Promise<ReplayEnd | undefined> {
+): Promise<string | undefined> {
   await using session = await openSession(parseConnection(source), { environment });
-  const [[position = null, seconds = null] = []] = await session.queryRows(
-    'SELECT pg_last_wal_replay_lsn(), extract(epoch FROM pg_last_xact_replay_timestamp())',
-  );
-  if (position === null) return undefined;
-  return { position, lastCommitAt: seconds === null ? undefined : Number(seconds) * 1000 };
+  const [[position] = []] = await session.queryRows('SELECT pg_last_wal_replay_lsn()');
+  return position ?? undefined;
 }

@@ -20,7 +20,7 @@ export interface StopPointAtTime extends StopPoint {
 }
 
 /** A transaction takes its time before it writes its commit, so the times in the log are not strictly in order. */
-export const DISORDER_MS = 1000;
+const DISORDER_MS = 1000;
 
 /** Segments are archived in parallel, and their times are whole seconds. */
 const ARCHIVE_DISORDER_MS = 10_000;
@@ -42,16 +42,47 @@ export async function findStopPoint(log: StoredLog, oldest: number, time: number
   const segments = log.segments.slice(oldest);
   const summarize = memoize(async (index: number) => summarizeSegment(await log.scan(oldest + index), time));
 
-  const last = await findSegmentAtTime(segments, time, summarize);
+  const firstStoredLater = segments.findIndex(({ storedAt }) => storedAt >= time);
+  const last = await findSegmentAtTime(segments.length, firstStoredLater, summarize);
   const nearby = await readBackToWantedCommit(last, time, summarize);
-  const mustReadAll = hasClockStep(nearby) || hasArchiveClockStep(segments.slice(0, last + 1), time);
+  const mustReadAll = hasClockStep(nearby) || listArchiveClockSteps(segments.slice(0, last + 1), time).length > 0;
 
   let point: StopPoint = { firstLater: undefined, lastWanted: undefined, isBeforeIrreversible: false, unread: [] };
   for (let index = mustReadAll ? 0 : last + 1 - nearby.length; index <= last; index += 1) {
     point = extendStopPoint(point, await summarize(index));
     if (point.firstLater !== undefined) break;
   }
-  return { ...point, lastEarlier: nearby.findLast((each) => each.lastEarlier !== undefined)?.lastEarlier };
+  return { ...point, lastEarlier: await findLastEarlierCommit(segments, time, summarize) };
+}
+
+/** A log whose clock has stepped back passes the time again. In any other log, this reads no further segment. */
+async function findLastEarlierCommit(segments: readonly StoredSegment[], time: number, summarize: Summarize) {
+  const lastStoredEarlier = segments.findLastIndex(({ storedAt }) => storedAt < time);
+  const last = await findSegmentAtTime(segments.length, lastStoredEarlier + 1, summarize);
+  const nearby = await readBackToWantedCommit(last, time, summarize);
+  return nearby.findLast((each) => each.lastEarlier !== undefined)?.lastEarlier;
+}
+
+/** Each costs two segments, and the files of a copied repository can seem to have many. */
+const MAX_STEPS_READ = 3;
+
+/**
+ * A commit before the position `lsn` that is stamped later than the time. It reads only the segments up to the index
+ * `last` at which the files' times step back, so it finds none if the repository has a clock of its own.
+ */
+export async function findLaterCommitBefore(
+  log: StoredLog,
+  { last, lsn }: { readonly last: number; readonly lsn: number },
+  time: number,
+): Promise<Commit | undefined> {
+  const steps = listArchiveClockSteps(log.segments.slice(0, last + 1), time).slice(-MAX_STEPS_READ);
+
+  for (const index of steps.flatMap((step) => [step - 1, step])) {
+    const { commits } = await log.scan(index);
+    const later = commits.find((commit) => commit.time > time && commit.lsn < lsn);
+    if (later !== undefined) return later;
+  }
+  return undefined;
 }
 
 function extendStopPoint(before: StopPoint, { firstLater, lastWanted, isBeforeIrreversible, unread }: StopPoint) {
@@ -89,11 +120,15 @@ const stepsBack = (times: readonly number[]): boolean =>
 const hasClockStep = (summaries: readonly Summary[]): boolean =>
   summaries.some((each) => each.hasClockStep) || stepsBack(summaries.flatMap(({ times }) => times ?? []));
 
-/** A repository on the server's machine shares its clock. The files of a copied one are all later than `time`. */
-const hasArchiveClockStep = (segments: readonly StoredSegment[], time: number): boolean =>
-  segments.some(
-    ({ storedAt }, index) => storedAt < time && storedAt < (segments[index - 1]?.storedAt ?? 0) - ARCHIVE_DISORDER_MS,
-  );
+/**
+ * Returns the index of the first segment after each step. A repository on the server's machine shares its clock. The
+ * files of a copied one are all later than `time`.
+ */
+const listArchiveClockSteps = (segments: readonly StoredSegment[], time: number): number[] =>
+  segments.flatMap(({ storedAt }, index) => {
+    const hasSteppedBack = storedAt < (segments[index - 1]?.storedAt ?? 0) - ARCHIVE_DISORDER_MS;
+    return hasSteppedBack && storedAt < time ? [index] : [];
+  });
 
 /** Returns the segments up to `last`, oldest first, from one whose first commit is clearly before the time. */
 async function readBackToWantedCommit(last: number, time: number, summarize: Summarize): Promise<Summary[]> {
@@ -107,18 +142,17 @@ async function readBackToWantedCommit(last: number, time: number, summarize: Sum
 }
 
 /**
- * Returns the index of a segment in which the log passes `time`, or else that of the last segment. That is usually
- * the first one that was archived after `time`, so the search starts there. It doubles its steps, because an archiver
- * can lag by hours, and the files of a copied repository all have the time of the copy.
+ * Returns the index of a segment in which the log passes the time, or else that of the last segment. That is usually
+ * one that was archived just after the time, so the search starts there, or at the end if `start` is no segment. It
+ * doubles its steps, because an archiver can lag by hours, and the files of a copied repository all have the time of
+ * the copy.
  */
-async function findSegmentAtTime(segments: readonly StoredSegment[], time: number, summarize: Summarize) {
-  let found = segments.length - 1;
+async function findSegmentAtTime(count: number, start: number, summarize: Summarize) {
+  let found = count - 1;
   // The segments from `low` to `high` have not been ruled out.
   let low = 0;
-  let high = segments.length - 1;
-
-  const firstStoredLater = segments.findIndex(({ storedAt }) => storedAt >= time);
-  let index = firstStoredLater === -1 ? high : firstStoredLater;
+  let high = count - 1;
+  let index = start >= 0 && start < count ? start : high;
 
   for (let step = 1; low <= high; step *= 2) {
     const { at, firstLater, lastWanted } = await readNextCommits(index, high, summarize);

@@ -83,6 +83,28 @@ describe('databases in RDS and on self-hosted servers', () => {
     expect(partsIn(json)).toMatchObject({ participant: -30 });
   });
 
+  test('a plan warns of a later commit in a base backup that was made after the clock stepped back', async () => {
+    const ago = (minutes: number) => archived - minutes * 60_000;
+    await writeFakeBackrest(join(network.folder, 'bin'), {
+      backups: [
+        { segment: '1:1', stop: ago(600) },
+        { segment: '1:3', stop: ago(50) },
+      ],
+      segments: { '1:1': [], '1:2': [ago(70), ago(10)], '1:3': [], '1:4': [ago(40), ago(1)] },
+      segmentsStoredAt: { '1:1': ago(600), '1:2': ago(9), '1:3': ago(50), '1:4': archived },
+    });
+    await configure([inRds('mediator'), inRds('sequencer')], [logged('participant')]);
+    const planAt = (at: number) =>
+      network.cli(['restore', 'plan', '--node', 'bank', '--at', formatIsoSeconds(at), '--out', randomUUID()]);
+
+    const { stderr } = await planAt(ago(20));
+    expect(stderr).toContain(`the base backup backup-1:3 contains a commit of ${formatIsoSeconds(ago(10))}`);
+    expect(stderr).toContain(`restore to ${formatIsoSeconds(ago(50))} or earlier`);
+
+    expect((await planAt(ago(50))).stdout).toContain('--set=backup-1:1');
+    for (const minutes of [50, 5]) expect((await planAt(ago(minutes))).stderr).not.toContain('contains a commit');
+  });
+
   test('a plan warns of a state in the archived log that is too old', async () => {
     const old = archived - 40 * 24 * HOUR;
     await writeFakeBackrest(join(network.folder, 'bin'), {

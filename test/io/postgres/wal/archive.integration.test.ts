@@ -73,6 +73,15 @@ describe('an archive of pgBackRest', () => {
     expect(await archive.planRecovery(at(25))).not.toHaveProperty('clockStepAt');
   });
 
+  test('a plan names them also if files were archived while the clock was ahead', async () => {
+    const segments = { '1:1': [], '1:2': [at(20)], '1:3': [at(900)], '1:4': [at(30)], '1:5': [at(50), at(1000)] };
+    const segmentsStoredAt = { '1:1': at(10), '1:2': at(21), '1:3': at(901), '1:4': at(31), '1:5': at(1001) };
+    const archive = await read({ backups, segments, segmentsStoredAt });
+
+    expect(await archive.planRecovery(at(40))).toMatchObject({ stop: 'time', clockStepAt: at(20) });
+    expect(await archive.planRecovery(at(25))).not.toHaveProperty('clockStepAt');
+  });
+
   test('a base backup that has a later commit is passed over', async () => {
     const segments = { '1:1': [], '1:2': [at(20)], '1:3': [at(45)], '1:4': [at(50)] };
     const archive = await read({ backups: [...backups, backup('1:3', 30)], segments });

@@ -7,14 +7,14 @@ import { DONE } from '../../../../core/restore/steps.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { listReplayedLog, type ReplayedLog } from '../../../../io/postgres/wal/archive.ts';
 import { createPgBackRestClient } from '../../../../io/postgres/wal/backrest.ts';
-import { queryReplayEnd } from '../../../../io/postgres/wal/replay-end.ts';
 import type { Commit } from '../../../../io/postgres/wal/segment.ts';
-import { DISORDER_MS, findStopPoint } from '../../../../io/postgres/wal/stop-point.ts';
+import { findStopPoint } from '../../../../io/postgres/wal/stop-point.ts';
 import { parseSegmentStart } from '../../../../io/postgres/wal/timelines.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import type { PlannedServer } from './log-stop.ts';
 import type { Server } from './server.ts';
+import { findReplayEnd } from './stop-check.ts';
 
 // If a server's clock was ahead for a moment, a replay ends there, however long before its time that was. A plan reads
 // only the log around that time, so the restored server is asked.
@@ -26,20 +26,36 @@ export async function findClockStepLoss(
   source: PostgresSource,
 ): Promise<string | undefined> {
   const { stanza, at, logEnd, recovery, plannedAt } = server;
-  const end = logEnd === undefined ? await queryReplayEnd(source, ctx.childEnv) : undefined;
-  if (end === undefined || (end.lastCommitAt ?? 0) > at - DISORDER_MS) return undefined;
+  if (logEnd !== undefined) return undefined;
+
+  const { replayedTo } = await findReplayEnd(ctx, server, source);
+  if (replayedTo === undefined) return undefined;
 
   const log = await listReplayedLog(createPgBackRestClient(server, ctx.childEnv), recovery, Date.parse(plannedAt));
   if (typeof log === 'string') return undefined;
 
   const { lastEarlier } = await findStopPoint(log.stored, 0, at);
-  const position = parseLsn(end.position);
+  const position = parseLsn(replayedTo);
   if (lastEarlier === undefined || lastEarlier.lsn < position) return undefined;
 
   // A server that has stopped before a wanted commit is wrong for another reason.
   const next = await findCommitFrom(log, position);
   if (next === undefined || next.time <= at) return undefined;
-  return `${stanza} lacks what was committed after ${formatIsoSeconds(at)}, and ${describeClockStepLoss(end.lastCommitAt)}`;
+
+  const lastKept = await findCommitBefore(log, position);
+  return `${stanza} lacks what was committed after ${formatIsoSeconds(at)}, and ${describeClockStepLoss(lastKept?.time)}`;
+}
+
+async function findCommitBefore(
+  { names, stored, segmentBytes }: ReplayedLog,
+  lsn: number,
+): Promise<Commit | undefined> {
+  for (const [index, name] of [...names.entries()].toReversed()) {
+    if (parseSegmentStart(name, segmentBytes) >= lsn) continue;
+    const found = (await stored.scan(index)).commits.findLast((commit) => commit.lsn < lsn);
+    if (found !== undefined) return found;
+  }
+  return undefined;
 }
 
 async function findCommitFrom({ names, stored, segmentBytes }: ReplayedLog, lsn: number): Promise<Commit | undefined> {

@@ -15,7 +15,7 @@ import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import {
   findRestoredFolder,
   findToolsOfFolder,
-  queryReplayEnd,
+  queryReplayedPosition,
   readBranchPosition,
   writeRecoveryTarget,
 } from '../../../../io/postgres/wal/replay-end.ts';
@@ -54,6 +54,24 @@ export async function correctTarget(server: Server, run: RunState): Promise<void
   run.ctx.report({ type: 'warning', message });
 }
 
+export interface ReplayEnd {
+  /** The restored server's folder. */
+  readonly data: string;
+  /** The end of the last record that it has replayed, if it can tell. */
+  readonly replayedTo: string | undefined;
+}
+
+/** Prefers the timeline's history, because a server forgets the end of its replay when it is restarted. */
+export async function findReplayEnd(ctx: Context, server: PlannedServer, source: PostgresSource): Promise<ReplayEnd> {
+  const shell = openServerShell(server, getServerOptions(ctx));
+  const folders = [server.data, getManualRestoreFolder(server)];
+  const time = formatIsoSeconds(server.at);
+  const folder = await findRestoredFolder(shell, folders, time).catch(ignoreError(LedgerholdError));
+
+  if (folder === undefined) return { data: server.data, replayedTo: await queryReplayedPosition(source, ctx.childEnv) };
+  return { data: folder, replayedTo: await readBranchPosition(shell, folder) };
+}
+
 export interface StopComparison {
   readonly listed: LogStop;
   readonly wrong?: WrongStop | undefined;
@@ -68,19 +86,11 @@ export async function compareStop(
   source: PostgresSource,
   known?: LogStop,
 ): Promise<StopComparison> {
-  const { stanza, at } = server;
+  const { data, replayedTo } = await findReplayEnd(ctx, server, source);
+
   const shell = openServerShell(server, getServerOptions(ctx));
-  const folders = [server.data, getManualRestoreFolder(server)];
-  const folder = await findRestoredFolder(shell, folders, formatIsoSeconds(at)).catch(ignoreError(LedgerholdError));
-
-  const data = folder ?? server.data;
-  const findPlace = async () => ({ data, tools: await findToolsOfFolder(shell, stanza, data) });
+  const findPlace = async () => ({ data, tools: await findToolsOfFolder(shell, server.stanza, data) });
   const listed = known ?? (await queryLogStop(ctx, server, findPlace));
-
-  const replayedTo =
-    folder === undefined
-      ? (await queryReplayEnd(source, ctx.childEnv))?.position
-      : await readBranchPosition(shell, folder);
   if (replayedTo === undefined) return { listed, unchecked: 'the server does not say where its replay has ended' };
 
   const wrong = findWrongStop(server, listed, replayedTo);

@@ -8,6 +8,7 @@ import { memoize } from '../../../../../io/async/memoize.ts';
 import type { Archive, RivalTimeline } from '../../../../../io/postgres/wal/archive.ts';
 import { ArchiveLost } from '../../../../../io/postgres/wal/backrest.ts';
 import { measureClockOffset } from '../../../../../io/postgres/wal/clock.ts';
+import type { LaterCommitInBackup } from '../../../../../io/postgres/wal/recovery-target.ts';
 import { readRestoreLog } from '../../../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../../shared/nodes.ts';
@@ -49,12 +50,20 @@ export async function readArchivedLog(
       const recovery = await archive.planRecovery(at, isLatest);
       if (recovery.unread !== undefined) warn(`${part.id}: ${describeUnreadLog(recovery)}`);
 
+      const later = time === 'latest' ? undefined : await archive.findLaterCommitInBackup(recovery, at);
+      if (later !== undefined) warn(`${part.id}: ${describeLaterCommit(recovery.backup, later)}`);
+
       const { stanza, data } = server;
       const missing = archive.spans.findLast(({ from }) => from <= at)?.missing;
       const planned = { stanza, data, recovery, missing, ...(isLatest && { logEnd: archive.to }) };
       return { source: getServerKey(server), at, server: planned };
     },
   };
+}
+
+function describeLaterCommit(backup: string, { committedAt, safeUntil }: LaterCommitInBackup): string {
+  const cause = `the base backup ${backup} contains a commit of ${formatIsoSeconds(committedAt)}, because the server’s clock stepped back before that backup`;
+  return `${cause}. Every commit before the backup is restored, whatever its time. To undo one of them, restore to ${formatIsoSeconds(safeUntil)} or earlier`;
 }
 
 /** Measures the clock offset of a self-hosted server. */
