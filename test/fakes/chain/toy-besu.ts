@@ -5,7 +5,7 @@ import { join } from 'node:path';
  * A fake Besu that refuses the blocks which its genesis lists in `config.refuses`. The first argument is a JSON file
  * with the chain's headers, and each import is logged beside it. The campaign's member rounds confirm on real clients
  * that the blocks before a refused one stay in the database. If a file `HEADERS.crash` names a block, the import runs
- * out of memory after that block, once.
+ * out of memory after that block, once. With `HEADERS.kill`, it is killed there instead, and prints nothing.
  */
 const [headersFile = '', ...args] = process.argv.slice(2);
 const getOption = (name: string): string => args.findLast((each) => each.startsWith(`--${name}=`))?.split('=')[1] ?? '';
@@ -43,11 +43,17 @@ async function importBlocks(): Promise<void> {
   }
 }
 
-function crashIfDue(number: number): void {
-  const file = `${headersFile}.crash`;
-  if (!existsSync(file) || Number(readFileSync(file, 'utf8')) !== number) return;
+function takeFault(name: 'crash' | 'kill', number: number): boolean {
+  const file = `${headersFile}.${name}`;
+  const isDue = existsSync(file) && Number(readFileSync(file, 'utf8')) === number;
+  if (isDue) rmSync(file);
+  return isDue;
+}
 
-  rmSync(file);
+function crashIfDue(number: number): void {
+  if (takeFault('kill', number)) process.kill(process.pid, 'SIGKILL');
+  if (!takeFault('crash', number)) return;
+
   process.stderr.write('java.lang.OutOfMemoryError\n');
   process.exit(1);
 }

@@ -112,6 +112,21 @@ test.each([1, 3])('an interrupted import still says which version block %d neede
   ]);
 });
 
+test.each([4, 7])('a client that is killed after block %d has refused no block', async (block) => {
+  await start({ refuses: [6] });
+  await backUpTo(4);
+  await backUpTo(8, { refuses: [3] });
+  await deliverAndPlan();
+
+  writeFileSync(at('headers.kill'), String(block));
+  const error = { name: 'ClientFailed', message: expect.stringContaining('killed by signal 9') };
+  expect(await apply()).toMatchObject({ json: { error } });
+
+  const { json } = await apply();
+  expect(json).not.toHaveProperty('genesisDoubt');
+  expect((json['genesisUse'] as GenesisUse[]).at(-1)).toEqual({ first: 6, last: 8, genesis: NODES });
+});
+
 test('a block that no version accepts ends the import, with each version and its reason', async () => {
   await start({ refuses: [5] });
   await backUpTo(4);

@@ -16,10 +16,10 @@ case "$genesis" in *network.json) echo 'Fatal: mismatching transitions in databa
 
 const runStep: RunStep = async (_name, work) => (await work()).value;
 
-async function finishAfter(folder: string, used: Pick<ImportGenesis, 'source' | 'isEquivalent'>) {
+async function finishAfter(folder: string, used: Pick<ImportGenesis, 'source' | 'isEquivalent'>, client = CLIENT) {
   const places = { binary: join(folder, 'geth'), datadir: join(folder, 'data'), args: [] };
   await mkdir(places.datadir);
-  await writeFile(places.binary, CLIENT, { mode: 0o755 });
+  await writeFile(places.binary, client, { mode: 0o755 });
 
   const writeGenesis = async (name: string) => {
     const file = join(folder, `${name}.json`);
@@ -44,6 +44,15 @@ test.each(['stored', 'corrected'] as const)(
     });
   },
 );
+
+test('an `init` that is killed has not refused the nodes’ genesis', async () => {
+  await using folder = await createTempFolder();
+
+  await expect(finishAfter(folder.path, { source: 'stored' }, '#!/bin/sh\nkill -9 $$\n')).rejects.toMatchObject({
+    name: 'ClientFailed',
+    message: expect.stringMatching(/^the genesis was not applied: it was killed by signal 9/),
+  });
+});
 
 test('a correction with the same rules for new blocks may stay in the database', async () => {
   await using folder = await createTempFolder();

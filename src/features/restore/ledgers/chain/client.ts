@@ -4,7 +4,7 @@ import { delimiter, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { succeeds } from '../../../../io/async/succeeds.ts';
 import type { ProgramEnd } from '../../../../io/process/program.ts';
-import { lacksResources } from '../../../../io/process/resources.ts';
+import { findKillSignal, lacksResources } from '../../../../io/process/resources.ts';
 import { type SupervisedProgram, startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { importWithAgent, type RunImport } from '../../../../protocols/ethereum/restore/besu-agent.ts';
@@ -49,7 +49,11 @@ export async function initChain(chain: ChainClient): Promise<void> {
   const { init, title } = CLIENT_COMMANDS[chain.client];
   if (init === undefined) return;
   const end = await runClientUntilExit(init(isolatePlaces(chain)), chain);
-  if (end.status !== 0) throw new ClientFailed(`${title} does not accept the genesis`, summarizeErrorOutput(end));
+  if (end.status === 0) return;
+
+  const isKilled = findKillSignal(end) !== undefined;
+  const what = isKilled ? 'the genesis was not applied' : `${title} does not accept the genesis`;
+  throw new ClientFailed(what, summarizeErrorOutput(end));
 }
 
 /** Another process or a permission stands in the way, whatever the blocks are. Clients have no codes for these errors. */
@@ -175,8 +179,12 @@ export function startClient(
   return { stop: program.stop, ended: program.ended.then(addTail) };
 }
 
-/** The lines with errors, else the last lines of the output. */
-export function summarizeErrorOutput({ stderr: output, status, signal }: ProgramEnd): string {
+/** The lines with errors, else the last lines of the output. `lacksResources` recognizes the text for a kill. */
+export function summarizeErrorOutput(end: ProgramEnd): string {
+  const killSignal = findKillSignal(end);
+  if (killSignal !== undefined) return `it was killed by signal ${killSignal}, for example because memory ran out`;
+
+  const { stderr: output, status, signal } = end;
   const lines = output.split('\n').filter((line) => line.trim() !== '');
   const errorLines = lines.filter((line) => /\b(?:error|fatal|invalid|failed|exception|unknown option)\b/i.test(line));
   const summary = (errorLines.length > 0 ? errorLines : lines).slice(-3).join(' / ');

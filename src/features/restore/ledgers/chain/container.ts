@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { ClientContainer } from '../../../../core/restore/client-container.ts';
 import { type ProgramEnd, runProgram } from '../../../../io/process/program.ts';
+import { findKillSignal } from '../../../../io/process/resources.ts';
 import { type SupervisedProgram, startSupervisedProgram } from '../../../../io/process/supervised-program.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
@@ -146,7 +147,7 @@ export function startContainer(
     // A container outlives a `docker run` that was killed.
     await runDocker(['docker', 'rm', '--force', '--volumes', name], environment);
     // Like a program that cannot start, this says nothing about the blocks.
-    return { ...end, status: 127 };
+    return findKillSignal(end) === undefined ? { ...end, status: 127 } : end;
   };
   const ended = program.ended.then(finish);
 
