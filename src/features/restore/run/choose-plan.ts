@@ -70,12 +70,7 @@ export async function choosePlan(
     'is only for a new plan',
     'Give it to `ledgerhold restore plan` in the folder of the unfinished recovery, and run this again without it.',
   );
-  const describeData = (each: RestorePlanRequest) => describeChoice({ ...each, newNames: false });
-  const wanted = describeData(choice);
-  // The note of an earlier release may include groups and keys.
-  const requested = describeData(Object(tryParseJson(openNotes(open.run).get(REQUESTED_CHOICE) ?? '{}')));
-  const isOther = wanted !== describeData({}) && wanted !== requested;
-  const doubt = isOther ? 'has other options' : await explainStaleness(ctx, open);
+  const doubt = isOtherChoice(choice, open) ? 'has other options' : await explainStaleness(ctx, open);
   // A plan that the advice names must outlast a dry run.
   const file = await findPlanFile(ctx, open, identity, doubt === undefined ? scratch : undefined);
   if (doubt !== undefined) {
@@ -83,6 +78,15 @@ export async function choosePlan(
     throw new RecoveryConflict(why, `name only its plan: \`ledgerhold restore run ${quoteShellPath(file)}\``);
   }
   return loadPlan(ctx, file);
+}
+
+/** Whether the choice asks for other data than the one with which the run began. An empty choice asks for nothing. */
+export function isOtherChoice(choice: RestorePlanRequest, { run }: RunEntry): boolean {
+  const describeData = (each: RestorePlanRequest) => describeChoice({ ...each, newNames: false });
+  const wanted = describeData(choice);
+  // The note of an earlier release may include groups and keys.
+  const requested = describeData(Object(tryParseJson(openNotes(run).get(REQUESTED_CHOICE) ?? '{}')));
+  return wanted !== describeData({}) && wanted !== requested;
 }
 
 async function isPlanOfOpenRun(ctx: Context, file: string): Promise<boolean> {

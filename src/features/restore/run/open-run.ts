@@ -35,6 +35,8 @@ export interface OpenRequest extends LoopOptions, PlanRequest {
   /** The synchronizer's ledger-time tolerance. A run that continues keeps it. */
   readonly toleranceSeconds?: number | undefined;
   readonly fill?: VaultFill | undefined;
+  /** The choice from which `planFile` was made, if it is known. Repeating it continues the run. */
+  readonly plannedChoice?: PlanRequest['choice'] | undefined;
 }
 
 /** What a recovery from a copy adds to a run. */
@@ -217,13 +219,13 @@ function beginRecord(
   { clock }: Context,
   { loaded, undone }: Task,
   recovery: Recovery,
-  { choice }: OpenRequest,
+  { choice, plannedChoice = choice }: OpenRequest,
 ): Pick<RunRecord, 'holder' | 'nodes' | 'startedAt' | 'steps' | 'notes'> {
   const nodes = [...(undone?.run.nodes ?? recovery.nodes)];
   const record = { holder: '', nodes, startedAt: toInstant(clock.now()), steps: [], notes: {} };
 
   const notes = openNotes(record);
-  notes.set(REQUESTED_CHOICE, describeChoice(choice));
+  notes.set(REQUESTED_CHOICE, describeChoice(plannedChoice));
   if (loaded.undoes !== undefined) notes.set(UNDONE_PLAN, loaded.undoes);
   if (undone !== undefined) noteUndoLoss(notes, undone);
   return record;

@@ -10,7 +10,7 @@ import { readStoredNodePlans } from '../../../../src/features/restore/run/workfl
 import { type FakeService, startFakeEcs } from '../../../fakes/ecs.ts';
 import { becomeAvailableAfter } from '../../../fakes/snapshots/state.ts';
 import { loadTestContext } from '../../../support/context.ts';
-import { UNSEEN } from '../../../support/restore/rds-stack.ts';
+import { OTHER_KEY, SECRET, UNSEEN } from '../../../support/restore/rds-stack.ts';
 import { startWorkflowStack, type WorkflowStack } from '../../../support/restore/recovery-workflow.ts';
 import { testInLongRun } from '../../../support/seeds.ts';
 
@@ -237,6 +237,17 @@ describe('the recovery workflow', () => {
     expect(result).toMatchObject({ ok: true, code: 'RECOVERED' });
     expect(await follower).toEqual(result);
     expect(listChanges(stack)).toEqual(ONE_RECOVERY);
+  });
+
+  test('the command that began a recovery in the workflow continues it, and another choice is refused', async () => {
+    await using stack = await startWorkflowStack();
+    const first = ['--set', 'latest', '--use', `key=${OTHER_KEY}`, `secret=${SECRET}`];
+    const run = (...args: string[]) => stack.json('restore', 'run', '--fenced', ...args);
+    expect(await run('--workflow', ...first)).toMatchObject({ code: 'WAITING' });
+
+    expect(await run('--workflow', '--set', '1')).toMatchObject({ error: { name: 'RecoveryConflict' } });
+    expect(await run('--dry-run', ...first)).toMatchObject({ code: 'CHECKED' });
+    expect(await run('--workflow', ...first, '--done', ...UNSEEN)).toMatchObject({ code: 'RECOVERED' });
   });
 
   test('the workflow counts as nobody, and `restore approve` fetches its plan', async () => {

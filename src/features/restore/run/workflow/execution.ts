@@ -2,13 +2,8 @@ import type { Config } from '../../../../config/schema.ts';
 import { queryWithFallback } from '../../../../core/errors.ts';
 import type { Sha256 } from '../../../../core/names.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
-import {
-  findOutcome,
-  isUndoRun,
-  PAUSE_STEP,
-  type RecoveryOptions,
-  type RunRecord,
-} from '../../../../core/restore/run-record.ts';
+import { groupCorrections } from '../../../../core/restore/corrections.ts';
+import { findOutcome, isUndoRun, PAUSE_STEP, type RunRecord } from '../../../../core/restore/run-record.ts';
 import {
   buildWorkflowInput,
   findChoiceKey,
@@ -25,7 +20,7 @@ import { isOpenRun, listLastRuns, type RunEntry, readLastRun } from '../../recor
 import { assertNotRunning, explainStaleness, selectOpenRuns } from '../../records/open-recovery.ts';
 import { RecoveryConflict } from '../../shared/run-errors.ts';
 import { assertNewestSignerKnown } from '../../shared/unknown-signer.ts';
-import { requireLastRun } from '../choose-plan.ts';
+import { isOtherChoice, requireLastRun } from '../choose-plan.ts';
 import { findPlanFile, loadPlan, toUndoDigest, writePlans } from '../plans.ts';
 import { abandonRecovery, DEFAULT_TIMEOUT_SECONDS, type RunRequest, runRecovery } from '../run.ts';
 import { describeRunningNodes } from '../running.ts';
@@ -66,7 +61,8 @@ class PlanWidened extends Error {
 }
 
 function buildRequest({ ctx, input, reloadContext, staySeconds }: Job): RunRequest {
-  const { done, skip, takeOver, undo, use, newNames, fencedBy, because } = input;
+  const { done, skip, takeOver, undo, newNames, fencedBy, because } = input;
+  const use = groupCorrections(input.use).corrections;
   return {
     choice: { ...(use && { use }), ...(newNames === true && { newNames }) },
     options: {},
@@ -106,7 +102,7 @@ export async function runDryRun(job: Job): Promise<WorkflowReport> {
     for (const message of await describeRunningNodes(ctx, recovery)) ctx.report({ type: 'warning', message });
     await storePlan(ctx, loaded, record, choice);
   }
-  const kept = { done, skip, takeOver, fencedBy, because, use: open && input.use, newNames: open && input.newNames };
+  const kept = { done, skip, takeOver, fencedBy, because, ...(open && request.choice) };
   const digest = isUndoRun(record) ? toUndoDigest(loaded.digest) : loaded.digest;
   return describeDryRun(ctx, result, toInput(record, digest, { resume: open?.run.turn, ...kept }));
 }
@@ -116,7 +112,8 @@ async function findOpenPlan({ ctx, input }: Job, open: RunEntry): Promise<string
   if (input.undo) return findPlanFile(ctx, open, 'kms');
   const unfinished = `a recovery of ${open.node} is unfinished since ${open.at}`;
   const key = findChoiceKey(input);
-  if (key !== undefined) throw new RecoveryConflict(`${unfinished}, so "${key}" cannot apply`, 'give only its node');
+  if (key !== undefined && isOtherChoice(input, open))
+    throw new RecoveryConflict(`${unfinished}, so "${key}" cannot apply`, 'give only its node');
   const doubt = await explainStaleness(ctx, open);
   if (doubt !== undefined)
     ctx.report({ type: 'warning', message: `${unfinished}, and ${doubt}. After a new loss, abandon it first` });
@@ -195,7 +192,7 @@ async function findConfirmedPlan(
   job: Job,
   digest: Sha256,
   last: RunEntry | undefined,
-): Promise<{ readonly planFile: string; readonly options?: RecoveryOptions }> {
+): Promise<Partial<Pick<RunRequest, 'planFile' | 'options' | 'plannedChoice'>>> {
   const { ctx, input } = job;
   const stored = input.resume === undefined ? await readStoredPlan(ctx, digest) : undefined;
   if (last !== undefined) await assertInputCurrent(job, last, input.resume ?? stored?.turn);
@@ -204,7 +201,8 @@ async function findConfirmedPlan(
 
   assertStoredPlanApplies(job, stored);
   const name = 'restores' in stored.plans[0] ? NETWORK_PLAN_FILE : 'plan.json';
-  return { planFile: await writePlans(ctx, stored.plans, 'restore-', name), options: stored.options };
+  const planFile = await writePlans(ctx, stored.plans, 'restore-', name);
+  return { planFile, options: stored.options, plannedChoice: stored.choice };
 }
 
 /** An input applies only to the state of the node's records for which it was issued. */
