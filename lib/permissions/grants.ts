@@ -23,7 +23,7 @@ const granted = new WeakMap<Role, Grant[]>();
 export function addRolePermission(role: Role, grant: Grant): void {
   const { because, actions, resources, conditions } = grant;
   if (resources.length === 0) return;
-  role.addToPolicy(
+  role.addToPrincipalPolicy(
     new PolicyStatement({
       actions: [...actions],
       resources: [...resources],
