@@ -109,6 +109,10 @@ export function listRestoredParts(plan: RestorePlan | { readonly parts: readonly
   });
 }
 
+/** Leaves out a node's identities, which are a file, and which no recovery replaces. */
+export const listRestoredDatabases = (plan: Parameters<typeof listRestoredParts>[0]): ChosenPart[] =>
+  listRestoredParts(plan).filter(({ role }) => role !== 'identities');
+
 export type PartRef = Pick<Part, 'id' | 'node' | 'role' | 'reads'>;
 
 /** Lists every pair of a reader and its source that an invariant compares. */

@@ -1,5 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
-import { addTransitiveReaders, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import { addTransitiveReaders, listRestoredDatabases, listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { RENAMING, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
 import { KNOWN_LOSS } from '../../../core/restore/notes/run.ts';
@@ -30,7 +30,7 @@ import type { LoadedPlan } from './plans.ts';
 
 /** Why no run can take this recovery back. Undefined if one can. */
 export function explainNoUndo(ctx: Context, { plan, nodePlans }: LoadedPlan, last: RunEntry): string | undefined {
-  const parts = 'parts' in plan || 'components' in plan ? listRestoredParts(plan).map(formatPartId) : [];
+  const parts = 'parts' in plan || 'components' in plan ? listRestoredDatabases(plan).map(formatPartId) : [];
   const replaced = nodePlans.flatMap(listRdsTargets).flatMap(([, { replaces }]) => replaces ?? []);
   const hasBegun = last.run.steps.some(({ id }) => id === PAUSE_STEP || id.startsWith('stop-'));
   if (!hasBegun && !isUndoRun(last.run)) return 'it has changed nothing';

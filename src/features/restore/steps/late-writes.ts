@@ -1,6 +1,6 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
-import { listReaderSourcePairs, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import { listReaderSourcePairs, listRestoredDatabases } from '../../../core/restore/network-plan.ts';
 import type { WriteMark } from '../../../core/restore/notes/databases.ts';
 import {
   LAST_COMMITS_LOGGED,
@@ -203,7 +203,7 @@ function supersedePlan(
 ): PlanSuperseded | undefined {
   const choice = source.options?.points;
   const repeats = notes.get(RESTORE_REPEATS) ?? 0;
-  const areCopies = all.length === listRestoredParts(plan).length && all.every(({ target }) => target.replaces);
+  const areCopies = all.length === listRestoredDatabases(plan).length && all.every(({ target }) => target.replaces);
   if (choice === undefined || repeats >= MAX_REPEATS || !areCopies) return undefined;
 
   const updateNotes = (next: RunNotes): void => {

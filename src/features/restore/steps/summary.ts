@@ -1,6 +1,6 @@
 import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
-import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { listRestoredDatabases, listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { isPlannedToLogEnd, LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
 import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
 import { findLatestRestorePoint } from '../../../core/restore/points.ts';
@@ -79,7 +79,7 @@ function summarizeNetwork(plan: NetworkPlan, now: Date): string[] {
 export function describeAmountLost({ source, plan, sets }: Recovering, now: Date): string {
   // Identities have no transaction log, so they always come from a backup, but no change of the ledger is in them.
   const restored = listRestoredParts(plan);
-  const withData = restored.filter(({ role }) => role !== 'identities');
+  const withData = listRestoredDatabases(plan);
   const parts = withData.length === 0 ? restored : withData;
 
   const points = parts.flatMap(({ choice }) => (choice.kind === 'time' ? Date.parse(choice.at) : []));
