@@ -3,7 +3,7 @@ import { type DumpLogin, DumpSource } from '../../core/aws/dump-task.ts';
 import type { ComponentName } from '../../core/names.ts';
 import { splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
-import type { ComponentConfig, PostgresConfig, SetNode } from '../nodes.ts';
+import type { AnyNode, ComponentConfig, PostgresConfig, SetNode } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { findArchiveSource } from '../sets/archives.ts';
@@ -38,6 +38,12 @@ export function getFargateNodes({ nodes }: Config): Readonly<Record<string, Farg
         fargate === undefined || vpc === undefined ? [] : [[name, { ...fargate, vpc }]],
       ),
   );
+}
+
+/** Whether the stack's schedule backs the node up, with dumps in Fargate. A machine that has its logins can do so too. */
+export function isDumpedInFargate(config: Config, node: AnyNode): boolean {
+  if (config.aws === undefined || !isSetNode(node) || node.fargate === undefined) return false;
+  return Object.values(getNodeCaptureSources(config, node)).every((source) => !('elsewhere' in source));
 }
 
 function getNodeCaptureSources(config: Config, node: SetNode): CaptureSources[string] {

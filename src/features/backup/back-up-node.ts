@@ -1,3 +1,4 @@
+import { isDumpedInFargate } from '../../config/aws/capture-sources.ts';
 import { getChainCompanionNode } from '../../config/chain/payloads.ts';
 import { runsOnAws } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
@@ -74,7 +75,6 @@ async function runNodeBackup(ctx: Context, request: NodeBackupRequest): Promise<
 export function hasLocalRetention({ config }: Context, name: string | undefined): boolean {
   const node = requireNamedOrOnlyNode(config, name);
   const expiring = isChainNode(node) ? getChainCompanionNode(node) : node;
-  return (
-    expiring !== undefined && !runsOnAws(config, expiring) && Object.keys(getNodeRetention(config, expiring)).length > 0
-  );
+  if (expiring === undefined || runsOnAws(config, expiring) || isDumpedInFargate(config, expiring)) return false;
+  return Object.keys(getNodeRetention(config, expiring)).length > 0;
 }

@@ -1,3 +1,4 @@
+import { isDumpedInFargate } from '../../../config/aws/capture-sources.ts';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
 import { listUnusedStandbys } from '../../../core/replication/dump-standby.ts';
@@ -74,7 +75,11 @@ export async function backUpSetNode(
   request: BackupRequest,
   options: CaptureOptions,
 ): Promise<SetBackup> {
-  if (!runsOnAws(ctx.config, node)) return backUpSetNodeLocally(ctx, node, request, options);
+  // A stack's roles may start its tasks, but may not read their logins. Only a local dump can take a test's key.
+  const usesStackTasks =
+    ctx.stack !== undefined && isDumpedInFargate(ctx.config, node) && options.testRecipient === undefined;
+  if (!runsOnAws(ctx.config, node) && !usesStackTasks) return backUpSetNodeLocally(ctx, node, request, options);
+
   const result = await runBackupOnAws(ctx, node, request);
   const notStarted = describeNotStarted(node.name, listNotStarted(result.manifest.value));
   const risks = [...notStarted, ...(await listRisks(node, result))];

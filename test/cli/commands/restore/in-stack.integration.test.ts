@@ -2,8 +2,13 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
+import type { RestorePlan } from '../../../../src/core/restore/plan.ts';
+import { requireLastRun } from '../../../../src/features/restore/run/choose-plan.ts';
+import { loadPlan } from '../../../../src/features/restore/run/plans.ts';
+import { explainNoUndo } from '../../../../src/features/restore/run/undo.ts';
 import { holdStatus } from '../../../fakes/snapshots/state.ts';
 import { ServiceFault, serveAwsJson } from '../../../support/aws-json.ts';
+import { loadTestContext } from '../../../support/context.ts';
 import { readRequestBody, serve } from '../../../support/loopback.ts';
 import { describeWithPostgres } from '../../../support/postgres.ts';
 import {
@@ -39,6 +44,15 @@ const VALIDATOR = `  - name: validator
     identities:
       url: https://127.0.0.1:9
       auth: { tokenUrl: 'https://127.0.0.1:9/token', clientId: backup, clientSecret: { secretsManager: '${SECRET}' } }
+`;
+
+const VPC =
+  '{ id: vpc-0123456789abcdef0, subnets: [subnet-0123456789abcdef0], securityGroups: [sg-0123456789abcdef0] }';
+const DUMPED_IN_FARGATE = `  - name: shop
+    protocol: canton
+    fargate: {}
+    vpc: ${VPC}
+    components: { participant: { postgres: { url: 'postgres://shop@127.0.0.1:9/participant' } } }
 `;
 
 /** STS and IAM for one user. `denied`: each an action and the name of its resource. */
@@ -162,6 +176,32 @@ describe('`restore run --stack` with databases in RDS', () => {
       { level: 'warn', text: expect.stringContaining('not checked with these credentials') },
     ]);
     expect(await runCheck('ResourceNotFoundException')).toMatchObject([{ level: 'fail' }]);
+  });
+
+  test('a node that Fargate dumps is backed up by the stack, and `doctor` does not expect `serve`', async () => {
+    await using stack = await startStack({ more: DUMPED_IN_FARGATE });
+    await stack.editConfig('name: bank,', `name: bank, vpc: ${VPC},`);
+    stack.sfn.onStart = ({ fail }) => fail('DumpTaskStopped', 'the task has ended');
+
+    expect(await stack.json('backup', '--node', 'shop')).toMatchObject(refusal('DumpTaskStopped'));
+    expect(JSON.stringify(await stack.json('doctor'))).not.toContain('dead man’s switch');
+  });
+
+  test('a validator’s identities, which are not in RDS, do not prevent an undo', async () => {
+    await using stack = await startStack();
+    expect(await stack.run('--node', 'bank')).toMatchObject(RECOVERED);
+    const ctx = await loadTestContext({ cwd: stack.folder });
+    const last = await requireLastRun(ctx, { node: 'bank' });
+    const loaded = await loadPlan(ctx, last.run.file);
+
+    const explainWith = (role: string) => {
+      const [plan] = loaded.nodePlans as [RestorePlan];
+      const file = { ...plan.components[0], component: role, role, target: { kind: 'file', how: 'by hand' } };
+      const extended = { ...plan, components: [...plan.components, file] } as RestorePlan;
+      return explainNoUndo(ctx, { ...loaded, plan: extended, nodePlans: [extended] }, last);
+    };
+    expect(explainWith('identities')).toBeUndefined();
+    expect(explainWith('app')).toContain('not all of its databases are in RDS');
   });
 
   test('the scripts of a stack’s deployment are found in the working folder', async () => {
