@@ -155,7 +155,8 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
     const args = ['restore', 'run', '--lost', 's1', '--fenced', '--skip', 'moving-s1', ...ANSWERS];
     const { stderr } = await site.run(args, { now });
 
-    expect(stderr).toMatch(/standstill: s1\/sequencer at block 20 .*s2\/sequencer at block 100/s);
+    expect(stderr).toMatch(/no new block on s1\/sequencer: /);
+    expect(stderr).toMatch(/standstill on s1\/sequencer: s1\/sequencer at block 20 .*s2\/sequencer at block 100/s);
     expect(await site.listStarts()).toEqual(['s1', 's1']);
   });
 

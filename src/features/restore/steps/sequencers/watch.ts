@@ -118,11 +118,11 @@ async function checkProgress(
   if (now - since > STANDSTILL_MS * (1 + watch.restarts)) {
     // A fork crashes orderers too, and no restart mends that.
     await checkSameBlocks(run, synchronizer, newest);
-    watch.standstill = { text: `they are at a standstill: ${places}`, stalled };
+    watch.standstill = { text: `a standstill on ${formatIds(behind)}: ${places}`, stalled };
   }
 
   const next = `If that lasts for a minute, it is a standstill, and the next step is to restart ${formatIds(stalled)}`;
-  return { ...notDone(`no new block: ${places}. ${next}`), progress };
+  return { ...notDone(`no new block on ${formatIds(behind)}: ${places}. ${next}`), progress };
 }
 
 async function readStandings({ ctx }: RunState, sequencers: readonly RunSequencer[]): Promise<Standing[]> {
