@@ -1,5 +1,5 @@
 import { queryWithFallback } from '../../../core/errors.ts';
-import { addTransitiveReaders, listRestoredDatabases, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import { addTransitiveReaders, listRestoredDatabases } from '../../../core/restore/network-plan.ts';
 import { RENAMING, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
 import { KNOWN_LOSS } from '../../../core/restore/notes/run.ts';
@@ -74,7 +74,7 @@ export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise
   const names = nodes.map(({ name }) => name);
   const backups = await buildBackupSteps(source, plan, names);
   const compare = ({ ctx }: Pick<Run, 'ctx'>) =>
-    compareNetworkPositions(ctx, { parts: listRestoredParts(plan), waits: [] }, []);
+    compareNetworkPositions(ctx, { parts: listRestoredDatabases(plan), waits: [] }, []);
   const down = nodes.toReversed().map((node) => ({ ...requireDown(node), isPartial: true }));
   const { start, moving } = buildStartupSteps(returned, plan, RESTORE_LEDGERS);
   const neighbors = buildUndoNeighborGuards({ nodes });
