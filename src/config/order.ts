@@ -1,8 +1,8 @@
 import { LedgerholdError } from '../core/errors.ts';
 import { ComponentName } from '../core/names.ts';
 import type { Run } from '../core/sets/run.ts';
-import { type OneMoment, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
-import { delaySharedOrderers } from '../protocols/canton/orderer/layout.ts';
+import { type OneMoment, SharedSource, type SourceIdentity, sortIntoWaves } from '../core/sets/waves.ts';
+import { delaySharedOrderers, findSharedOrderersRemedy } from '../protocols/canton/orderer/layout.ts';
 import type { Protocol } from '../protocols/protocol.ts';
 import { getLedger, getProtocol, getSetLedger, listNonDatabaseComponents } from '../protocols/registry.ts';
 import { getChainCompanionNode, listChainCompanionNodes } from './chain/payloads.ts';
@@ -111,8 +111,12 @@ function* findComponentProblems(node: SetNode, path: Path): Generator<PathProble
   const components = getComponents(node, path);
   const protocol = getProtocol(node.protocol);
   const conflict = findFirstCaptureOrderConflict(components, protocol, getQuiesceStatus(node));
-  if (conflict !== undefined)
-    yield [conflict.path, `${conflict.error.message}. ${conflict.error.remedy}`, { atKey: true }];
+  if (conflict !== undefined) {
+    const { error } = conflict;
+    const isOfRds = error instanceof SharedSource && components.some(({ source }) => source?.kind === 'instance');
+    const remedy = (isOfRds ? findSharedOrderersRemedy(getLayout(node)) : undefined) ?? error.remedy;
+    yield [conflict.path, `${error.message}. ${remedy}`, { atKey: true }];
+  }
   for (const [role, { required, holds }] of Object.entries(protocol.roles)) {
     const isMissing = required && !components.some((component) => component.role === role);
     if (isMissing) yield [[...path, 'components'], `no component is the ${role} (${holds})`];

@@ -15,10 +15,9 @@ export interface Layout {
  * One backup of a server has an orderer and its sequencer at one moment, so it must wait for the sequencer's members.
  * Returns, for the components that come too early on such a server, the others that they must follow.
  */
-export function delaySharedOrderers({ components, servers }: Layout, ordering: Ordering): Map<string, string[]> {
-  const shared = listSplitPairs(components).filter(({ sequencer, orderer }) =>
-    isOnOneServer(servers, sequencer.component, orderer.component),
-  );
+export function delaySharedOrderers(layout: Layout, ordering: Ordering): Map<string, string[]> {
+  const { components, servers } = layout;
+  const shared = listSharedPairs(layout);
 
   // Each sequencer follows every orderer, so two such servers would have to follow each other.
   const sequencer = shared.length === 1 ? shared[0]?.sequencer : undefined;
@@ -38,6 +37,17 @@ export function delaySharedOrderers({ components, servers }: Layout, ordering: O
   if (missed.length === 0 || isImpossible) return new Map();
   return new Map(neighbors.map((neighbor) => [neighbor, [...missed]]));
 }
+
+/** Undefined if the layout has at most one such server. Separating each orderer from its sequencer would cause gaps. */
+export function findSharedOrderersRemedy(layout: Layout): string | undefined {
+  if (listSharedPairs(layout).length <= 1) return undefined;
+  return `A node can have only one instance with an orderer and its sequencer. List each further instance as a separate node. See ${ORDERER_GUIDE}.`;
+}
+
+const listSharedPairs = ({ components, servers }: Layout) =>
+  listSplitPairs(components).filter(({ sequencer, orderer }) =>
+    isOnOneServer(servers, sequencer.component, orderer.component),
+  );
 
 const isOnOneServer = (servers: Layout['servers'], one: string, other: string): boolean =>
   servers.has(one) && servers.get(one) === servers.get(other);

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { getComponents } from '../../../../src/config/order.ts';
+import { findNodeListProblems, getComponents } from '../../../../src/config/order.ts';
 import { getLayout } from '../../../../src/config/sections/layout.ts';
 import { assertSharedBackupsKeepOrder, sortIntoWaves } from '../../../../src/core/sets/waves.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
@@ -69,6 +69,24 @@ test('an orderer that a delayed member waits for is not paired, and gets a warni
 
 test('an app on that server cannot wait for its own participant', () => {
   expect(() => planWaves(buildNode('rds', { app: 'sync', ...TOGETHER }))).toThrow(/on the same instance/);
+});
+
+test('two instances that each have an orderer and its sequencer are told to be separate nodes', () => {
+  const buildPair = (serial: number) => ({
+    [`cantonbft-${serial}`]: { role: 'cantonbft', reads: `sequencer-${serial}`, rds: `sync-${serial}` },
+    [`sequencer-${serial}`]: { role: 'sequencer', rds: `sync-${serial}` },
+  });
+  const listProblems = (...nodes: readonly object[]) => {
+    const parse = (components: object, index: number) =>
+      CantonNode.parse({ name: `net-${index}`, protocol: 'canton', components });
+    return Array.from(findNodeListProblems({ nodes: nodes.map(parse) }), ([, message]) => message);
+  };
+  const withParticipant = { participant: { rds: 'bank' }, ...buildPair(0) };
+
+  const refusals = listProblems({ ...withParticipant, ...buildPair(1) });
+  expect(refusals).toEqual([expect.stringContaining('as a separate node')]);
+  expect(refusals[0]).not.toContain('each on its own');
+  expect(listProblems(withParticipant, buildPair(1))).toEqual([]);
 });
 
 test('with `quiesce`, the order stays that of 0.9.0', () => {
