@@ -53,6 +53,12 @@ export function listLiveGenerations(readings: readonly (Reading | undefined)[]):
   return selectLatestGenerations(participants.flatMap(listGenerations));
 }
 
+/** Whether a database belongs to a generation that a participant among `readings` has left. It gets no more events. */
+export const isOfEndedGeneration = (
+  reading: Reading | undefined,
+  readings: readonly (Reading | undefined)[],
+): boolean => listLiveGenerations(readings).some((live) => isLaterGeneration(live, findOwnGeneration(reading)));
+
 /**
  * Whether a database is expected to get no events, because another database of its node serves the live generation in
  * its place. In a node without a participant, the generation with the newest event counts as live.

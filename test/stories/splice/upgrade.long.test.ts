@@ -135,6 +135,22 @@ describeWithPostgres('a synchronizer upgrade', () => {
     await expectAlarm(network, 'RPO_EXCEEDED', 'serial-1/sequencer stands still');
   });
 
+  test.each([
+    ['the participant’s node', 0],
+    ['a node of its own', 1],
+  ])('a recovery does not wait for events of a predecessor in %s', async (_, serial) => {
+    await using network = await startBeforeUpgrade();
+    await network.configureTwoNodes(serial);
+    await network.initialize(1);
+    await network.sequence(1);
+    for (const node of ['node', 'other']) await succeed(network, 'backup', '--node', node);
+
+    expect(await network.recover(1, '--lost', 'node', 'other')).toMatchObject({
+      nodes: expect.arrayContaining(['node', 'other']),
+      step: null,
+    });
+  });
+
   testInLongRun('`serve` raises no alarm through it, and backs up the successor as soon as it starts', async () => {
     await using network = await startBeforeUpgrade();
     await network.configureSuperValidator({ '-0': 0, '-1': 1 });

@@ -10,7 +10,15 @@ import { connectPostgres } from '../../support/sets/demo-network.ts';
 
 const NAMESPACE = `1220${'ab'.repeat(32)}`;
 const ROLES = ['mediator', 'cantonbft', 'sequencer'];
-const MANUAL_STEPS = ['stop-node', 'outside-members', 'additions-node', 'ready-node', 'version-node'];
+const MANUAL_STEPS = [
+  'stop-node',
+  'stop-other',
+  'outside-members',
+  'additions-node',
+  'additions-other',
+  'ready-node',
+  'version-node',
+];
 
 const formatId = (serial: number): string => `global::${NAMESPACE}::${35 + serial}-${serial}`;
 
@@ -109,6 +117,9 @@ export async function startUpgradedNetwork() {
   const writeConfig = (protocol: string, components: object) =>
     writeNodes([{ name: 'node', protocol, every: '4 hours', identities: { keptElsewhere: 'KMS' }, components }]);
   const participant = formatComponent('participant', 'participant');
+  const toNode = (name: string, components: object) => ({ name, protocol: 'canton', every: '4 hours', components });
+  const formatGeneration = (serial: number) =>
+    Object.fromEntries(ROLES.map((role) => [role, formatComponent(role, `${role}_${serial}`)]));
 
   return {
     folder,
@@ -155,13 +166,15 @@ export async function startUpgradedNetwork() {
     },
     /** A node for each generation, and one for the participant. */
     configureSeparateNodes: () => {
-      const toNode = (name: string, components: object) => ({ name, protocol: 'canton', every: '4 hours', components });
-      const generations = [0, 1].map((serial) => {
-        const components = ROLES.map((role) => [role, formatComponent(role, `${role}_${serial}`)]);
-        return toNode(`serial-${serial}`, Object.fromEntries(components));
-      });
+      const generations = [0, 1].map((serial) => toNode(`serial-${serial}`, formatGeneration(serial)));
       return writeNodes([toNode('member', { participant }), ...generations]);
     },
+    /** `node` has the participant and the generation with this serial, and `other` has the other generation. */
+    configureTwoNodes: (serial: number) =>
+      writeNodes([
+        toNode('node', { participant, ...formatGeneration(serial) }),
+        toNode('other', formatGeneration(1 - serial)),
+      ]),
     /** Drops the participant's database, and recovers the node. Once started, it gets events of the given serial only. */
     recover: async (serial: number, ...args: string[]) => {
       await sql('postgres', 'DROP DATABASE participant WITH (FORCE)');
@@ -176,7 +189,11 @@ export async function startUpgradedNetwork() {
         await sql('app', `UPDATE store_last_ingested_offsets SET last_ingested_offset = lpad('2', 18, '0')`);
       };
       const confirmed = Object.fromEntries(MANUAL_STEPS.map((id) => [id, () => {}]));
-      return await recover(run, [...args, '--timeout', '1 minute'], { ...confirmed, 'start-node': start });
+      return await recover(run, [...args, '--timeout', '1 minute'], {
+        ...confirmed,
+        'start-node': start,
+        'start-other': start,
+      });
     },
     [Symbol.asyncDispose]: async () => {
       await server.stop();

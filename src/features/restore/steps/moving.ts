@@ -1,8 +1,9 @@
+import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { COMPARED_POSITION, RESTARTED_AT, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { byHand, cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
-import { isOutOfService } from '../../../core/sets/generations.ts';
+import { GENERATION_ROLES, isOfEndedGeneration, isOutOfService } from '../../../core/sets/generations.ts';
 import type { Reading } from '../../../core/sets/positions.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
@@ -80,6 +81,24 @@ export function getStartTime({ notes }: RunState, { name }: RecoveredNode): numb
   return Math.max(restoredAt, restartedAt);
 }
 
+/** The other recovered participants, which show the live generation. Empty if no part of the node has a generation. */
+async function readOtherParticipants(
+  ctx: Context,
+  node: RecoveredNode,
+  all: readonly RecoveredNode[],
+): Promise<Reading[]> {
+  if (!node.parts.some(({ role }) => GENERATION_ROLES.includes(role))) return [];
+
+  const readings: Reading[] = [];
+  for (const other of all.filter(({ name }) => name !== node.name)) {
+    const parts = other.parts.filter(({ role }) => role === 'participant');
+    // The other node's own step reports a database that cannot be read.
+    const { answer } = await queryWithFallback(() => readPositions(ctx, { ...other, parts }), []);
+    readings.push(...answer.map(({ reading }) => reading));
+  }
+  return readings;
+}
+
 /** Done when each database has an event from after the start. A node that only replays older ones may still crash. */
 async function checkMoving(run: RunState, node: RecoveredNode, all: readonly RecoveredNode[]): Promise<StepCheck> {
   const { ctx, notes } = run;
@@ -93,8 +112,9 @@ async function checkMoving(run: RunState, node: RecoveredNode, all: readonly Rec
   if (positions.length === 0) return cannotTell('its positions cannot be read');
   const since = getStartTime(run, node);
   const readings = positions.map(({ reading }) => reading);
+  const withMembers = [...readings, ...(await readOtherParticipants(ctx, node, all))];
   for (const { id, role, reading, sum, time } of positions) {
-    if (isOutOfService(reading, readings)) continue;
+    if (isOutOfService(reading, readings) || isOfEndedGeneration(reading, withMembers)) continue;
     if (!notes.has(COMPARED_POSITION, id)) return cannotTell(`the position of ${id} before its start is not known`);
     if (time !== undefined && time > since) continue;
     if (role === 'mediator') {
