@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { startTestPostgres } from '../../../support/postgres/test-server.ts';
+import { startThrowawayPostgres } from '../../../../src/io/postgres/servers/server.ts';
 import { connectPostgres } from '../../../support/sets/demo-network.ts';
 import {
   type Database,
@@ -15,7 +15,8 @@ const DATABASES = ['participant', 'sequencer', 'mediator', 'scan', 'sv'];
 /** Founds a DevNet of one super validator with Scan. It is never lost, so it is the witness of every round. */
 export async function startSuperValidator(programs: Programs, folder: string): Promise<AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
-  const server = stack.adopt(await startTestPostgres(), (each) => each.stop());
+  // The nodes' JDBC driver refuses the cheap login of `startTestPostgres`.
+  const server = stack.adopt(await startThrowawayPostgres(), (each) => each.stop());
   const admin = await connectPostgres(server.url('postgres'));
   for (const name of DATABASES) await admin.query(`CREATE DATABASE ${name}`);
   await admin.end();
