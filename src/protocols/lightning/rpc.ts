@@ -1,11 +1,12 @@
-import { createConnection } from 'node:net';
+import { once } from 'node:events';
+import { createConnection, type Socket } from 'node:net';
 import * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import { MAX_NODE_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
 import { LightningRefuses, LightningSilent } from './errors.ts';
-import { findSocket, type NodePlace } from './socket.ts';
+import { findSocket, getDefaultSocket, type NodePlace } from './socket.ts';
 
 /** lightningd has no such method: it is older, or the method’s plugin does not run. */
 export const MethodMissing = defineError('MethodMissing', 'external', (method: string) => [
@@ -26,12 +27,8 @@ const RpcResponse = z.union([
 
 export function createLightningRpc(node: NodePlace, signal: AbortSignal): LightningRpc {
   return async (method, params, schema) => {
-    const { path: socket } = await findSocket(node);
-    const text = await sendRequest(
-      socket,
-      JSON.stringify({ jsonrpc: '2.0', id: 'ledgerhold', method, params }),
-      signal,
-    );
+    const request = JSON.stringify({ jsonrpc: '2.0', id: 'ledgerhold', method, params });
+    const { path: socket, text } = await sendRequest(node, request, signal);
     const response = RpcResponse.safeParse(tryParseJson(text));
     if (!response.success) throw new LightningSilent(socket, `its answer to ${method} is not JSON-RPC`);
     if ('error' in response.data) {
@@ -47,9 +44,14 @@ export function createLightningRpc(node: NodePlace, signal: AbortSignal): Lightn
 /**
  * Sends one request over the socket. lightningd ends its response with an empty line, and keeps the connection open.
  */
-async function sendRequest(path: string, request: string, signal: AbortSignal): Promise<string> {
+async function sendRequest(
+  node: NodePlace,
+  request: string,
+  signal: AbortSignal,
+): Promise<{ readonly path: string; readonly text: string }> {
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
-  const socket = createConnection({ path, signal: deadline });
+  const { path, socket } = await openSocket(node, deadline);
+
   const parts: Buffer[] = [];
   let size = 0;
   try {
@@ -58,7 +60,7 @@ async function sendRequest(path: string, request: string, signal: AbortSignal): 
       parts.push(part);
       size += part.length;
       if (size > MAX_NODE_RESPONSE_BYTES) throw new LightningSilent(path, 'its answer does not end');
-      if (endsWithEmptyLine(parts)) return Buffer.concat(parts).toString();
+      if (endsWithEmptyLine(parts)) return { path, text: Buffer.concat(parts).toString() };
     }
     throw new LightningSilent(path, 'it closes the connection');
   } catch (error) {
@@ -68,6 +70,23 @@ async function sendRequest(path: string, request: string, signal: AbortSignal): 
   } finally {
     socket.destroy();
   }
+}
+
+/** Searches for the socket only if the default one accepts no connection, so most requests need one connection. */
+async function openSocket(
+  node: NodePlace,
+  signal: AbortSignal,
+): Promise<{ readonly path: string; readonly socket: Socket }> {
+  const defaultPath = getDefaultSocket(node);
+  const attempt = createConnection({ path: defaultPath, signal });
+  const isConnected = await once(attempt, 'connect').then(
+    () => true,
+    () => false,
+  );
+  if (isConnected) return { path: defaultPath, socket: attempt };
+
+  const { path } = await findSocket(node);
+  return { path, socket: createConnection({ path, signal }) };
 }
 
 function endsWithEmptyLine(parts: readonly Buffer[]): boolean {

@@ -10,8 +10,6 @@ import {
 } from './lightningd-config.ts';
 import { findLightningdProcess } from './process.ts';
 
-const DEFAULT_SOCKET = 'lightning-rpc';
-
 /** A node's network folder, with its options if they are known. Otherwise the config files at that folder count. */
 export interface NodePlace {
   readonly folder: string;
@@ -23,9 +21,11 @@ export type SocketState =
   | { readonly state: 'answers' | 'stopped'; readonly path: string }
   | { readonly state: 'unknown'; readonly path: string; readonly why: string; readonly hasProcess?: boolean };
 
+export const getDefaultSocket = ({ folder }: NodePlace): string => join(folder, 'lightning-rpc');
+
 /** Finds the RPC socket where lightningd's `rpc-file` puts it. Connects, because the socket's file survives a crash. */
 export async function findSocket({ folder, options }: NodePlace): Promise<SocketState> {
-  const usual = await probeSocket(join(folder, DEFAULT_SOCKET));
+  const usual = await probeSocket(getDefaultSocket({ folder }));
   if (usual.state === 'answers') return usual;
 
   const running = findLightningdProcess(folder);

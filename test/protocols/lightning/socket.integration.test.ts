@@ -39,6 +39,16 @@ test.each([
   await expect(assertNodeStopped({ folder })).rejects.toThrow('is running');
 });
 
+test('a request to the default socket makes one connection', async () => {
+  await using server = await listen('bitcoin/lightning-rpc');
+  let connections = 0;
+  server.on('connection', () => (connections += 1));
+
+  await createLightningRpc({ folder }, AbortSignal.any([]))('getinfo', {}, z.string());
+
+  expect(connections).toBe(1);
+});
+
 test.each([
   ['stopped', ''],
   ['stopped', 'rpc-file=/home/nobody/.lightning/lightning-rpc'],
