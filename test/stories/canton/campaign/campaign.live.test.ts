@@ -9,6 +9,7 @@ import { backUpAtRandomMoment, runDuring } from '../../campaign/moments.ts';
 import { formatRestoreTestConfig, type NetworkPlan, type Role } from './canton-config.ts';
 import { CANTON } from './founding.ts';
 import { advanceToEpochEnd, returnToEpochEnd } from './load.ts';
+import { pruneUpToOwnEvent } from './pruning.ts';
 import { backUpBetweenMarkers, expectBackupToComeBack, expectNoGap } from './rounds.ts';
 import type { RunLedgerhold } from './site.ts';
 import { createStage, type Stage } from './stage.ts';
@@ -25,6 +26,7 @@ const PLANS = {
   shared: { name: 'shared', ordererDatabase: 'sequencer' },
   alone: { name: 'alone', ordererDatabase: 'sequencer' },
   upgraded: { name: 'upgraded', ordererDatabase: 'own' },
+  pruned: { name: 'pruned', ordererDatabase: 'own' },
   tested: { name: 'tested', ordererDatabase: 'own' },
 } as const satisfies Record<string, NetworkPlan>;
 
@@ -92,6 +94,21 @@ async function playRounds(count: number, plan: NetworkPlan, roles?: readonly Rol
     series('five with the orderer in the sequencer’s database', () => playRounds(5, PLANS.shared));
 
     series('five of a participant alone', () => playRounds(5, PLANS.alone, ['participant']));
+
+    series('one of a sequencer that was pruned up to its own last event, after the advised new party', async () => {
+      await using stage = await createStage(PLANS.pruned);
+      const { network } = stage;
+      const site = await openSite(stage);
+      const ping = () => network.ping();
+      await pruneUpToOwnEvent(network);
+
+      const { warnings } = await site.backUp();
+      expect(warnings).toEqual([expect.stringMatching(/pruned up to its own last event.*allocate a party/s)]);
+
+      await network.addParty();
+      const backup = await backUpBetweenMarkers(site, () => site.backUp(), ping);
+      expectNoGap(await expectBackupToComeBack(site, backup, ping));
+    });
 
     series('one passes a restore test that starts the whole synchronizer', async () => {
       await using stage = await createStage(PLANS.tested);

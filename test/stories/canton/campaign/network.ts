@@ -58,13 +58,15 @@ export interface Network<Server extends DatabaseServer = DatabaseServer> extends
   listParties(participant: Participant): Promise<string[]>;
   /** Requests a time proof, which takes one block. */
   tick(): Promise<void>;
+  /** Prunes the sequencer at its `safePruningTimestamp`. */
+  prune(): Promise<void>;
   readRows(): Promise<OrdererRows>;
   /** A logical synchronizer upgrade. Resolves when the participants have moved, and the old nodes have stopped. */
   upgrade(): Promise<void>;
 }
 
 export interface NetworkSetting<Server> {
-  /** The `bin/canton` of Canton 3.5. */
+  /** The `bin/canton` of Canton 3.5 or 3.6. */
   readonly program: string;
   /** An existing folder for the config and the log. */
   readonly folder: string;
@@ -167,6 +169,7 @@ export function openNetwork<Server extends DatabaseServer>(
     listContracts: (role) => list(`contracts ${getName(role)}`),
     listParties: (role) => list(`parties ${getName(role)}`),
     tick: () => run(`tick ${participant}`),
+    prune: () => run(`prune ${getName('sequencer')}`),
     readRows: () => readOrdererRows(toDatabase('sequencer'), hasOwnOrderer ? toDatabase('cantonbft') : undefined),
     upgrade,
     [Symbol.asyncDispose]: kill,
