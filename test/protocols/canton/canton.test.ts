@@ -55,7 +55,7 @@ describe('a recorded Canton network', () => {
     expect(verdict).toHaveProperty('violations.0', expect.stringContaining('5.569876 s ahead'));
     expect(verdict).toHaveProperty(
       'violations.0',
-      expect.stringContaining('1795245965459317, 2026-11-21T07:26:05.459317Z'),
+      expect.stringContaining('sequencing time 2026-11-21T07:26:05.459317Z'),
     );
     expect(verdict).toHaveProperty(
       'violations.0',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { TerminationSignal } from '../../../src/features/shared/errors/interrupted.ts';
-import type { ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
+import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
 import { type CliOptions, runCli } from '../../support/cli/cli.ts';
 import { startTestPostgres } from '../../support/postgres/test-server.ts';
@@ -135,7 +135,8 @@ export function defineStories(openDriver: OpenDriver, { isReal = false } = {}): 
     pollUntilDefined(async () => !(await listAnnouncedKeys()).includes(key) || undefined, `the revocation of ${key}`);
 
   beforeAll(async () => {
-    server = await startTestPostgres();
+    // Canton's JDBC driver refuses the cheap login of `startTestPostgres`.
+    server = await (isReal ? startThrowawayPostgres() : startTestPostgres());
     folder = await mkdtemp(join(tmpdir(), 'ledgerhold-canton-'));
     for (const name of DATABASES) await runSql(`CREATE DATABASE ${name}`);
     await generateSigningKeyFile(join(folder, 'signing-key.pem'));
