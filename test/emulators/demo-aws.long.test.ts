@@ -226,8 +226,14 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
       expect(result.stdout).toMatch(evidence);
     });
 
-    test('the AWS demo’s recovery leaves four tasks, and none about wallets', () => {
-      expect(result.stdout.match(/(?<=│ - )\w+ \w+/g)).toEqual(['Let no', 'Never start', 'If an', 'When you']);
+    test('the AWS demo’s recovery leaves four tasks and the way to undo it, and nothing about wallets', () => {
+      expect(result.stdout.match(/(?<=│ - )\w+ \w+/g)).toEqual([
+        'Let no',
+        'Never start',
+        'If an',
+        'When you',
+        'To return',
+      ]);
     });
 
     test('the AWS demo leaves a healthy vault, which the console can open', async () => {

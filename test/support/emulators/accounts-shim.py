@@ -13,6 +13,7 @@ import json
 import os
 import runpy
 import subprocess
+import sys
 from pathlib import Path
 
 from ministack.core import iam_actions, iam_evaluator, lambda_runtime
@@ -20,7 +21,11 @@ from ministack.core.responses import get_account_id, get_region
 from ministack.core.router import extract_access_key_id
 from ministack.services import apigateway_v1, ecs, s3, stepfunctions, sts
 
-shim = runpy.run_path(str(Path(__file__).parents[3] / "scripts/emulator/ministack-shim.py"))
+SHIM_FOLDER = Path(__file__).parents[3] / "scripts/emulator"
+
+# The shim imports the modules beside it, and `run_path` does not add its folder.
+sys.path.insert(0, str(SHIM_FOLDER))
+shim = runpy.run_path(str(SHIM_FOLDER / "ministack-shim.py"))
 
 
 def find_bucket(name):
