@@ -1,5 +1,5 @@
-import { formatIsoMicroseconds } from '../sets/positions.ts';
 import { formatCount } from '../text/format-count.ts';
+import { formatIsoMicroseconds } from '../text/format-counter.ts';
 import type { BoundaryCause } from './boundaries.ts';
 import type { ComponentHistory, LedgerHistory } from './json.ts';
 import type { HistoryUnit, Span } from './range.ts';

@@ -1,12 +1,7 @@
 import * as z from 'zod';
+import { formatIsoMicroseconds } from '../text/format-counter.ts';
 import { findOwnGeneration, isLaterGeneration, parseGeneration } from './generations.ts';
-import {
-  formatIsoMicroseconds,
-  getReadingIfKnown,
-  type Invariant,
-  type KnownReading,
-  type Reading,
-} from './positions.ts';
+import { getReadingIfKnown, type Invariant, type KnownReading, type Reading } from './positions.ts';
 
 /** Nodes that read from a rolled-back source, but that no plan checks against it. Their operators must do that. */
 export const OutsideMembers = z.strictObject({

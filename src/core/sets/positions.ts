@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { toCanonicalBytes } from '../canonical.ts';
 import { defineError } from '../errors.ts';
+import { formatCounter, formatCounterValue } from '../text/format-counter.ts';
 
 /** A counter of a ledger. The value is a decimal string, because it can exceed 2^53. */
 export const Counter = z.strictObject({
@@ -370,18 +371,6 @@ const createForkMessageFormatter =
     return `${formatComponentCounter(lower)} is ${by} ahead of ${formatComponentCounter(upper)}${where}: ${invariant.broken}`;
   };
 
-/** A time is shown as a date, with all its digits. */
-export const formatCounterValue = (value: string, unit: string): string =>
-  unit === 'microseconds' ? (formatIsoMicroseconds(BigInt(value)) ?? value) : value;
-
-/** Every counter in microseconds is the time at which a synchronizer has sequenced an event. */
-export const formatCounterName = (name: string, unit: string): string =>
-  unit === 'microseconds' ? 'sequencing time' : name;
-
-/** `ledger-end 70`, or `sequencing time 2027-01-04T15:07:46.339664Z`. */
-export const formatCounter = ({ name, value, unit }: Readonly<Record<'name' | 'value' | 'unit', string>>): string =>
-  `${formatCounterName(name, unit)} ${formatCounterValue(value, unit)}`;
-
 /** Components that must belong to one node, but name different ones. */
 const describeIdentityMismatches = ({ sameIdentity, readings }: InvariantInput): string[] =>
   sameIdentity.flatMap(([role, otherRole]) =>
@@ -496,14 +485,6 @@ function explainNoComparison(
 }
 
 export const OrderViolated = defineError('OrderViolated', 'violation');
-
-/** Microseconds since 1970 (UTC) as ISO 8601 with six digits. Undefined outside the range of dates. */
-export function formatIsoMicroseconds(microseconds: bigint): string | undefined {
-  const fraction = ((microseconds % 1_000_000n) + 1_000_000n) % 1_000_000n;
-  const date = new Date(Number((microseconds - fraction) / 1000n));
-  if (Number.isNaN(date.getTime())) return undefined;
-  return date.toISOString().replace(/\.\d{3}Z$/, `.${String(fraction).padStart(6, '0')}Z`);
-}
 
 /** An exact duration, such as `5.569876 s`. */
 export function formatMicrosAsSeconds(microseconds: bigint): string {

@@ -1,7 +1,8 @@
 import * as z from 'zod';
 import { formatSetId, Instant, NodeName, Seq, Sha256 } from '../names.ts';
+import { formatCounterName, formatCounterValue } from '../text/format-counter.ts';
 import { GENERATION_ROLES, type Generation, isLaterGeneration } from './generations.ts';
-import { formatCounterName, formatCounterValue, getReadingIfKnown, type Reading } from './positions.ts';
+import { getReadingIfKnown, type Reading } from './positions.ts';
 
 /** In place of a counter: the id of an RDS database or EBS volume that was replaced. */
 export const SOURCE_COUNTER = 'source';

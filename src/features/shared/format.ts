@@ -1,5 +1,5 @@
 import type { Comparison } from '../../core/sets/positions.ts';
-import { formatCounterValue } from '../../core/sets/positions.ts';
+import { formatCounterValue } from '../../core/text/format-counter.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 
 export { formatSeconds };

@@ -1,13 +1,12 @@
 import {
   type ComponentReading,
   evaluateInvariants,
-  formatCounterName,
-  formatCounterValue,
   matchesCapturedPositions,
   OrderViolated,
   type Reading,
 } from '../../core/sets/positions.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
+import { formatCounterName, formatCounterValue } from '../../core/text/format-counter.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { RestoredDiffers, SetNotProven } from './restorable.ts';
 

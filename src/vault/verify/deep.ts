@@ -6,11 +6,11 @@ import { isAbsentIdentitiesArtifact } from '../../core/sets/absent-identities.ts
 import {
   type ComponentReading,
   evaluateInvariants,
-  formatCounter,
   matchesRecordedReading,
   type Reading,
 } from '../../core/sets/positions.ts';
 import type { Artifact } from '../../core/sets/receipts.ts';
+import { formatCounter } from '../../core/text/format-counter.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
 import { createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
 import { summarizeDump } from '../../io/postgres/dumps/reader.ts';

@@ -4,13 +4,13 @@ import {
   type ComponentReading,
   type Counter,
   evaluateInvariants,
-  formatIsoMicroseconds,
   formatMicrosAsSeconds,
   type Invariant,
   type Reading,
   restrictInvariantsToDeclaredSources,
   Verdict,
 } from '../../../src/core/sets/positions.ts';
+import { formatIsoMicroseconds } from '../../../src/core/text/format-counter.ts';
 
 const law: Invariant = {
   id: 'reader-before-source',

@@ -1,6 +1,7 @@
 import { describeNoWritesEvidence } from '../../../core/replication/failover.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import { formatCounter, type Reading } from '../../../core/sets/positions.ts';
+import type { Reading } from '../../../core/sets/positions.ts';
+import { formatCounter } from '../../../core/text/format-counter.ts';
 import type { FailoverResult } from '../../../features/restore/failover/failover.ts';
 import {
   describeStepsForOutsideMembers,

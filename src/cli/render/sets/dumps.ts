@@ -1,4 +1,5 @@
-import { type Comparison, formatCounter, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
+import { type Comparison, formatMicrosAsSeconds } from '../../../core/sets/positions.ts';
+import { formatCounter } from '../../../core/text/format-counter.ts';
 import { formatTable } from '../../../features/shared/format.ts';
 import type { DumpsResult } from '../../../features/verify/verify-dumps.ts';
 import type { RenderAdvice } from '../../command.ts';

@@ -6,11 +6,11 @@ import {
 import { getComponentBytes, isChunked } from '../../../core/sets/chunks.ts';
 import { ORDER_WORDS } from '../../../core/sets/order-words.ts';
 import type { Verdict } from '../../../core/sets/positions.ts';
-import { formatCounter, formatCounterValue } from '../../../core/sets/positions.ts';
 import type { Artifact, EndReceipt } from '../../../core/sets/receipts.ts';
 import { getRecoveryPoint } from '../../../core/sets/recovery-point.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
+import { formatCounter, formatCounterValue } from '../../../core/text/format-counter.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { ChainBackupDetails } from '../../../features/status/sets/chain-details.ts';
 import type { SetDetails } from '../../../features/status/sets/details.ts';

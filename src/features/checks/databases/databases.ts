@@ -10,8 +10,9 @@ import {
 } from '../../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { type Facts } from '../../../core/sets/facts.ts';
-import { describeOrderOnly, formatCounter, type Reading } from '../../../core/sets/positions.ts';
+import { describeOrderOnly, type Reading } from '../../../core/sets/positions.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { formatCounter } from '../../../core/text/format-counter.ts';
 import {
   formatSourceWithoutCredentials,
   type PostgresSource,
