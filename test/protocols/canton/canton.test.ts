@@ -59,7 +59,7 @@ describe('a recorded Canton network', () => {
     );
     expect(verdict).toHaveProperty(
       'violations.0',
-      expect.stringContaining('1795245959889441, 2026-11-21T07:25:59.889441Z'),
+      expect.stringContaining('sequencing time 2026-11-21T07:25:59.889441Z'),
     );
   });
 
