@@ -52,7 +52,7 @@ test('serve sends each new backup to active consortium members, and reports the 
   expect(again.json()).toMatchObject({
     failures: [{ step: 'delivery', subject: 'bank-b', error: { name: 'ANOTHER_FOLDER' } }],
   });
-  expect(again.stderr).toContain('bank-b: MEMBER_SUSPENDED raised: ANOTHER_FOLDER');
+  expect(again.stderr).toMatch(/bank-b: MEMBER_SUSPENDED raised: .*\(error code ANOTHER_FOLDER\)/);
   expect(await members()).toMatchObject([{ progress: 1, fault: null }, { state: 'suspended' }]);
 });
 
@@ -63,7 +63,7 @@ test('a conflicting file in one consortium member’s storage is reported for th
   await writeFile(unfinished, 'x');
   now = new Date('2026-11-01T06:00:30Z');
   const { stderr } = await fixture.cli('serve', '--once');
-  expect(stderr).toContain('bank-b: MEMBER_SUSPENDED raised: IN_THE_WAY');
+  expect(stderr).toMatch(/bank-b: MEMBER_SUSPENDED raised: .*\(error code IN_THE_WAY\)/);
   expect(await members()).toMatchObject([
     { state: 'active', progress: 1 },
     { state: 'suspended', fault: { name: 'IN_THE_WAY' } },
@@ -107,7 +107,7 @@ test('a damaged chain manifest does not keep serve from reporting suspended cons
   now = new Date('2026-11-09T00:00:30Z');
   const { stderr } = await fixture.cli('serve', '--once');
   expect(stderr).toContain('consortium: SET_DAMAGED raised: ');
-  expect(stderr).toContain('bank-b: MEMBER_SUSPENDED raised: NO_SUCH_FOLDER');
+  expect(stderr).toMatch(/bank-b: MEMBER_SUSPENDED raised: .*\(error code NO_SUCH_FOLDER\)/);
   const listed = await fixture.cli('members', 'list');
   expect(listed.json()).toMatchObject({ code: 'DAMAGED', members: [{ state: 'active' }, { state: 'suspended' }] });
   expect((await fixture.cli('status')).json()).toMatchObject({
