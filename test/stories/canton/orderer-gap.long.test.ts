@@ -88,7 +88,7 @@ describeWithPostgres('a backup whose orderer lacks blocks', () => {
 
     const tested = await testStart(site, 'idle');
     expect(tested.exit).not.toBe(0);
-    expect(tested.stdout + tested.stderr).toContain('SequencerHangs: sequencer cannot start ordering');
+    expect(tested.stdout + tested.stderr).toMatch(/failed .* sequencer cannot start ordering/);
   });
 
   test('a restore test waits for a new block, and reports the silence', async () => {
