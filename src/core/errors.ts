@@ -60,7 +60,10 @@ export function defineError<Name extends string, Kind extends ErrorKind, Args ex
 // oxlint-disable-next-line typescript/no-explicit-any -- constructors differ; only the name and the instance type matter here
 export type ErrorClass = (new (...args: any[]) => LedgerholdError) & { readonly name: string };
 
-/** For `catch`: gives undefined for an error of one of these classes, and throws any other. */
+/**
+ * For `catch`: gives undefined for an error of one of these classes, and throws any other. Each class must say that
+ * something is absent, as `NoSuchKey` does. For a read that may fail, see `tryRead`.
+ */
 export function ignoreError(...expected: (abstract new (...args: never[]) => Error)[]): (error: unknown) => undefined {
   return (error) => {
     if (!expected.some((Expected) => error instanceof Expected)) throw error;
@@ -95,6 +98,41 @@ export async function queryWithFallback<T>(
   } catch (error) {
     if (error instanceof LedgerholdError) return { answer: fallback, unasked: error.message };
     throw error;
+  }
+}
+
+/** What a read has given. A failure has no value, so that it cannot pass for an empty answer. */
+export type ReadResult<T> = { readonly value: T; readonly failure?: undefined } | { readonly failure: LedgerholdError };
+
+/**
+ * Runs a read whose failure does not end the caller's work. The caller must show the failure in its result, as "not
+ * checked". The linter refuses one that only tests for it.
+ */
+export const tryRead = <T>(read: () => Promise<T>): Promise<ReadResult<T>> =>
+  readOrElse(
+    async () => ({ value: await read() }),
+    (failure) => ({ failure }),
+  );
+
+/** Like `tryRead`, but `showFailure` makes the result that says "not checked", or reports the failure. */
+export async function readOrElse<T, Unchecked>(
+  read: () => Promise<T>,
+  showFailure: (failure: LedgerholdError) => Unchecked,
+): Promise<T | Unchecked> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof LedgerholdError) return showFailure(error);
+    throw error;
+  }
+}
+
+/** Runs work on which no result depends, such as cleaning up, and ignores a `LedgerholdError`. */
+export async function runBestEffort(work: () => Promise<unknown>): Promise<void> {
+  try {
+    await work();
+  } catch (error) {
+    if (!(error instanceof LedgerholdError)) throw error;
   }
 }
 

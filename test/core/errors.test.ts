@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { defineError, LedgerholdError } from '../../src/core/errors.ts';
+import { defineError, LedgerholdError, readOrElse, runBestEffort, tryRead } from '../../src/core/errors.ts';
 
 const Plain = defineError('Plain', 'usage');
 const OfDisk = defineError('OfDisk', 'external', (disk: string, options?: ErrorOptions) => [
@@ -32,5 +32,34 @@ describe('defineError', () => {
     expect(error).toBeInstanceOf(OfDisk);
     expect(error).not.toBeInstanceOf(Plain);
     expect([Plain.name, OfDisk.name]).toEqual(['Plain', 'OfDisk']);
+  });
+});
+
+describe('a read that may fail', () => {
+  const failure = new OfDisk('/dev/sda');
+  const fail = () => Promise.reject(failure);
+
+  test('an empty answer is a value, and a failure has none', async () => {
+    expect(await tryRead(async () => [])).toStrictEqual({ value: [] });
+    expect(await tryRead(async () => undefined)).toStrictEqual({ value: undefined });
+    const result = await tryRead(fail);
+    expect(result).toStrictEqual({ failure });
+    // @ts-expect-error -- the value exists only after a test for the failure
+    expect(result.value).toBeUndefined();
+  });
+
+  test('the caller makes its result from the failure', async () => {
+    expect(await readOrElse(fail, ({ message }) => `not checked: ${message}`)).toBe(
+      'not checked: the disk /dev/sda is full',
+    );
+  });
+
+  test('cleaning up gives no answer, whether it fails or not', async () => {
+    expect(await runBestEffort(fail)).toBeUndefined();
+    expect(await runBestEffort(async () => 1)).toBeUndefined();
+  });
+
+  test.each([tryRead, runBestEffort])('%p does not hide a bug', async (run) => {
+    await expect(run(() => Promise.reject(new TypeError('a bug')))).rejects.toThrow(TypeError);
   });
 });

@@ -1,4 +1,4 @@
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage, LedgerholdError } from '../../core/errors.ts';
 import { StandbyConflict } from '../../core/replication/dump-standby.ts';
 import type { CaptureFailed } from '../../core/sets/receipts.ts';
 import { maskArguments, maskCommand } from '../../core/text/mask-command.ts';
@@ -57,6 +57,26 @@ export const isDatabaseDropped = (error: Error): boolean =>
   error instanceof NoSuchDatabase ||
   getSqlState(error) === OBJECT_NOT_IN_PREREQUISITE_STATE ||
   INVALID_DATABASE.test(error.message);
+
+/** What Node.js, libpq, Docker and kubectl say if no server is there. A probe forwards only this text. */
+const NO_SERVER =
+  /\bE(?:CONNREFUSED|CONNRESET|HOSTUNREACH|HOSTDOWN|NETUNREACH|ADDRNOTAVAIL|TIMEDOUT|NOTFOUND|AI_AGAIN|NOENT)\b|timeout expired|connection (?:refused|terminated|timed out)|no route to host|network is unreachable|could not translate host|failed: no such file|server closed the connection|no such container|is not running|pods "\S+" not found/i;
+
+/**
+ * Whether the database does not exist, or no server answers at its address. A server that is full, is starting or
+ * refuses the login has answered: its database may be in use.
+ */
+export function isDatabaseGone(error: unknown): boolean {
+  if (!(error instanceof LedgerholdError)) return false;
+  if (error instanceof NoSuchDatabase || INVALID_DATABASE.test(error.message)) return true;
+  if (!(error instanceof DatabaseUnavailable)) return isDatabaseGone(error.cause);
+  return NO_SERVER.test(error.message) && !isServerFullError(error);
+}
+
+/** For `catch`: gives undefined if the database is gone, and throws any other error. */
+export function ignoreGoneDatabase(error: unknown): undefined {
+  if (!isDatabaseGone(error)) throw error;
+}
 
 export const formatLiftTempFileLimit = (user: string): string =>
   `ALTER ROLE ${quoteIdentifier(user)} SET temp_file_limit = -1;`;
