@@ -1,7 +1,7 @@
 // Usage: node scripts/record-interface.ts FOLDER COMMIT
-// Writes test/fixtures/released/FOLDER/interface.txt from the source of COMMIT. Record releases in their order.
+// Writes test/fixtures/released/FOLDER/interface.txt from the source of COMMIT.
 import { execFileSync } from 'node:child_process';
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { CloudAssembly } from 'aws-cdk-lib/cx-api';
@@ -14,7 +14,6 @@ const readText = (...path: string[]): string => readFileSync(join(...path), 'utf
 
 async function listResults(checkout: string): Promise<string[]> {
   const script = join(checkout, 'scripts/result-types.ts');
-  if (!existsSync(script)) return [];
   await (await import(script)).writeResultTypes(checkout);
   return listResultItems(JSON.parse(readText(checkout, 'results.schema.json')).$defs);
 }
@@ -31,23 +30,20 @@ function listOutputs(checkout: string, examples: string): string[] {
   const configs = globSync(join(examples, '*.yaml')).filter((file) => /^aws:/m.test(readText(file)));
   const outputs = configs.flatMap((file) => synthesize(basename(file, '.yaml'), 'bin/app.ts', file));
   const app = join(examples, 'cdk-app.ts.txt');
-  if (!existsSync(app)) return outputs;
   writeFileSync(join(checkout, 'cdk-app.ts'), readText(app).replace("'ledgerhold/cdk'", "'./lib/cdk.ts'"));
   return [...outputs, ...synthesize('cdk-app', 'cdk-app.ts')];
 }
 
 async function recordInterface(folder: string, commit: string): Promise<void> {
   const target = join(RELEASED, folder, 'interface.txt');
-  const others = globSync(join(RELEASED, '*/interface.txt')).filter((file) => file !== target);
-  const recorded = new Set(others.flatMap((file) => readText(file).split('\n')));
   const checkout = mkdtempSync(join(tmpdir(), 'ledgerhold-release-'));
   try {
     const archive = join(checkout, 'source.tar');
     execFileSync('git', ['archive', `--output=${archive}`, commit, '--', '.', ':!test'], { cwd: ROOT });
     execFileSync('tar', ['-xf', archive], { cwd: checkout });
     symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
-    const added = [...(await listResults(checkout)), ...listCdkItems(checkout)].filter((item) => !recorded.has(item));
-    const items = new Set([...added, ...listOutputs(checkout, join(RELEASED, folder, 'examples'))]);
+    const outputs = listOutputs(checkout, join(RELEASED, folder, 'examples'));
+    const items = new Set([...(await listResults(checkout)), ...listCdkItems(checkout), ...outputs]);
     writeFileSync(target, `${[...items].toSorted().join('\n')}\n`);
   } finally {
     rmSync(checkout, { recursive: true });

@@ -3,15 +3,7 @@ import { createProblem } from './yaml/problems.ts';
 import { type ConfigProblem, type Path, parseWithSourceMap } from './yaml/source-map.ts';
 
 /** How the examples mark a value to replace, such as `put-your-host-here` or `PUT_YOUR_VARIABLE_HERE`. */
-const MARKED = String.raw`\bput[-_](?:your|the|a)[-_][\w-]+[-_]here\b`;
-
-/** Hosts that earlier releases of `init` wrote without a mark. Other names under example.com may be somebody's own. */
-const UNMARKED = String.raw`(?<=//)(?:(?:rpc\.bank-[ab]|sv\.sv|scan\.sv|hooks|ping)\.example\.com|my-tenant\.eu\.auth0\.com)(?![\w.-])`;
-
-const PLACEHOLDER = new RegExp(`${MARKED}|${UNMARKED}`, 'i');
-
-/** Also from an earlier `init`, but it can be a real node. It is named only while other placeholders are left. */
-const EXAMPLE_MONITOR = 'http://10.0.0.5:8545';
+const PLACEHOLDER = /\bput[-_](?:your|the|a)[-_][\w-]+[-_]here\b/i;
 
 /** The sections that a deployment creates, and that `cdk` does not read. */
 const DEPLOYED_SECTIONS: readonly unknown[] = ['vault', 'signing', 'encryption'];
@@ -34,18 +26,14 @@ export function findPlaceholders(file: string, text: string, { isBeforeDeploy = 
   const values = [...listTexts(sourceMap.root, [], new Set())].filter(
     ({ path }) => !(isBeforeDeploy && DEPLOYED_SECTIONS.includes(path[0])),
   );
-  if (!values.some(({ value }) => PLACEHOLDER.test(value))) return [];
   return values.flatMap(({ path, value }) => {
     const placeholder = PLACEHOLDER.exec(value)?.[0];
-    if (placeholder === undefined && value !== EXAMPLE_MONITOR) return [];
+    if (placeholder === undefined) return [];
     const remedy =
       isOnAws && DEPLOYED_SECTIONS.includes(path[0]) && path[1] !== 'recipients'
         ? `remove \`${path[0]}\` for now; after \`cdk deploy\`, \`ledgerhold init --outputs FILE\` writes it`
         : 'write your own value';
-    const message =
-      placeholder === undefined
-        ? `${value} is from the example: write your own value, unless it is the same`
-        : `${placeholder} is a placeholder: ${remedy}`;
+    const message = `${placeholder} is a placeholder: ${remedy}`;
     const { value: _, ...problem } = createProblem(path, message, sourceMap);
     return [problem];
   });

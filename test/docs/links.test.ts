@@ -24,18 +24,15 @@ const listLinkedPaths = (file: string) => listLinks(file, read(file)).map(({ pat
 const CHAPTERS = ['set-up', 'watch', 'test', 'recover', 'keep', 'upgrade'];
 const LEDGERS = ['splice', 'canton', 'synchronizer', 'ethereum', 'multichain', 'lightning'];
 
-const pages = globSync('docs/**/*.md', { cwd: ROOT });
-/** These pages only forward the links of earlier releases. */
-const movedPages = pages.filter((page) => /^This page has moved/m.test(read(page)));
-const manual = pages.filter((page) => !movedPages.includes(page));
+const manual = globSync('docs/**/*.md', { cwd: ROOT });
 
 function isBroken(path: string, anchor: string): boolean {
-  if (path.startsWith('..') || !existsSync(join(ROOT, path)) || movedPages.includes(path)) return true;
+  if (path.startsWith('..') || !existsSync(join(ROOT, path))) return true;
   return anchor !== '' && path.endsWith('.md') && !listAnchors(read(path)).has(anchor);
 }
 
 describe('the documents', () => {
-  test('the docs link only to files and headings that exist and have not moved', () => {
+  test('the docs link only to files and headings that exist', () => {
     const links = listFiles('.')
       .filter((file) => file.endsWith('.md'))
       .flatMap((file) => listLinks(file, read(file)).map((link) => ({ file, ...link })));
@@ -44,7 +41,7 @@ describe('the documents', () => {
     expect(broken.map(({ file, target }) => `${file}: ${target}`)).toEqual([]);
   });
 
-  test('every doc that code, examples or deployment files mention exists and has not moved', () => {
+  test('every doc that code, examples or deployment files mention exists', () => {
     // Not the paths in other projects' addresses, nor in the Ethereum client nimbus-eth2.
     const pattern = /(?<!https?:\S*|nimbus-eth2 `)\b(docs\/[\w/-]+\.md|spec\/[\w./-]*\w)(?:#([\w-]+))?/g;
     const mentions = ['src', 'lib', 'lambdas', 'examples', 'deploy'].flatMap(listFiles).flatMap((file) => {
@@ -90,19 +87,6 @@ describe('the manual', () => {
 
   test('the docs still have a page for every runbook that an earlier release linked to', () => {
     expect(RELEASED_RUNBOOKS.filter((name) => !manual.includes(`docs/runbooks/${name}.md`))).toEqual([]);
-  });
-
-  test('links to the pages and headings of released manuals still work (keep a heading’s old anchor as `<a id>`)', () => {
-    const links = globSync('test/fixtures/released/*/*links.txt', { cwd: ROOT }).flatMap((file) =>
-      read(file).trim().split('\n'),
-    );
-    const linksByPage = Map.groupBy(links, (link) => link.replace(/#.*/, ''));
-    expect(linksByPage.size).toBeGreaterThan(100);
-    const lost = [...linksByPage].flatMap(([page, ofPage]) => {
-      const anchors = listAnchors(existsSync(join(ROOT, page)) ? read(page) : '');
-      return ofPage.filter((link) => !anchors.has(link.replace(/.*#/, '')));
-    });
-    expect(lost).toEqual([]);
   });
 });
 

@@ -10,20 +10,15 @@ import { connectReplica } from '../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import { startReplica } from '../fakes/lightning/replica.ts';
 import { runCli } from '../support/cli/cli.ts';
-import { getTimeAfterReleases, RELEASED, RELEASES, unpackRelease } from '../support/released.ts';
+import { getTimeAfterReleases, RELEASED, RELEASES, readReleasedLines, unpackRelease } from '../support/released.ts';
 
 const now = getTimeAfterReleases;
 const VAULT = ['--vault', 'vault', '--public-key', 'public-key.pem'];
 
-describe('commands and options of the releases', () => {
-  const lines = RELEASES.flatMap((release) =>
-    readFileSync(join(RELEASED, release, 'options.txt'), 'utf8')
-      .trim()
-      .split('\n'),
-  );
-  const options = Map.groupBy(lines, (line) => line.replace(/ ?--.*/, ''));
+describe('commands and options of the last release', () => {
+  const options = Map.groupBy(readReleasedLines('options.txt'), (line) => line.replace(/ ?--.*/, ''));
 
-  test.each([...options])('the command %s still has the options of earlier releases', async (command, given) => {
+  test.each([...options])('the command %s still has its options', async (command, given) => {
     const words = command === '(every)' ? [] : command.split(' ');
     const help = await runCli([...words, '--help'], { cwd: tmpdir() });
     expect(help.exit).toBe(0);
@@ -97,21 +92,12 @@ describe('what the releases stored', () => {
     expect(result.json()).toMatchObject({ code: 'PROVEN', heads: [{ node: 'master' }, { node: 'replica' }] });
   });
 
-  test.each([
-    'third',
-    'fourth',
-    'fifth',
-    'sixth',
-    'seventh',
-    'eighth',
-    'ninth',
-    'tenth',
-    'eleventh',
-    'twelfth',
-    'thirteenth',
-  ])('an off-site vault written by an earlier release (%s) still verifies', async (release) => {
-    expect((await verify(release, 'second')).json()).toMatchObject({ code: 'PROVEN' });
-  });
+  test.each(RELEASES.slice(2))(
+    'an off-site vault written by an earlier release (%s) still verifies',
+    async (release) => {
+      expect((await verify(release, 'second')).json()).toMatchObject({ code: 'PROVEN' });
+    },
+  );
 
   test.each([
     ['third', 'reports/report-20261226T165500Z-94c096e0.html'],
@@ -125,6 +111,7 @@ describe('what the releases stored', () => {
     ['eleventh', 'reports/report-20270103T042913Z-08620e2c.html'],
     ['twelfth', 'reports/report-20270104T023640Z-83718f04.html'],
     ['thirteenth', 'reports/report-20270104T151720Z-32decb74.html'],
+    ['fourteenth', 'reports/report-20270105T093349Z-ae36b670.html'],
   ])('a signed compliance report from an earlier release (%s) still verifies', async (release, report) => {
     const args = ['verify', '--report', report, '--public-key', 'public-key.pem'];
     expect((await runCli(args, { cwd: join(folder, release), now })).exit).toBe(0);
@@ -174,6 +161,8 @@ describe('what the releases stored', () => {
     ['twelfth/paired/network/net-1.json', RestorePlan],
     ['thirteenth/restore.json', RestorePlan],
     ['thirteenth/planned/restore.json', RestorePlan],
+    ['fourteenth/restore.json', RestorePlan],
+    ['fourteenth/planned/restore.json', RestorePlan],
   ])('the restore plan %s of an earlier release is still read with all its fields', (file, schema) => {
     const plan = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Record<string, unknown>;
     expect(schema.parse(plan)).toMatchObject(plan);
@@ -187,6 +176,7 @@ describe('what the releases stored', () => {
     ['twelfth/planned', 'APPROVED', ['bank']],
     ['twelfth/paired', 'APPROVED', ['net']],
     ['thirteenth/planned', 'APPROVED', ['bank']],
+    ['fourteenth/planned', 'APPROVED', ['bank']],
   ])(
     'a new machine gets the config that an earlier release stored, and judges its plan (%s: %s)',
     async (site, code, nodes) => {
@@ -227,7 +217,7 @@ describe('what the releases stored', () => {
     },
   );
 
-  test.each(['third', 'fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh', 'twelfth', 'thirteenth'])(
+  test.each(['third', ...RELEASES.slice(4)])(
     'a Lightning replica of the %s release is restored up to its last database change',
     async (release) => {
       const [row] = await queryReplica(release, 'shop', "SELECT intval FROM vars WHERE name = 'data_version'");

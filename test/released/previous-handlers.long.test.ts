@@ -16,11 +16,12 @@ import { findBundle, listFunctions } from '../support/deployment/functions.ts';
 import { listResources } from '../support/deployment/resources.ts';
 import { createInstantRds } from '../support/deployment/stand-ins.ts';
 import { buildApiEvent } from '../support/members/api-event.ts';
+import { LAST_RELEASE } from '../support/released.ts';
 
 // An update changes a function's variables before its code, and runs in flight keep their workflow. So the code of each
 // release runs here in the stacks of the other: with their variables, workflows and schedules' inputs.
 
-const PREVIOUS_RELEASE = 'e85ac886a';
+const PREVIOUS_RELEASE = LAST_RELEASE.commit;
 
 const ROOT = join(import.meta.dirname, '../..');
 const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd: ROOT }).status === 0;

@@ -8,11 +8,12 @@ import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
 import { readManifest } from '../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../src/vault/sets/expire.ts';
 import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
+import { LAST_RELEASE } from '../support/released.ts';
 import { createBftSite } from '../support/sets/bft-site.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
 /** Members and second accounts upgrade late, so this release must read what today's code writes. */
-const PREVIOUS_RELEASE = 'e85ac886a';
+const PREVIOUS_RELEASE = LAST_RELEASE.commit;
 
 const ROOT = join(import.meta.dirname, '../..');
 const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd: ROOT }).status === 0;

@@ -11,9 +11,7 @@ import { createAllStacks } from '../../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../../lib/steps/step-lambda.ts';
 import { listCdkItems, listOutputItems } from '../../scripts/public-interface.ts';
 import { parseConfig } from '../../src/config/parse.ts';
-import type { Config } from '../../src/config/schema.ts';
-import { RELEASED, RELEASES, readReleasedItems } from '../support/released.ts';
-import { onlyInLongRun } from '../support/seeds.ts';
+import { getReleasedExample, readReleasedItems, readReleasedLines } from '../support/released.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
@@ -39,70 +37,46 @@ function resourcesOf({ stacks }: CloudAssembly): Set<string> {
   return found;
 }
 
-const readLines = (release: string, file: string): string[] =>
-  readFileSync(join(RELEASED, release, file), 'utf8')
-    .trim()
-    .split('\n');
-
-function listLostOutputs(release: string, example: string, assembly: CloudAssembly): string[] {
+function listLostOutputs(example: string, assembly: CloudAssembly): string[] {
   const present = listOutputItems(example, assembly);
-  return readReleasedItems(`output ${example}`, [release]).filter((item) => !present.includes(item));
+  return readReleasedItems(`output ${example}`).filter((item) => !present.includes(item));
 }
 
-const assemblies = new Map<string, CloudAssembly>();
-
-/** Several releases have the same example. */
-function synthesizeOnce(config: Config, written: Parameters<typeof createAllStacks>[2]): CloudAssembly {
-  const key = JSON.stringify([config, written]);
-  const known = assemblies.get(key);
-  if (known !== undefined) return known;
-  const app = newApp();
-  createAllStacks(app, config, written);
-  const assembly = app.synth();
-  assemblies.set(key, assembly);
-  return assembly;
-}
-
-const examples = RELEASES.flatMap((release) => {
-  const resources = readLines(release, 'resources.txt');
-  const byExample = Map.groupBy(resources, (line) => line.split(' ')[0] ?? '');
-  return [...byExample].map(([example, lines]) => ({ release, example, lines }));
-});
+const resourcesByExample = Map.groupBy(readReleasedLines('resources.txt'), (line) => line.split(' ')[0] ?? '');
+const examples = [...resourcesByExample].map(([example, lines]) => ({ example, lines }));
 
 test.each([
   ...examples.map((each) => ({ ...each, drills: undefined })),
-  { release: 'sixth', example: 'only-chain', lines: [], drills: undefined },
   // They need what the first stack has, and nothing there may change for them.
   ...examples
-    .filter(({ release, example }) => release === 'first' && example === 'on-aws')
+    .filter(({ example }) => example === 'on-aws')
     .flatMap((each) => [{ every: 30 }, { every: 30, open: true }].map((drills) => ({ ...each, drills }))),
 ])(
-  'upgrading the stacks of the $release release keeps their data and outputs ($example, restore tests: $drills)',
-  ({ release, example, lines, drills }) => {
-    const file = join(RELEASED, release, `examples/${example}.yaml`);
-    const { aws, ...rest } = parseConfig(file, readFileSync(file, 'utf8'));
+  'upgrading the stacks of the last release keeps their data and outputs ($example, restore tests: $drills)',
+  ({ example, lines, drills }) => {
+    const file = getReleasedExample(`${example}.yaml`);
+    const text = readFileSync(file, 'utf8');
+    const { aws, ...rest } = parseConfig(file, text);
     const config = { ...rest, ...(aws && { aws: { ...aws, ...(drills && { drills }) } }) };
-    const assembly = synthesizeOnce(config, parse(readFileSync(file, 'utf8')));
+    const app = newApp();
+    createAllStacks(app, config, parse(text));
+    const assembly = app.synth();
     const now = resourcesOf(assembly);
-    expect(listLostOutputs(release, example, assembly)).toEqual([]);
+    expect(listLostOutputs(example, assembly)).toEqual([]);
     expect(lines.map((line) => line.slice(example.length + 1)).filter((line) => !now.has(line))).toEqual([]);
   },
 );
 
-test.each([
-  'fourth',
-  ...onlyInLongRun('fifth', 'sixth', 'seventh', 'eighth', 'ninth', 'tenth', 'eleventh', 'twelfth'),
-  'thirteenth',
-])('upgrading a CDK app with the %s release’s construct keeps its data and outputs', (release) => {
-  const source = readFileSync(join(RELEASED, release, 'examples/cdk-app.ts.txt'), 'utf8');
+test('upgrading a CDK app with the last release’s construct keeps its data and outputs', () => {
+  const source = readFileSync(getReleasedExample('cdk-app.ts.txt'), 'utf8');
   const input = source.replace("'ledgerhold/cdk'", "'./lib/cdk.ts'");
-  const outdir = join(folder, `construct-${release}`);
+  const outdir = join(folder, 'construct');
   const env = { ...process.env, CDK_OUTDIR: outdir, CDK_CONTEXT_JSON: JSON.stringify({ [UNBUNDLED]: true }) };
   execFileSync(process.execPath, ['--input-type=module-typescript', '--eval', input], { cwd: ROOT, env });
   const assembly = new CloudAssembly(outdir);
   const now = resourcesOf(assembly);
-  expect(listLostOutputs(release, 'cdk-app', assembly)).toEqual([]);
-  expect(readLines(release, 'construct.txt').filter((line) => !now.has(line))).toEqual([]);
+  expect(listLostOutputs('cdk-app', assembly)).toEqual([]);
+  expect(readReleasedLines('construct.txt').filter((line) => !now.has(line))).toEqual([]);
 });
 
 test('upgrading a consortium member’s stack from any release keeps its bucket and key', () => {
@@ -118,7 +92,7 @@ test('upgrading a consortium member’s stack from any release keeps its bucket 
   );
 });
 
-test('`ledgerhold/cdk` has every export, member and prop that a release had', () => {
+test('`ledgerhold/cdk` has every export, member and prop of the last release', () => {
   const present = new Set(listCdkItems(ROOT));
   const released = readReleasedItems('cdk');
   expect(released).toEqual(expect.arrayContaining(['cdk Ledgerhold.grantRestore', 'cdk LedgerholdProps.nodes']));

@@ -10,9 +10,8 @@ import { generateSigningKeyFile } from '../../src/local/keys/key-file-signer.ts'
 import { createTempFolder } from '../support/chain/geth.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
-import { unpackRelease } from '../support/released.ts';
+import { LAST_RELEASE, unpackRelease } from '../support/released.ts';
 import { formatToyNodeCommands } from '../support/restore/toy-node.ts';
-import { IS_LONG_RUN } from '../support/seeds.ts';
 
 /** The stored plan names it, and cannot be edited. */
 const PORT = 15_437;
@@ -53,10 +52,6 @@ async function startSite(stack: AsyncDisposableStack, recording: Recording) {
   const psql = join(server.tools, 'psql');
   const query = (database: string, sql: string): string =>
     execFileSync(psql, [server.url(database), '-XAtc', sql], { encoding: 'utf8' }).trim();
-  // The plans of later releases ask for this role.
-  if (!['fifth', 'sixth', 'seventh'].includes(recording.release))
-    query('postgres', 'CREATE ROLE canton LOGIN CREATEDB');
-
   const url = server.url('participant');
   const { cwd, run, now } = await unpack(recording, folder.path, url.replace(`:${server.port}/`, `:${PORT}/`));
   const at = `${now().getTime() + 1}000`;
@@ -77,10 +72,10 @@ const OPEN_RECOVERIES = [
   { release: 'eleventh', startedAt: '2027-01-03T08:12:47.266Z' },
   { release: 'twelfth', startedAt: '2027-01-04T04:03:01.689Z' },
   { release: 'thirteenth', startedAt: '2027-01-04T16:59:24.389Z' },
+  { release: 'fourteenth', startedAt: '2027-01-05T10:31:06.431Z' },
 ];
 
-/** The gate continues those of the oldest and the newest release. */
-const CONTINUED = OPEN_RECOVERIES.filter((_, index, all) => IS_LONG_RUN || index === 0 || index === all.length - 1);
+const CONTINUED = OPEN_RECOVERIES.filter(({ release }) => release === LAST_RELEASE.name);
 
 describeWithPostgres('a recovery that a release left open', () => {
   test.each(OPEN_RECOVERIES)('is shown by `status`, and can be given up ($release)', async ({ release, startedAt }) => {
@@ -108,11 +103,9 @@ describeWithPostgres('a recovery that a release left open', () => {
   });
 });
 
-describeWithPostgres('a plan that a release saved', () => {
-  test.each([
-    { release: 'twelfth', site: 'planned', startedAt: '2027-01-04T04:02:55.662Z' },
-    { release: 'thirteenth', site: 'planned', startedAt: '2027-01-04T16:59:23.043Z' },
-  ])('recovers the node from a dump with two jobs ($release)', async (recording) => {
+describeWithPostgres('a plan that the last release saved', () => {
+  test('recovers the node from a dump with two jobs', async () => {
+    const recording = { release: LAST_RELEASE.name, site: 'planned', startedAt: '2027-01-05T10:31:04.819Z' };
     await using stack = new AsyncDisposableStack();
     const { run, readCalls, query } = await startSite(stack, recording);
 

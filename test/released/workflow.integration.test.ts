@@ -7,9 +7,8 @@ import type { S3Memory } from '../fakes/aws/s3-memory.ts';
 import { type FakeService, startFakeEcs } from '../fakes/ecs.ts';
 import { holdStatus, type Instance, type Snapshot } from '../fakes/snapshots/state.ts';
 import { loadTestContext } from '../support/context.ts';
-import { unpackRelease } from '../support/released.ts';
+import { LAST_RELEASE, unpackRelease } from '../support/released.ts';
 import { startWorkflowStack, type WorkflowStack } from '../support/restore/recovery-workflow.ts';
-import { IS_LONG_RUN } from '../support/seeds.ts';
 
 /** The fakes of AWS between two invocations. */
 interface AwsState {
@@ -57,17 +56,10 @@ const POINTS: { point: string; next: string; repeated: string[] }[] = [
   { point: 'started', next: 'CreateDBSnapshot', repeated: [] },
 ];
 
-const RECORDED_RELEASES = ['eleventh', 'twelfth', 'thirteenth'];
-
-/** The gate continues those of the newest release, and the one whose checkpoint had other notes before. */
-const EXECUTIONS = RECORDED_RELEASES.flatMap((release) => POINTS.map((point) => ({ release, ...point }))).filter(
-  ({ release, point }) => IS_LONG_RUN || release === RECORDED_RELEASES.at(-1) || point === 'restoring',
-);
-
 let folder: string;
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'ledgerhold-released-'));
-  for (const release of RECORDED_RELEASES) unpackRelease(release, join(folder, release), 'workflow');
+  unpackRelease(LAST_RELEASE.name, folder, 'workflow');
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -87,8 +79,8 @@ function replaceResources(resources: Map<string, object>, recorded: Record<strin
 }
 
 /** Gives the stack the config of the recording. The stack has its own signing key, so the release's is an earlier one. */
-async function configureStack(stack: WorkflowStack, release: string): Promise<void> {
-  cpSync(join(folder, release, 'public-key.pem'), join(stack.folder, 'public-key.pem'));
+async function configureStack(stack: WorkflowStack): Promise<void> {
+  cpSync(join(folder, 'public-key.pem'), join(stack.folder, 'public-key.pem'));
   await stack.editConfig('key.pem }', 'key.pem, earlier: [./public-key.pem] }');
   await stack.editConfig('folder: ./vault', 's3: { bucket: acme-vault, region: eu-central-1 }');
   await stack.editConfig('canton,', 'canton, deployment: { ecs: { cluster: ledger, services: [participant] } },');
@@ -99,8 +91,8 @@ async function configureStack(stack: WorkflowStack, release: string): Promise<vo
 }
 
 /** Puts the fakes into the state of a recorded point. `changes` collects the later changes in RDS and ECS. */
-async function loadPoint(cleanup: AsyncDisposableStack, release: string, point: string) {
-  const aws = readJson<AwsState>(release, point, 'aws.json');
+async function loadPoint(cleanup: AsyncDisposableStack, point: string) {
+  const aws = readJson<AwsState>(point, 'aws.json');
   const at = new Date(aws.at);
   const changes: string[] = [];
 
@@ -110,10 +102,10 @@ async function loadPoint(cleanup: AsyncDisposableStack, release: string, point: 
   const ecs = cleanup.use(await startFakeEcs({ services: aws.services, onChange }));
   Object.assign(process.env, ecs.env, { AWS_ENDPOINT_URL_S3: s3.endpoint });
 
-  fillBucket(s3.memory, join(folder, release, point, 'vault'), at);
+  fillBucket(s3.memory, join(folder, point, 'vault'), at);
   replaceResources(stack.rds.state.instances, aws.instances);
   replaceResources(stack.rds.state.snapshots, aws.snapshots);
-  await configureStack(stack, release);
+  await configureStack(stack);
   stack.pass(Math.round((at.getTime() - stack.now().getTime()) / 1000));
 
   stack.rds.onCall(({ action, params }) => {
@@ -139,13 +131,13 @@ const listIds = (checks: readonly { readonly id: string }[] = []): string[] => c
 
 const listOutcomes = ({ steps }: StoredRun): string[] => steps.map(({ id, how }) => `${id} ${how}`);
 
-test.each(EXECUTIONS)(
-  'an execution that the $release release left at "$point" continues to the same end, and repeats no change',
-  async ({ release, point, next, repeated }) => {
+test.each(POINTS)(
+  'an execution that the last release left at "$point" continues to the same end, and repeats no change',
+  async ({ point, next, repeated }) => {
     await using cleanup = new AsyncDisposableStack();
-    const { stack, bucket, aws, changes } = await loadPoint(cleanup, release, point);
+    const { stack, bucket, aws, changes } = await loadPoint(cleanup, point);
     const before = readLastRun(bucket);
-    const released = readJson<RecordedEnd>(release, 'end.json');
+    const released = readJson<RecordedEnd>('end.json');
 
     stack.pass(UPGRADE_SECONDS);
     const report = await stack.execute(aws.input, aws.execution.split(':').at(-1));

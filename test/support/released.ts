@@ -17,18 +17,27 @@ export const RELEASES = [
   'eleventh',
   'twelfth',
   'thirteenth',
+  'fourteenth',
 ];
 
+/** Only this release's interface, saved plans and open recoveries are promised to work. */
+export const LAST_RELEASE = { name: 'fourteenth', commit: '2365c13fa' } as const;
+
 /** The clock for commands on what the releases stored: just after the last of it. Move it when you record a release. */
-export const getTimeAfterReleases = (): Date => new Date('2027-01-04T17:10:00Z');
+export const getTimeAfterReleases = (): Date => new Date('2027-01-05T10:40:00Z');
 
 export function unpackRelease(release: string, folder: string, archive = 'vault'): void {
   mkdirSync(folder, { recursive: true });
   execFileSync('tar', ['-xzf', join(RELEASED, release, `${archive}.tar.gz`), '-C', folder]);
 }
 
-/** The lines of the releases' `interface.txt` that start with these words. */
-export const readReleasedItems = (words: string, releases: readonly string[] = RELEASES): string[] =>
-  releases
-    .flatMap((release) => readFileSync(join(RELEASED, release, 'interface.txt'), 'utf8').split('\n'))
-    .filter((line) => line.startsWith(`${words} `));
+export const readReleasedLines = (file: string): string[] =>
+  readFileSync(join(RELEASED, LAST_RELEASE.name, file), 'utf8')
+    .trim()
+    .split('\n');
+
+export const getReleasedExample = (file: string): string => join(RELEASED, LAST_RELEASE.name, 'examples', file);
+
+/** The lines of the last release's `interface.txt` that start with these words. */
+export const readReleasedItems = (words: string): string[] =>
+  readReleasedLines('interface.txt').filter((line) => line.startsWith(`${words} `));

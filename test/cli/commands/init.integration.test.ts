@@ -89,8 +89,6 @@ describe('init', () => {
 describe('placeholders in a generated config', () => {
   const load = () => loadConfig('ledgerhold.yaml', { cwd, env: {} });
   const listPaths = (text: string, options = {}) => findPlaceholders('', text, options).map(({ path }) => path);
-  const readReleased = (name: string) =>
-    readFile(join(import.meta.dirname, `../../fixtures/released/second/examples/${name}.yaml`), 'utf8');
 
   test.each(PROTOCOLS_WITH_EXAMPLE)(
     'the placeholder addresses that init writes for %s are refused until replaced',
@@ -108,19 +106,9 @@ describe('placeholders in a generated config', () => {
     },
   );
 
-  test('example values that were never filled in are detected in a config from the previous release', async () => {
-    expect(listPaths(await readReleased('splice-validator'))).toEqual(['encryption.recipients[0]']);
-    expect(listPaths(await readReleased('splice-sv'))).toEqual([
-      'encryption.recipients[0]',
-      'nodes[0].identities.url',
-      'nodes[0].identities.auth.tokenUrl',
-    ]);
-    const chain = 'monitor: http://10.0.0.5:8545\nvalidator: https://rpc.bank-a.example.com';
-    expect(listPaths(chain)).toEqual(['monitor', 'validator']);
-  });
-
   test('before the first AWS deployment, the config may still have a placeholder for the vault’s bucket', async () => {
-    const text = await readReleased('on-aws');
+    const text =
+      'aws: { region: eu-west-1 }\nvault: { s3: { bucket: put-the-bucket-here } }\nsecondVault: { s3: { bucket: put-your-bucket-here } }';
     expect(listPaths(text)).toContain('vault.s3.bucket');
     expect(findPlaceholders('', text)[0]?.message).toContain('init --outputs');
     expect(listPaths(text, { isBeforeDeploy: true })).not.toContain('vault.s3.bucket');

@@ -10,7 +10,7 @@ import { Ledgerhold, MemberBucket } from '../../../lib/cdk.ts';
 import { createAllStacks } from '../../../lib/stacks/all-stacks.ts';
 import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { parseConfig } from '../../../src/config/parse.ts';
-import { RELEASED } from '../../support/released.ts';
+import { getReleasedExample } from '../../support/released.ts';
 
 interface Resource {
   readonly Type: string;
@@ -35,7 +35,7 @@ afterAll(() => rmSync(outdir, { recursive: true }));
 /** The stacks of a config with every kind of node, of the construct, and of a member. */
 function synthesize() {
   const app = new App({ outdir, context: { [UNBUNDLED]: true } });
-  const text = readFileSync(join(RELEASED, 'seventh/examples/on-aws.yaml'), 'utf8');
+  const text = readFileSync(getReleasedExample('on-aws.yaml'), 'utf8');
   createAllStacks(app, parseConfig('ledgerhold.yaml', text), parse(text));
 
   const own = new Stack(app, 'Own');
