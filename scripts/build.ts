@@ -9,7 +9,20 @@ import { writeCdkTypes } from './cdk-types.ts';
 const root = resolve(import.meta.dirname, '..');
 
 /** Packages that are bundled because they are small and nearly every command needs them. So are the development dependencies in `inlinedDependencies` of package.json, which are large. */
-const BUNDLED = new Set(['commander', 'zod', 'canonicalize', 'yaml', 'p-limit', 'oauth4webapi', '@scure/base']);
+const BUNDLED = new Set([
+  'commander',
+  'zod',
+  'canonicalize',
+  'yaml',
+  'p-limit',
+  'oauth4webapi',
+  '@scure/base',
+  'fastest-levenshtein',
+  'jsonc-parser',
+]);
+
+/** The package's `main` is UMD, whose imports esbuild cannot follow. */
+const JSONC_ALIAS = { 'jsonc-parser': './node_modules/jsonc-parser/lib/esm/main.js' };
 
 /**
  * Stubs the modules that the local workflow engine imports but never uses here: we validate definitions ourselves, and
@@ -54,7 +67,7 @@ const getCliBundleOptions = (dependencies: readonly string[], outdir: string): B
     js: "#!/usr/bin/env node\nconst require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);",
   },
   // The package's build for Node.js is CommonJS, which esbuild wraps in functions that the compile cache does not keep.
-  alias: { yaml: './node_modules/yaml/browser/index.js' },
+  alias: { ...JSONC_ALIAS, yaml: './node_modules/yaml/browser/index.js' },
   external: dependencies.filter((name) => !BUNDLED.has(name)).flatMap((name) => [name, `${name}/*`]),
   plugins: [stubUnusedModulesPlugin],
   legalComments: 'linked',
@@ -117,6 +130,7 @@ const getCdkBundleOptions = (peers: readonly string[], outdir: string): BuildOpt
   bundle: true,
   platform: 'node',
   format: 'cjs',
+  alias: JSONC_ALIAS,
   define: { 'import.meta.dirname': '__dirname' },
   target: 'node22.15',
   keepNames: true,

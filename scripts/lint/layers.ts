@@ -14,7 +14,7 @@ interface Layer {
 
 const isSdk = (name: string): boolean => /^@(aws-sdk|smithy)\//.test(name);
 const isCdk = (name: string): boolean => /^(aws-cdk-lib|constructs|cdk-nag)(\/|$)/.test(name);
-const isPure = (name: string): boolean => name === 'zod' || name === 'canonicalize';
+const isPure = (name: string): boolean => ['zod', 'canonicalize', 'fastest-levenshtein', 'jsonc-parser'].includes(name);
 const isOrdinary = (name: string): boolean => isBuiltin(name) || !(isSdk(name) || isCdk(name) || name === 'commander');
 const isOrdinaryOrSdk = (name: string): boolean => isOrdinary(name) || isSdk(name);
 const isOrdinaryOrCommander = (name: string): boolean => isOrdinary(name) || name === 'commander';

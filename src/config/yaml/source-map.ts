@@ -1,5 +1,5 @@
 import { type Document, isAlias, isMap, isNode, isScalar, isSeq, LineCounter, type Node } from 'yaml';
-import { findTabIndent, findTypographicQuotes, replaceUnicodeSpacesOutsideQuotes } from './text.ts';
+import { findTabIndent, findTypographicQuotes, findZeroByte, replaceUnicodeSpacesOutsideQuotes } from './text.ts';
 import { parseYamlDocument } from './yaml-document.ts';
 
 export type Path = readonly (string | number)[];
@@ -43,8 +43,8 @@ export function parseWithSourceMap(file: string, rawText: string): SourceMap {
   const text = replaceUnicodeSpacesOutsideQuotes(rawText);
   const lines = new LineCounter();
   const { document, problems } = parseYamlDocument(text, lines);
-  // Typographic quotes and tabs cause misleading parser errors, so report them instead of those errors.
-  const typed = [...findTypographicQuotes(text), ...findTabIndent(text)];
+  // Typographic quotes, tabs and zero bytes cause misleading parser errors, so report them instead of those errors.
+  const typed = [...findZeroByte(text), ...findTypographicQuotes(text), ...findTabIndent(text)];
   const syntax = (typed.length > 0 ? typed : problems).map(({ message, pos }) => {
     const at = lines.linePos(pos[0]);
     return { file, line: at.line, column: at.col, path: '', message };

@@ -23,6 +23,12 @@ export function findTabIndent(text: string): { readonly message: string; readonl
   return [{ message: 'this line is indented with a tab: use spaces', pos: [found.index + found[0].indexOf('\t')] }];
 }
 
+/** UTF-16 without a byte order mark is read as UTF-8, and then has zero bytes. */
+export function findZeroByte(text: string): { readonly message: string; readonly pos: readonly [number] }[] {
+  const at = text.indexOf('\0');
+  return at === -1 ? [] : [{ message: 'this file has a zero byte, as UTF-16 does: save it as UTF-8', pos: [at] }];
+}
+
 /** Whether these rules could change or refuse a value that is written without escapes. */
 export const isMisreadUnescaped = (value: string): boolean =>
   ODD_SPACE.test(value) || value.includes('\t') || findTypographicQuotes(value).length > 0;

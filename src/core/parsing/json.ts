@@ -1,4 +1,6 @@
+import { printParseErrorCode, visit } from 'jsonc-parser';
 import type * as z from 'zod';
+import { tryOrUndefined } from '../errors.ts';
 import { MAX_JSON_DEPTH } from './input-limits.ts';
 
 /**
@@ -35,7 +37,12 @@ export function parseJsonText(text: string): unknown {
   return value;
 }
 
-function findFirstError(text: string): { readonly offset: number; readonly reason: string } {
+interface JsonError {
+  readonly offset: number;
+  readonly reason: string;
+}
+
+function findFirstError(text: string): JsonError {
   const tooDeep = findTooDeepOffset(text);
   if (tooDeep !== undefined) return { offset: tooDeep, reason: `it is nested more than ${MAX_JSON_DEPTH} levels deep` };
 
@@ -66,51 +73,31 @@ function findClosingQuote(text: string, openingQuote: number): number {
   return text.length;
 }
 
-const WHITESPACE = /[ \t\r\n]*/y;
-const LITERAL = /true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
+const SYNTAX_ERRORS: Partial<Record<ReturnType<typeof printParseErrorCode>, string>> = {
+  PropertyNameExpected: 'a name in double quotes is expected',
+  ValueExpected: 'a value is expected',
+  ColonExpected: 'a colon is expected',
+  CommaExpected: 'a comma is expected',
+  CloseBraceExpected: 'a comma or } is expected',
+  CloseBracketExpected: 'a comma or ] is expected',
+  EndOfFileExpected: 'the end of the file is expected',
+  InvalidSymbol: 'text must be in double quotes',
+  InvalidCommentToken: 'comments are not allowed',
+  InvalidEscapeCharacter: 'a backslash in text must be doubled',
+  UnexpectedEndOfString: 'a closing quote is expected',
+};
 
 /** Finds the first error of invalid JSON. `JSON.parse` gives no position for an unexpected token, the commonest one. */
-function findSyntaxError(text: string): { readonly offset: number; readonly reason: string } {
-  let offset = 0;
-  const skip = (pattern: RegExp): boolean => {
-    pattern.lastIndex = offset;
-    const isMatch = pattern.test(text);
-    if (isMatch) offset = pattern.lastIndex;
-    return isMatch;
+function findSyntaxError(text: string): JsonError {
+  let found: JsonError = { offset: 0, reason: 'a value is expected' };
+  const onError = (code: Parameters<typeof printParseErrorCode>[0], offset: number): never => {
+    const reason = SYNTAX_ERRORS[printParseErrorCode(code)] ?? 'this value is invalid';
+    found = { offset, reason: offset < text.length ? reason : 'it ends too early' };
+    // The parser would continue, and could nest deeper than the limit allows.
+    throw new SyntaxError(reason);
   };
-  const skipCharacter = (character: string): boolean => {
-    skip(WHITESPACE);
-    const isNext = text[offset] === character;
-    if (isNext) offset += 1;
-    return isNext;
-  };
-  const skipString = (): boolean => {
-    skip(WHITESPACE);
-    if (text[offset] !== '"') return false;
-    const end = findClosingQuote(text, offset) + 1;
-    if (tryParseJson(text.slice(offset, end)) === undefined) return false;
-    offset = end;
-    return true;
-  };
-  // These two return what was expected where they stopped, or undefined if all was valid.
-  const skipValue = (): string | undefined => {
-    if (skipCharacter('{')) return skipItems('}');
-    if (skipCharacter('[')) return skipItems(']');
-    return skipString() || skip(LITERAL) ? undefined : 'a value';
-  };
-  const skipItems = (close: string): string | undefined => {
-    if (skipCharacter(close)) return undefined;
-    do {
-      if (close === '}' && !skipString()) return 'a name in double quotes';
-      if (close === '}' && !skipCharacter(':')) return 'a colon';
-      const expected = skipValue();
-      if (expected !== undefined) return expected;
-    } while (skipCharacter(','));
-    return skipCharacter(close) ? undefined : `a comma or ${close}`;
-  };
-  const expected = skipValue() ?? 'the end of the file';
-  skip(WHITESPACE);
-  return { offset, reason: offset < text.length ? `${expected} is expected` : 'it ends too early' };
+  tryOrUndefined(() => visit(text, { onError }, { disallowComments: true }), SyntaxError);
+  return found;
 }
 
 /** Whether a value is a JSON object: neither null nor an array. */

@@ -1,3 +1,5 @@
+import { distance as computeEditDistance } from 'fastest-levenshtein';
+
 /** The candidate that is most similar to `word`; undefined if none is. */
 export function findNearestWord(word: string, candidates: readonly string[]): string | undefined {
   const near = candidates
@@ -14,19 +16,4 @@ export function findNearestWord(word: string, candidates: readonly string[]): st
 export function formatSuggestion(word: string, candidates: readonly string[]): string {
   const near = findNearestWord(word, candidates);
   return near === undefined ? `Use one of ${candidates.join(', ')}.` : `Did you mean "${near}"?`;
-}
-
-function computeEditDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, j) => j);
-  for (const [i, letter] of [...a].entries()) {
-    const next = [i + 1];
-    for (const [j, other] of [...b].entries()) {
-      const above = row[j + 1] ?? 0;
-      const left = next[j] ?? 0;
-      const diagonal = row[j] ?? 0;
-      next.push(Math.min(above + 1, left + 1, diagonal + (letter === other ? 0 : 1)));
-    }
-    row = next;
-  }
-  return row.at(-1) ?? 0;
 }

@@ -4,7 +4,10 @@ import { maskCommand } from '../../core/text/mask-command.ts';
 /** A part of a word: in single quotes, in double quotes, after a backslash, or unquoted. */
 const WORD_PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gs;
 
-/** Splits a command into words like a shell, with quotes and backslashes. Expands and runs nothing. */
+/**
+ * Splits a command into words like a shell, with quotes and backslashes. Expands and runs nothing. Unlike a shell, the
+ * package `shlex` keeps the backslash of `\$` in double quotes, which would change a command such as `sh -c "kill \$PID"`.
+ */
 export function splitShellWords(command: string): string[] {
   const words: string[] = [];
   let end = 0;

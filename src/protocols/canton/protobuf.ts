@@ -1,3 +1,6 @@
+import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { tryOrUndefined } from '../../core/errors.ts';
+
 /**
  * A Protocol Buffers field value. Only bytes and integers are supported, which covers the messages that Canton stores.
  */
@@ -5,22 +8,13 @@ type Value = Uint8Array | bigint;
 
 /** Encodes fields in the given order. Leaves out undefined and 0, as proto3 does. */
 export function encodeMessage(...fields: readonly (readonly [number: number, value: Value | undefined])[]): Buffer {
-  return Buffer.concat(fields.flatMap(([number, value]) => (value === undefined ? [] : encodeField(number, value))));
-}
-
-function encodeField(fieldNumber: number, value: Value): Uint8Array[] {
-  const tag = BigInt(fieldNumber) << 3n;
-  if (typeof value !== 'bigint') return [encodeVarint(tag | BYTES), encodeVarint(BigInt(value.length)), value];
-  return value === 0n ? [] : [encodeVarint(tag), encodeVarint(value)];
-}
-
-const BYTES = 2n;
-
-function encodeVarint(value: bigint): Buffer {
-  const bytes: number[] = [];
-  let remaining = BigInt.asUintN(64, value);
-  for (; remaining >= 0x80n; remaining >>= 7n) bytes.push(Number(remaining & 0x7fn) | 0x80);
-  return Buffer.from([...bytes, Number(remaining)]);
+  const writer = new BinaryWriter();
+  for (const [number, value] of fields) {
+    if (value === undefined || value === 0n) continue;
+    if (typeof value === 'bigint') writer.tag(number, WireType.Varint).int64(value);
+    else writer.tag(number, WireType.LengthDelimited).bytes(value);
+  }
+  return Buffer.from(writer.finish());
 }
 
 /** Wraps a message in `UntypedVersionedMessage`, Canton's envelope for stored messages. */
@@ -31,8 +25,7 @@ const VERSION = 30n;
 
 /** Returns the message inside Canton's envelope, or undefined if the bytes are no envelope or have another version. */
 export function unwrapVersionedMessage(bytes: Buffer): Buffer | undefined {
-  const size = readVarint(bytes, 1);
-  const data = size && bytes.subarray(size.end, size.end + Number(size.value));
+  const [data] = listBytesFields(bytes, 1);
   // The envelope has only one valid encoding, so re-encoding the data validates it.
   return data !== undefined && wrapVersionedMessage(data).equals(bytes) ? data : undefined;
 }
@@ -41,28 +34,15 @@ export function unwrapVersionedMessage(bytes: Buffer): Buffer | undefined {
 export const listNestedFields = (message: Buffer, path: readonly number[]): Buffer[] =>
   path.reduce((messages, number) => messages.flatMap((each) => listBytesFields(each, number)), [message]);
 
-/** Empty if the message is damaged, or has a field that is neither bytes nor an integer. */
-function listBytesFields(message: Buffer, fieldNumber: number): Buffer[] {
-  const values: Buffer[] = [];
-  for (let at = 0; at < message.length; ) {
-    const tag = readVarint(message, at);
-    // This is the value of an integer, or the length of bytes.
-    const number = tag && readVarint(message, tag.end);
-    if (tag === undefined || number === undefined) return [];
+/** Empty if the message is damaged. */
+const listBytesFields = (message: Buffer, fieldNumber: number): Buffer[] =>
+  tryOrUndefined(() => Array.from(readBytesFields(message, fieldNumber))) ?? [];
 
-    const type = tag.value & 7n;
-    at = number.end + (type === BYTES ? Number(number.value) : 0);
-    if ((type !== BYTES && type !== 0n) || at > message.length) return [];
-    if (type === BYTES && tag.value >> 3n === BigInt(fieldNumber)) values.push(message.subarray(number.end, at));
+function* readBytesFields(message: Buffer, fieldNumber: number): Generator<Buffer> {
+  const reader = new BinaryReader(message);
+  while (reader.pos < reader.len) {
+    const [number, type] = reader.tag();
+    if (number === fieldNumber && type === WireType.LengthDelimited) yield Buffer.from(reader.bytes());
+    else reader.skip(type, number);
   }
-  return values;
-}
-
-function readVarint(bytes: Buffer, start: number): { readonly value: bigint; readonly end: number } | undefined {
-  let value = 0n;
-  for (const [index, byte] of bytes.subarray(start, start + 10).entries()) {
-    value |= BigInt(byte & 0x7f) << BigInt(7 * index);
-    if (byte < 0x80) return { value, end: start + index + 1 };
-  }
-  return undefined;
 }

@@ -36,14 +36,16 @@ describe('a config’s text encoding', () => {
   test.each([
     ['UTF-8', Buffer.from(text)],
     ['UTF-8 with a BOM', Buffer.from(`\ufeff${text}`)],
-    ['UTF-16, little endian', utf16(text)],
     ['UTF-16, little endian, with a BOM', utf16(`\ufeff${text}`)],
-    ['UTF-16, big endian', utf16(text, true)],
     ['UTF-16, big endian, with a BOM', utf16(`\ufeff${text}`, true)],
     ['text with Windows line endings', Buffer.from(text.replaceAll('\n', '\r\n'))],
     ['text with old Macintosh line endings', Buffer.from(text.replaceAll('\n', '\r'))],
   ])('a config file encoded as %s is parsed correctly', (_what, bytes) => {
     expect(parseConfig('a.yaml', decodeText(bytes))).toEqual(right);
+  });
+
+  test.each([false, true])('UTF-16 without a byte order mark is refused, with the cause (big endian: %s)', (isBig) => {
+    expect(problemsOf(decodeText(utf16(text, isBig)))).toMatchObject([{ message: expect.stringMatching(/as UTF-8/) }]);
   });
 
   test.each(['\u00a0', '\u2003', '\u202f', '\u3000'])('a config is read correctly if its spaces are %j', (space) => {

@@ -12,10 +12,13 @@ test('JSON may be nested up to the limit, and brackets in strings do not count',
 
 test.each([
   ['{\n "a": 1,\n}', 'line 3, column 1: a name in double quotes is expected'],
-  ['{\n "a": 1\n "b": 2}', 'line 3, column 2: a comma or } is expected'],
+  ['{\n "a": 1\n "b": 2}', 'line 3, column 2: a comma is expected'],
   ['{"a" 1}', 'line 1, column 6: a colon is expected'],
-  ['{"a": [1, True]}', 'line 1, column 11: a value is expected'],
-  ['{"a": "C:\\data"}', 'line 1, column 7: a value is expected'],
+  ['{"a": [1, True]}', 'line 1, column 11: text must be in double quotes'],
+  ['{"a": "C:\\data"}', 'line 1, column 7: a backslash in text must be doubled'],
+  ['{\n // note\n}', 'line 2, column 2: comments are not allowed'],
+  ['', 'line 1, column 1: it ends too early'],
+  ['[},'.repeat(100_000), 'line 1, column 2: a value is expected'],
   ['{}\n{}', 'line 2, column 1: the end of the file is expected'],
   ['{"a": [', 'line 1, column 8: it ends too early'],
   [nest(MAX_JSON_DEPTH + 1), 'line 1, column 101: it is nested more than 100 levels deep'],
@@ -35,5 +38,7 @@ test.each([
 );
 
 test('the error for a file that is not JSON has a position, and does not quote the file', () => {
-  expect(() => parseJsonText('{"key": secret}')).toThrow(/^it is not JSON: line 1, column 9: a value is expected$/);
+  expect(() => parseJsonText('{"key": secret}')).toThrow(
+    /^it is not JSON: line 1, column 9: text must be in double quotes$/,
+  );
 });

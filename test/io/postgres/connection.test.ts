@@ -169,6 +169,7 @@ describe('parsing a `via` command', () => {
     ['docker exec -i db', ['docker', 'exec', '-i', 'db']],
     ['  kubectl  exec "-n" my\\ space \'a "b"\' -- ', ['kubectl', 'exec', '-n', 'my space', 'a "b"', '--']],
     ['a""b \'\' "c\\"$d"', ['ab', '', 'c"$d']],
+    ['sh -c "kill \\$(cat pid)"', ['sh', '-c', 'kill $(cat pid)']],
   ])('the configured command for reaching a database, %s, is split into words as a shell would', (command, words) => {
     expect(splitShellWords(command)).toEqual(words);
   });

@@ -109,7 +109,7 @@ describe('fetchIdentities', () => {
     };
     const file = Buffer.from(`{\n  "id": ${SENTINEL}\n}`);
     expect(() => parseIdentitiesFacts(file, sha256, fail)).toThrow(
-      /^it is not JSON: line 2, column 9: a value is expected$/,
+      /^it is not JSON: line 2, column 9: text must be in double quotes$/,
     );
   });
 
