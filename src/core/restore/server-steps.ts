@@ -40,7 +40,7 @@ export interface LoggedServer extends SelfHostedServer {
   readonly at: number;
 }
 
-/** The manual steps on a server, in order. The old data directory is not changed. */
+/** The manual steps on a server, in order. The old server can still be started afterwards. */
 export interface ServerSteps {
   readonly restore: Command[];
   /** Commands that turn WAL archiving back on. Run after the positions were compared, before the nodes start. */
@@ -76,6 +76,18 @@ export function formatRecoveryOptions({ recovery, at }: LoggedServer): string {
 export const getManualRestoreFolder = ({ data, at }: Pick<LoggedServer, 'data' | 'at'>): string =>
   `${data.replace(/\/+$/, '')}-${formatIsoSeconds(at).replaceAll(/[-:]/g, '').toLowerCase()}`;
 
+/**
+ * A replay of `CREATE TABLESPACE` writes to the original location, whatever pgBackRest has mapped. So this moves the
+ * files of the old server, and of earlier restores by hand, into a subfolder there. Their links follow, so they still start.
+ */
+function formatTablespaceMove(data: string): string {
+  const old = quoteShellPath(data.replace(/\/+$/, ''));
+  const links = `${old}/pg_tblspc/* ${old}-????????t??????z/pg_tblspc/*`;
+  const files = '"$link"/PG_$(cat "${link%/*}/../PG_VERSION")_?????????';
+  const move = 'kept=$(mktemp -d "$(readlink -f "$link")/kept-XXXX") && mv "$files" "$kept" && ln -sfn "$kept" "$link"';
+  return `(for link in ${links}; do [ -L "$link" ] || continue; for files in ${files}; do [ ! -d "$files" ] || { ${move}; } || exit; done; done)`;
+}
+
 export function buildPgBackRestRestoreSteps(logged: LoggedServer): ServerSteps {
   const { stanza, data, recovery, parts, at } = logged;
   const time = formatIsoSeconds(at);
@@ -95,10 +107,10 @@ export function buildPgBackRestRestoreSteps(logged: LoggedServer): ServerSteps {
   const there = 'there, as PostgreSQL’s user';
   return {
     restore: [
-      { run: `# ${server}: stop PostgreSQL, and its standbys`, why: `its folder ${data} stays as it is` },
+      { run: `# ${server}: stop PostgreSQL, and its standbys`, why: `its data in ${data} is kept` },
       {
-        run: `mkdir -p -m 700 ${folder} && ${restore}`,
-        why: `${there}: back to ${time}. The folder must be empty, and on a persistent disk with room for the whole server: if ${data} is a mount point, first mount a new volume as this folder`,
+        run: `${formatTablespaceMove(data)} && mkdir -p -m 700 ${folder} && ${restore}`,
+        why: `${there}: back to ${time}. The folder must be empty, and on a persistent disk with room for the whole server: if ${data} is a mount point, first mount a new volume as this folder. The loop moves the old server’s tablespaces into subfolders, because the log may write to their locations. If ${data} is lost, first rename the PG_* folders that are left there`,
       },
       { run: `# there: start PostgreSQL with data_directory = ${restoreDir}`, why: 'it reads its log up to that time' },
     ],

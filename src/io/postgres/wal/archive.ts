@@ -114,7 +114,7 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
   };
 }
 
-/** The segments that a recovery can replay, from the end of its base backup to the end of the archive or to a gap. */
+/** The segments that a recovery can replay, from its base backup to the end of the archive or to a gap. */
 export interface ReplayedLog extends Pick<Span, 'missing'> {
   readonly names: readonly string[];
   readonly stored: StoredLog;
@@ -123,24 +123,25 @@ export interface ReplayedLog extends Pick<Span, 'missing'> {
   readonly stopLsn: number;
 }
 
-/** Resolves to the reason if that is not known. Rejects with `ArchiveUnusable`. */
+/** `from`: the end of the base backup to begin with. Resolves to the reason if the log is not known. Rejects with `ArchiveUnusable`. */
 export async function listReplayedLog(
   backrest: Backrest,
   { repo, backup: label, timeline: planned, stop }: ServerRecovery,
   plannedAt: number,
+  from: 'start' | 'stop' = 'stop',
 ): Promise<ReplayedLog | string> {
   const info = await backrest.readInfo();
   const backup = info.backup.find((each) => each.label === label && each.database['repo-key'] === repo);
   const id = info.archive.find(({ database }) => isDeepStrictEqual(database, backup?.database))?.id;
-  const first = backup?.archive.stop ?? undefined;
+  const first = backup?.archive[from] ?? undefined;
   if (id === undefined || first === undefined) return `the archive does not have the base backup ${label}`;
 
   const files = await backrest.listFiles({ repo, id });
-  const timeline = planned ?? parseTimelineId(first);
+  const timeline = planned ?? parseTimelineId(backup?.archive.stop ?? first);
   const isLaterTimeline = ([path, stored]: [string, number]) =>
     HISTORY.test(path) && parseTimelineId(path) > timeline && stored * 1000 <= plannedAt;
   // Plans of 0.11.0 name no timeline if they stop at the end of the base backup.
-  if (planned === undefined && stop === 'immediate' && [...files].some(isLaterTimeline))
+  if (from === 'stop' && planned === undefined && stop === 'immediate' && [...files].some(isLaterTimeline))
     return 'the plan does not say which timeline it follows';
 
   const { paths, runs, segmentBytes, openLog } = await openTimeline(backrest, { repo, id }, files, timeline);

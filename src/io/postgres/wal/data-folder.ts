@@ -6,6 +6,7 @@ import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
 import { PgBackRestDamaged } from './dead-server.ts';
 import { PgBackRestFailed, type Repository, type RepositoryOptions, runPgBackRest } from './repository.ts';
 import type { ServerShell } from './server-shell.ts';
+import { FIND_FREE_NUMBER, type ServerPlaces } from './set-aside.ts';
 
 export const ServerVersionMissing = defineError(
   'ServerVersionMissing',
@@ -16,7 +17,7 @@ export const ServerVersionMissing = defineError(
   ],
 );
 
-const Links = z.array(z.object({ destination: z.string() })).nullish();
+const Links = z.array(z.object({ destination: z.string(), oid: z.number().optional() })).nullish();
 /** The status of a repository that answers, but lacks the backup. */
 const BACKUP_MISSING = 6;
 const BackupInfo = z.object({
@@ -32,10 +33,9 @@ const BackupInfo = z.object({
   ),
 });
 
-export interface ServerLayout {
-  readonly major: string;
-  /** All that a restore writes, as words for the shell: the data folder, its links' targets, and its tablespaces. */
-  readonly places: string;
+export interface ServerLayout extends ServerPlaces {
+  /** Those of the backup's tablespaces. */
+  readonly oids: readonly string[];
   /** What the data folder's disk must hold. Undefined if links or tablespaces may lead to other disks. */
   readonly bytes?: number | undefined;
 }
@@ -54,13 +54,11 @@ export async function readServerLayout(
   if (info?.status?.code === BACKUP_MISSING) throw new PgBackRestDamaged(label, 'its repository does not have it');
   if (backup === undefined || major === undefined)
     throw new PgBackRestFailed(repository.stanza, info?.status?.message ?? `it has no backup ${label}`);
-  const links = (backup.link ?? []).map(({ destination }) => quote(resolve(data, destination)));
-  // Servers of other versions may share a tablespace's folder. The pattern must not match what was set aside.
-  const tablespaces = (backup.tablespace ?? []).map(
-    ({ destination }) => `${quote(resolve(data, 'pg_tblspc', destination))}/PG_${major}_?????????`,
-  );
+  const links = (backup.link ?? []).map(({ destination }) => resolve(data, destination));
+  const tablespaces = (backup.tablespace ?? []).map(({ destination }) => resolve(data, 'pg_tblspc', destination));
+  const oids = (backup.tablespace ?? []).map(({ oid }) => String(oid));
   const bytes = links.length + tablespaces.length === 0 ? backup.info?.size : undefined;
-  return { major, bytes, places: [quote(data), ...links, ...tablespaces].join(' ') };
+  return { major, bytes, data, links, tablespaces, oids };
 }
 
 /** Free bytes on the disk of the data folder, which need not exist. Undefined if `df` cannot tell. */
@@ -86,23 +84,6 @@ do if [ -x "$p" ]; then echo "$p $("$p" --version)"; fi; done`);
   throw new ServerVersionMissing(stanza, major, [...new Set(found.map(([, , version]) => version))].join(', '));
 }
 
-/** A script that runs `body` for each place that holds anything, with its real path in `$p`. */
-const forEachFilled = ({ places }: ServerLayout, body: string): string =>
-  `for p in ${places}; do if [ -e "$p" ] && [ -n "$(ls -A "$p" 2>&1)" ]; then p=$(readlink -f "$p"); ${body}; fi; done`;
-
-/** Renames `$p` to a name that is free. */
-const SET_ASIDE = 'n=1; while [ -e "$p.before-restore-$n" ]; do n=$((n + 1)); done; mv "$p" "$p.before-restore-$n"';
-
-/** Whether each place can be renamed: it is this user's, it is no mount point, and the folder above it is writable. */
-export const canSetAside = async (shell: ServerShell, layout: ServerLayout): Promise<boolean> =>
-  (await shell(
-    forEachFilled(layout, 'if [ ! -O "$p" ] || [ ! -w "$(dirname "$p")" ] || mountpoint -q "$p"; then echo "$p"; fi'),
-  )) === '';
-
-/** An empty folder takes the place of each, so that a link to it stays valid. */
-export const formatSetAsideScript = (layout: ServerLayout): string =>
-  forEachFilled(layout, `${SET_ASIDE}; if [ -d "$p.before-restore-$n" ]; then mkdir -m 700 "$p"; fi`);
-
 /**
  * Writes the stored config files. Those of a new installation are set aside. If the present ones name pgBackRest, they
  * have survived and may be newer, so only missing ones are written.
@@ -113,7 +94,8 @@ export async function writeConfigFiles(shell: ServerShell, { files, folders }: P
       ? []
       : `p=${quote(path)} text='${text.replaceAll("'", `'\\''`)}'
 if [ ! -e "$p" ] || { [ -z "$survived" ] && ! printf %s "$text" | cmp -s - "$p"; }; then
-  mkdir -p "$(dirname "$p")"; if [ -e "$p" ]; then ${SET_ASIDE}; fi; (umask 027; printf %s "$text" > "$p")
+  mkdir -p "$(dirname "$p")"; if [ -e "$p" ]; then ${FIND_FREE_NUMBER}; mv "$p" "$p.before-restore-$n"; fi
+  (umask 027; printf %s "$text" > "$p")
 fi`,
   );
   const survived = `survived=$(grep -ls '^[^#]*pgbackrest' ${files.map(({ path }) => quote(path)).join(' ')} || true)`;

@@ -1,6 +1,7 @@
 import { getManager, getOperation, hasValidChecksum, isWalSegment, RECORD_HEADER, walkRecords } from './records.ts';
 
-// Finds the records of a WAL segment that decide where a recovery ends. Source: `rmgrlist.h`, `xact.h` and `dbcommands.c`.
+// Finds the records of a WAL segment that decide where a recovery ends. Source: `rmgrlist.h`, `xact.h`,
+// `dbcommands.c` and `tablespace.h`.
 
 /** A commit or abort record. A recovery to a time stops only at such a record. */
 export interface Commit {
@@ -9,11 +10,19 @@ export interface Commit {
   readonly time: number;
 }
 
+/** A `CREATE TABLESPACE`. Its replay links to the same absolute path, wherever the server was restored. */
+export interface CreatedTablespace {
+  readonly lsn: number;
+  readonly oid: number;
+  readonly location: string;
+}
+
 export interface SegmentContents {
   /** In the order of the log. */
   readonly commits: readonly Commit[];
   /** The positions of the changes that take effect without their commit, such as those of `DROP DATABASE`. */
   readonly irreversible: readonly number[];
+  readonly tablespaces: readonly CreatedTablespace[];
   /** The latest time in the segment, including restore points, which `pgbackrest check` creates. */
   readonly latest: number | undefined;
   /** The position from which the segment cannot be read. 0 if none of it can. */
@@ -29,11 +38,16 @@ const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 export function scanSegment(segment: Buffer, nextSegment?: Buffer): SegmentContents {
   const commits: Commit[] = [];
   const irreversible: number[] = [];
+  const tablespaces: CreatedTablespace[] = [];
   let latest: number | undefined;
-  if (!isWalSegment(segment)) return { commits, irreversible, latest, unreadFrom: 0, needsNext: false };
+  if (!isWalSegment(segment)) return { commits, irreversible, tablespaces, latest, unreadFrom: 0, needsNext: false };
 
   const end = walkRecords(segment, nextSegment, (record, lsn) => {
     if (isIrreversible(record)) irreversible.push(lsn);
+    if (createsTablespace(record)) {
+      if (!hasValidChecksum(record)) return false;
+      tablespaces.push(...parseTablespace(record, lsn));
+    }
     if (!isCommit(record) && !isRestorePoint(record)) return true;
 
     const time = hasValidChecksum(record) ? parseTimestamp(record) : undefined;
@@ -47,7 +61,7 @@ export function scanSegment(segment: Buffer, nextSegment?: Buffer): SegmentConte
   const isOpen = end.state === 'continued' && mayMatter(end.start);
   const isUnread = end.state === 'unreadable' || (isOpen && nextSegment !== undefined);
   const unreadFrom = isUnread ? end.lsn : undefined;
-  return { commits, irreversible, latest, unreadFrom, needsNext: isOpen && nextSegment === undefined };
+  return { commits, irreversible, tablespaces, latest, unreadFrom, needsNext: isOpen && nextSegment === undefined };
 }
 
 const mayMatter = (start: Buffer): boolean =>
@@ -64,6 +78,9 @@ const isCommit = (record: Buffer): boolean =>
   getManager(record) === MANAGER.transaction && ENDS_OF_TRANSACTION.includes(getOperation(record) & 0x70);
 
 const isRestorePoint = (record: Buffer): boolean => getManager(record) === MANAGER.log && getOperation(record) === 0x70;
+
+const createsTablespace = (record: Buffer): boolean =>
+  getManager(record) === MANAGER.tablespace && getOperation(record) === 0x00;
 
 const isInPlaceUpdate = (record: Buffer): boolean =>
   getManager(record) === MANAGER.heap && (getOperation(record) & 0x70) === 0x70;
@@ -84,13 +101,26 @@ function isIrreversible(record: Buffer): boolean {
 /** Sizes of the headers that may precede a record's data, by id: origin, top-level transaction, data length. */
 const SUBHEADERS: Readonly<Record<number, number>> = { 253: 3, 252: 5, 254: 5, 255: 2 };
 
-/** The data of a commit, abort or restore point begins with its time. */
-function parseTimestamp(record: Buffer): number | undefined {
+/** The offset of the data in a record that refers to no block. */
+function findData(record: Buffer): number {
   let at = RECORD_HEADER;
   for (let id = 0; id < 254 && at < record.length; ) {
     id = record.readUInt8(at);
     at += SUBHEADERS[id] ?? record.length;
   }
+  return at;
+}
+
+/** The data is the OID and the path. A tablespace within `pg_tblspc` has an empty path, and is left out. */
+function parseTablespace(record: Buffer, lsn: number): CreatedTablespace[] {
+  const at = findData(record);
+  const location = record.subarray(at + 4, -1).toString();
+  return location.startsWith('/') ? [{ lsn, oid: record.readUInt32LE(at), location }] : [];
+}
+
+/** The data of a commit, abort or restore point begins with its time. */
+function parseTimestamp(record: Buffer): number | undefined {
+  const at = findData(record);
   if (at + 8 > record.length) return undefined;
 
   const microseconds = record.readInt32LE(at + 4) * 2 ** 32 + record.readUInt32LE(at);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { PgBackRestReference } from '../../../core/sets/pgbackrest.ts';
@@ -19,7 +19,8 @@ import type { CopyAddress } from './copy-logins.ts';
 import { completeSettings, listTablespaceOids, readSettings } from './needs.ts';
 import { readLoggedLimits } from './recovery-limits.ts';
 import { LONG_TIMEOUT_SECONDS, type RepositoryOptions } from './repository.ts';
-import { openServerShell, ServerCommandFailed } from './server-shell.ts';
+import { openServerShell, ServerCommandFailed, type ServerShell } from './server-shell.ts';
+import { openStoredLog } from './stored-log.ts';
 
 export const TablespaceNotMoved = defineError(
   'TablespaceNotMoved',
@@ -105,7 +106,7 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
   };
 
   const start = async (args: readonly string[]): Promise<void> => {
-    assertAllTablespacesMoved(backup, tablespaces, await listTablespaceOids(shell, data));
+    await assertAllTablespacesMoved(backup, tablespaces, shell, data);
     if (state.hasOwnConfig === true)
       try {
         await confineConfig(shell, { root, data }, [join((await findTools()).folder, 'postgres'), ...args]);
@@ -136,14 +137,27 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
   };
 }
 
-/** pgBackRest moves only the tablespaces that existed when the backup began. The log creates others in the live server's folders. */
-function assertAllTablespacesMoved(
+/** The OIDs that the backup's own copy of the log creates. Its replay would link them to the live server's folders. */
+async function listLoggedTablespaceOids(data: string): Promise<string[]> {
+  const folder = join(data, 'pg_wal');
+  const names = (await readdir(folder)).filter((name) => /^[\dA-F]{24}$/.test(name)).toSorted();
+  const log = openStoredLog(names.map((name) => ({ name, storedAt: 0, read: () => readFile(join(folder, name)) })));
+
+  const oids: string[] = [];
+  for (const index of names.keys()) for (const { oid } of (await log.scan(index)).tablespaces) oids.push(String(oid));
+  return oids;
+}
+
+/** pgBackRest moves only the tablespaces that existed when the backup began. `all`: those at its end. */
+async function assertAllTablespacesMoved(
   { label }: PgBackRestReference,
   all: readonly string[],
-  moved: readonly string[],
-): void {
-  const late = all.filter((oid) => !moved.includes(oid));
-  if (late.length > 0) throw new TablespaceNotMoved(label, late);
+  shell: ServerShell,
+  data: string,
+): Promise<void> {
+  const moved = await listTablespaceOids(shell, data);
+  const late = new Set([...all.filter((oid) => !moved.includes(oid)), ...(await listLoggedTablespaceOids(data))]);
+  if (late.size > 0) throw new TablespaceNotMoved(label, [...late]);
 }
 
 async function listCopySettings(

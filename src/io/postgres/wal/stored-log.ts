@@ -15,7 +15,7 @@ export interface StoredLog {
   scan(index: number): Promise<ScannedSegment>;
 }
 
-export interface ScannedSegment extends Pick<SegmentContents, 'commits' | 'irreversible' | 'latest'> {
+export interface ScannedSegment extends Omit<SegmentContents, 'unreadFrom' | 'needsNext'> {
   /** Names the part that cannot be read, such as `000000010000000000000007 from 0/7000028`. */
   readonly unread: string | undefined;
 }
@@ -39,8 +39,8 @@ export function openStoredLog(segments: readonly StoredSegment[]): StoredLog {
 
     const first = scanSegment(bytes, files.get(index + 1));
     const next = first.needsNext ? await read(index + 1) : undefined;
-    const { commits, irreversible, latest, unreadFrom } = next === undefined ? first : scanSegment(bytes, next);
-    return { commits, irreversible, latest, unread: describeUnread(segment.name, unreadFrom) };
+    const { unreadFrom, needsNext: _, ...contents } = next === undefined ? first : scanSegment(bytes, next);
+    return { ...contents, unread: describeUnread(segment.name, unreadFrom) };
   };
 
   return { segments, scan: async (index) => keepRecent(scans, index, scans.get(index) ?? (await scan(index))) };

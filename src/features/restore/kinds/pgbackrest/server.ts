@@ -3,14 +3,14 @@ import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { ServiceControl } from '../../../../core/restore/deployments.ts';
 import { formatRecoveryOptions, type LoggedServer } from '../../../../core/restore/server-steps.ts';
+import type { PgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../../core/text/shell-quote.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import {
-  canSetAside,
   findPgCtl,
-  formatSetAsideScript,
   readFreeBytes,
   readServerLayout,
+  type ServerLayout,
   writeConfigFiles,
 } from '../../../../io/postgres/wal/data-folder.ts';
 import { explainLoggedEnd } from '../../../../io/postgres/wal/logged-end.ts';
@@ -18,12 +18,14 @@ import { KeptSettingMissing, readSettings, readStartCommand } from '../../../../
 import { LONG_TIMEOUT_SECONDS, PgBackRestFailed } from '../../../../io/postgres/wal/repository.ts';
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { openServerShell, readServerFiles, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
+import { listOldPlaces, setAside } from '../../../../io/postgres/wal/set-aside.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
 import { assertServerWillStart, listLimitArgs, raiseLimits, type StartingServer } from './start.ts';
+import { listLoggedTablespaces } from './tablespaces.ts';
 
 /** A server that is restored in place. Its stanza, folder and commands come from the config. */
 export interface Server extends LoggedServer, ArchivedServer {
@@ -57,7 +59,7 @@ async function readLayout(server: Server, run: RunState) {
   const repository = { ...server, repo: recovery.repo };
   const layout = await readServerLayout(repository, recovery.backup, data, getOptions(server, run));
   // The targets of the links and tablespaces are the live server's.
-  return copy === undefined ? layout : { ...layout, places: quote(data) };
+  return copy === undefined ? layout : { ...layout, links: [], tablespaces: [] };
 }
 
 /** What the data folder shows. pgBackRest writes `pg_control` last, and then deletes its manifest. */
@@ -105,7 +107,8 @@ export async function prepareServer(server: Server, run: RunState): Promise<stri
   const { layout, needs, starting } = await readPrograms(server, run);
   if ((await readFolderState(server, run)).isContainer) return 'its container ends with PostgreSQL';
   if ((await shell('id -u')).trim() === '0') return 'our commands would run as root there, not as PostgreSQL’s user';
-  if (!(await canSetAside(shell, layout))) return 'PostgreSQL’s user cannot rename its folders, as with a mount point';
+  if ((await listOldPlaces(shell, layout)).some(({ canRename }) => !canRename))
+    return 'PostgreSQL’s user cannot rename its folders, as with a mount point';
   await assertRoom(server, run, layout.bytes);
   const kept = (needs?.files ?? []).flatMap(({ path: file, text }) => (text === undefined ? file : []));
   const present = await readServerFiles(shell, kept.map(quote));
@@ -155,8 +158,13 @@ export async function restoreServer(server: Server, run: Run): Promise<void> {
   const { isInterrupted, isRunning, isRestored } = await readFolderState(server, run);
   if (isRestored) return;
   if (isRunning) throw new ServerCommandFailed(stanza, `something has started PostgreSQL in ${data} again`);
+
+  // A restore test begins with an empty folder, and refuses a log that creates a tablespace.
+  const created = copy === undefined ? await listCreatedTablespaces(server, run, layout, needs) : [];
+  const createLocations = created.map((location) => `mkdir -p -m 700 ${quote(location)}`);
+  if (!isInterrupted) await keepOldFiles(server, run, { ...layout, tablespaces: [...layout.tablespaces, ...created] });
   if (needs !== undefined) await writeConfigFiles(shell, needs);
-  if (!isInterrupted) await shell(formatSetAsideScript(layout));
+
   const links =
     copy === undefined
       ? '--link-all --reset-tablespace-map-all'
@@ -164,12 +172,43 @@ export async function restoreServer(server: Server, run: Run): Promise<void> {
   // Only the files of an interrupted restore may be overwritten, and only in the places that were set aside.
   const places = `--${isInterrupted ? '' : 'no-'}delta --reset-link-map --reset-tablespace-map ${links}`;
   const options = `${formatRecoveryOptions(server)} --recovery-option=${quote(`${RESTORE_PLAN}=${plannedAt}`)} ${places}`;
+  const restore = `${formatPgBackRest(server)} ${options} --archive-mode=off restore >&2`;
   await shell(
-    `mkdir -p -m 700 ${quote(data)}; ${lock}; ${formatPgBackRest(server)} ${options} --archive-mode=off restore >&2`,
+    // A location may be in the data folder, which pgBackRest must find empty.
+    [`mkdir -p -m 700 ${quote(data)}`, lock, restore, ...createLocations].join('\n'),
     LONG_TIMEOUT_SECONDS,
     // A test's restore that outlived us would go on writing decrypted data.
     copy !== undefined,
   );
+}
+
+/** A restore from a backup must work without the archive. It replays only the log that was written during the backup. */
+async function listCreatedTablespaces(
+  server: Server,
+  { ctx }: RunState,
+  layout: ServerLayout,
+  needs: PgBackRestNeeds | undefined,
+): Promise<string[]> {
+  const hasNewOnes = needs?.tablespaces?.some((oid) => !layout.oids.includes(oid)) === true;
+  return server.seq === undefined || hasNewOnes ? listLoggedTablespaces(ctx, server) : [];
+}
+
+/** Renames nothing unless it can rename everything. */
+async function keepOldFiles(server: Server, run: Run, layout: ServerLayout): Promise<void> {
+  const { stanza } = server;
+  const shell = openShell(server, run);
+  const places = await listOldPlaces(shell, layout);
+
+  for (const { path, isUsed, canRename } of places) {
+    if (isUsed)
+      throw new ServerCommandFailed(stanza, `the restore would write into ${path}, which a running PostgreSQL uses`);
+    if (!canRename) throw new ServerCommandFailed(stanza, `the restore would write into ${path}, and cannot rename it`);
+  }
+
+  const undoFile = await setAside(shell, places);
+  if (undoFile === undefined) return;
+  const message = `the old files of ${stanza} are kept. To return to them, stop the node and PostgreSQL, and run \`sh ${quote(undoFile)}\` as PostgreSQL’s user`;
+  run.ctx.report({ type: 'progress', message });
 }
 
 const formatPgBackRest = ({ stanza, data }: Server): string =>

@@ -1,3 +1,4 @@
+import { readOrElse } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import { MANUAL_SERVER_REASON } from '../../../../core/restore/notes/databases.ts';
 import { buildPgBackRestRestoreSteps } from '../../../../core/restore/server-steps.ts';
@@ -23,6 +24,7 @@ import {
   waitForPromotion,
 } from './server.ts';
 import { correctTarget } from './stop-check.ts';
+import { listLoggedTablespaces } from './tablespaces.ts';
 
 type ServerStepName = 'check' | 'stop' | 'restore' | 'start' | 'promote' | 'archive' | 'backup';
 type Action = (server: Server, run: Run) => Promise<void>;
@@ -94,7 +96,9 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
         const why = needsApproval
           ? 'the config asks for a second person, and a restore by the log has no approval'
           : ((await explainByHand(server, run)) ?? (await prepareServer(server, run)));
-        if (why !== undefined) run.notes.set(MANUAL_SERVER_REASON, server.part.id, why);
+        if (why === undefined) return;
+        run.notes.set(MANUAL_SERVER_REASON, server.part.id, why);
+        if (seq === undefined && !(await isPromoted(server, run))) await nameLoggedTablespaces(server, run);
       },
     },
     stop: {
@@ -148,6 +152,18 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
       isSkippable: true,
     },
   };
+}
+
+/** The printed command finds the old server's tablespaces by their links, which are lost with its data folder. */
+async function nameLoggedTablespaces(server: Server, { ctx }: RunState): Promise<void> {
+  const locations = await readOrElse(
+    () => listLoggedTablespaces(ctx, server),
+    ({ message }) => [`locations that are not known (${message})`],
+  );
+  if (locations.length === 0) return;
+
+  const message = `the log of ${server.stanza} creates tablespaces in ${locations.join(', ')}. Before you start the restored server, each must exist, and have no PG_* folder of its version`;
+  ctx.report({ type: 'warning', message });
 }
 
 async function startWithCheckedTarget(server: Server, run: Run): Promise<void> {
