@@ -55,12 +55,14 @@ await replaceExports('io/postgres/wal/server-shell', {
   readServerFiles: async () => new Map(),
 });
 await replaceExports('io/postgres/wal/needs', { readSettings: async () => host.settings });
+await replaceExports('io/postgres/wal/set-aside', {
+  listOldPlaces: async () => [{ canRename: host.canSetAside }],
+  setAside: async () => void (host.log += 'set aside'),
+});
 await replaceExports('io/postgres/wal/data-folder', {
-  readServerLayout: async () => ({ bytes: 100 }),
+  readServerLayout: async () => ({ bytes: 100, tablespaces: [] }),
   findPgCtl: async () => 'pg_ctl',
-  canSetAside: async () => host.canSetAside,
   readFreeBytes: async () => host.free,
-  formatSetAsideScript: () => 'set aside',
   writeConfigFiles: async () => {},
 });
 await replace('../backup/back-up-node', { backUpNode: async () => ({ status: 'SLOT_BUSY' }) });
@@ -83,6 +85,7 @@ await replace('kinds/pgbackrest/needs', {
   readStoredNeeds: async () => ({ command: ['postgres'], files: host.files }),
 });
 await replace('kinds/pgbackrest/plan/sound-archive', { readSoundArchive: async () => ({ to: 2000 }) });
+await replace('kinds/pgbackrest/tablespaces', { listLoggedTablespaces: async () => [] });
 await replace('kinds/pgbackrest/server', { isPromoted: async () => false, readFolderState: async () => ({}) });
 await replace('survey/changes', { assertNoChangesSincePlan: failAs('PlanOutdated') });
 await replace('survey/compare-positions', { compareNetworkPositions: async () => ({ forks: [], open: [] }) });
