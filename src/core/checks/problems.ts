@@ -34,9 +34,12 @@ export function listProblemsOf(assessment: Json<typeof Assessment>, subjects: re
 }
 
 function listSymptoms(assessment: Json<typeof Assessment>): Symptom[] {
+  const stopped = ['SCHEDULER_STOPPED', 'SCHEDULER_SILENT'].flatMap((each) => listNodesWithReason(assessment, each));
+  const unscheduled = listNodesWithReason(assessment, 'NO_SCHEDULER').filter((node) => !stopped.includes(node));
+
   return [
     ...assessment.findings.map(toSymptom),
-    ...listNodesWithReason(assessment, 'NO_SCHEDULER').map(toSchedulerSymptom),
+    ...unscheduled.map(toSchedulerSymptom),
     ...assessment.notChecked.flatMap(toSkippedSymptoms),
   ];
 }

@@ -17,7 +17,7 @@ import type { SetNode } from '../../protocols/schema/node-schema.ts';
 import type { CheckedNode, ConfiguredSchedule } from '../../vault/checks/ports.ts';
 import { listAllSourceAddresses, listDeployedSourceAddresses } from '../backup/source-addresses.ts';
 import type { Context } from '../shared/context.ts';
-import { readHeartbeat } from '../shared/schedules/schedules.ts';
+import { readHeartbeat, toHeartbeat } from '../shared/schedules/schedules.ts';
 import type { LiveNodes } from './nodes/live-nodes.ts';
 
 /** Describes the config's nodes, and the private payloads of its chains, for the checks of the vault. */
@@ -33,8 +33,12 @@ export async function listConfiguredCheckedNodes(
     config.aws === undefined
       ? []
       : toEnabledWatchedNodes(getBackupNodes(config), getCaptureSources(config), config.timeZone);
-  const heartbeat = await readHeartbeat(ctx);
-  const addedTimes = new Map(Object.entries(heartbeat?.added?.at ?? {}).map(([name, at]) => [name, new Date(at)]));
+  const { stored, unreadable } = await readHeartbeat(ctx);
+  const heartbeat = stored && toHeartbeat(stored);
+  // The first run of a timer must not fail because of the service that it replaces.
+  const isOwnRun = queued !== undefined && heartbeat?.isService === false;
+  const shown = isOwnRun ? { ...heartbeat, service: undefined } : heartbeat;
+  const addedTimes = new Map(Object.entries(stored?.added?.at ?? {}).map(([name, at]) => [name, new Date(at)]));
   const toSchedule = (node: AnyNode): ConfiguredSchedule => ({
     ...getConfiguredSchedule(config, node),
     at: getTimeOfDay(node),
@@ -42,7 +46,8 @@ export async function listConfiguredCheckedNodes(
     addedAt: addedTimes.get(node.name),
     queuedAt: queued?.get(getConfiguredSchedule(config, node).chain ?? node.name),
     since,
-    ...(heartbeat?.nodes.includes(node.name) === true && { heartbeat: { ...heartbeat, at: new Date(heartbeat.at) } }),
+    heartbeat: stored?.nodes.includes(node.name) === true ? shown : undefined,
+    unreadHeartbeat: unreadable,
   });
   const readSources = async (node: SetNode) => {
     // The `config` check reports why the addresses are not known.

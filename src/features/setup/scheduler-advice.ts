@@ -2,16 +2,14 @@ import { existsSync } from 'node:fs';
 import { getIntervalSeconds } from '../../config/sets/every.ts';
 import { quoteShellPath } from '../../core/text/shell-quote.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
+import { type Heartbeat, isServiceRunning } from '../../core/time/heartbeat.ts';
 import { readTextFile } from '../../io/system/text-file.ts';
 import type { RunResult } from '../restore/run/run.ts';
 import type { Context } from '../shared/context.ts';
-import { readHeartbeat } from '../shared/schedules/schedules.ts';
+import { readHeartbeat, toHeartbeat } from '../shared/schedules/schedules.ts';
 import { isReadOnly } from '../shared/vaults.ts';
 import { getServiceUnitFile } from './paths.ts';
 import { listVaultFolders, writeServiceUnit } from './service-unit.ts';
-
-/** `serve` leaves a heartbeat every minute. */
-const MAX_HEARTBEAT_AGE_SECONDS = 180;
 
 /** Ends a recovery with the commands that start the scheduled backups, unless this machine is seen to run them. */
 export async function askForScheduler(ctx: Context, result: RunResult): Promise<RunResult> {
@@ -20,13 +18,16 @@ export async function askForScheduler(ctx: Context, result: RunResult): Promise<
   if (status !== 'RECOVERED' || !hasBackup || ctx.config.aws !== undefined || isReadOnly(ctx.config.vault))
     return result;
 
-  const heartbeat = await readHeartbeat(ctx);
-  const interval = Math.min(...ctx.config.nodes.map(getIntervalSeconds));
-  const maxAgeSeconds = heartbeat?.isService === true ? MAX_HEARTBEAT_AGE_SECONDS : interval;
-  if (heartbeat !== undefined && getAgeSeconds(heartbeat.at, ctx.clock.now()) < maxAgeSeconds) return result;
+  const { stored } = await readHeartbeat(ctx);
+  if (stored !== undefined && isSchedulerSeen(ctx, toHeartbeat(stored))) return result;
 
-  const advice = await describeStart(ctx, heartbeat === undefined);
+  const advice = await describeStart(ctx, stored === undefined);
   return { ...result, recovery: { ...recovery, after: [...recovery.after, advice] } };
+}
+
+function isSchedulerSeen({ config, clock }: Context, { at, service }: Heartbeat): boolean {
+  if (service !== undefined) return isServiceRunning(service, clock.now());
+  return getAgeSeconds(at, clock.now()) < Math.min(...config.nodes.map(getIntervalSeconds));
 }
 
 async function describeStart(ctx: Context, isNewMachine: boolean): Promise<string> {

@@ -10,6 +10,7 @@ import type { LedgerCopy } from '../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Reading } from '../../core/sets/positions.ts';
 import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
+import type { Heartbeat } from '../../core/time/heartbeat.ts';
 import type { Vault } from '../../core/vault.ts';
 import type { Finding } from '../../core/verify/proof.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
@@ -71,8 +72,9 @@ export interface ConfiguredSchedule {
   readonly isOnAws: boolean;
   /** The chain whose settings in the vault override `enabled` and `everySeconds`. */
   readonly chain?: string | undefined;
-  /** The last sign of life of this machine's `serve`. `isService` is false for `serve --once`. */
-  readonly heartbeat?: { readonly at: Date; readonly isService: boolean; readonly previousAt?: string | undefined };
+  readonly heartbeat?: Heartbeat | undefined;
+  /** Why the heartbeat could not be read. */
+  readonly unreadHeartbeat?: string | undefined;
   /** When the config was last changed, or read by a running `serve`. */
   readonly since?: Date;
   /** When this machine's `serve` first saw the node enabled. */

@@ -1,12 +1,17 @@
-import { ALARMS } from '../../core/alarms/alarms.ts';
 import type { Recovery } from '../../core/checks/findings.ts';
 import { advise, DEPLOY, setting } from '../../core/checks/remedy.ts';
-import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { type CheckFinding, toSkippedFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { getAgeSeconds } from '../../core/time/age.ts';
 import { findLastCronStart } from '../../core/time/cron.ts';
 import { formatSeconds } from '../../core/time/format-seconds.ts';
 import { isInFuture } from '../../core/time/future.ts';
+import {
+  isServiceRunning,
+  isTimerRecurring,
+  MAX_SILENCE_SECONDS,
+  type ServiceBeat,
+} from '../../core/time/heartbeat.ts';
 import { createSchedule, toSlot } from '../../core/time/schedule.ts';
 import { describeLongRun, doesRunFit } from '../../core/time/schedule-fit.ts';
 import type { NewestAttempt } from '../sets/newest-attempt.ts';
@@ -20,8 +25,6 @@ interface ScheduleReader {
   readBackups(node: CheckedNode): Promise<NodeBackups>;
   readonly readDeploymentTime?: () => Promise<Date>;
 }
-
-const MAX_SILENCE_SECONDS = ALARMS.SCHEDULE_SILENT.aws.threshold;
 
 /** What is known about whoever starts a node's runs. Undefined if the node has no schedule, or it is off. */
 async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
@@ -41,33 +44,28 @@ async function inspectScheduler(node: CheckedNode, inspector: ScheduleReader) {
   const isBeforeDeployment = deployedAt !== undefined && due < deployedAt && !isInFuture(deployedAt, now);
   const isDue = slot < toSlot(due) && !isBusy && !isBeforeDeployment && !(changedAt !== undefined && due < changedAt);
   const heartbeat = isOnAws || isInFuture(schedule.heartbeat?.at ?? now, now) ? undefined : schedule.heartbeat;
-  const isSilent = heartbeat?.isService === true && getAgeSeconds(heartbeat.at, now) > MAX_SILENCE_SECONDS;
-  // A run since then shows that another machine, or a timer, has taken over.
-  const isDead = isSilent && slot <= toSlot(heartbeat.at) && !isBusy;
   const starts = [...(heartbeat ? [heartbeat.at] : []), ...(slot === toSlot(due) ? [due] : [])];
   const dueBefore = times.last(new Date(due.getTime() - 1000));
   const hasConsecutiveAttempts = [dueBefore, due].every((time) => slots.includes(toSlot(time)));
+
+  const service = heartbeat?.service;
+  const isRunning = isServiceRunning(service, now);
+  // Another machine needs a moment to start a run that is due.
+  const isJustDue = getAgeSeconds(due, now) <= Math.min(MAX_SILENCE_SECONDS, everySeconds / 10);
+  const isDueRunExpected = isJustDue || slots.includes(toSlot(due));
+  const isServedElsewhere =
+    service !== undefined && service.at < dueBefore && slots.includes(toSlot(dueBefore)) && isDueRunExpected;
+  const isTimer = heartbeat?.isService === false && isTimerRecurring(heartbeat.previousAt, heartbeat.at, everySeconds);
+
   return {
     schedule,
     silenceSeconds: isDue ? getAgeSeconds(due, now) : 0,
-    isDead,
-    isRecurring: hasConsecutiveAttempts || isHeartbeatRecurring(heartbeat, everySeconds),
+    stoppedService: isRunning || isServedElsewhere ? undefined : service,
+    isRecurring: isRunning || isTimer || hasConsecutiveAttempts,
     seenAt: starts.sort((a, b) => b.getTime() - a.getTime())[0],
     due,
     next: times.next(now),
   };
-}
-
-/** Two runs of `serve --once` that are closer together are attempts by hand. */
-const MIN_TIMER_SECONDS = 30;
-
-/** Whether a service runs, or a timer has started `serve --once` twice within about one interval. */
-function isHeartbeatRecurring(heartbeat: NodeSchedule['heartbeat'], everySeconds: number): boolean {
-  if (heartbeat?.isService === true) return true;
-  if (heartbeat?.previousAt === undefined) return false;
-
-  const gapSeconds = getAgeSeconds(heartbeat.previousAt, heartbeat.at);
-  return gapSeconds >= MIN_TIMER_SECONDS && gapSeconds <= everySeconds + MAX_SILENCE_SECONDS;
 }
 
 /** The vault does not record `at`. A scheduled backup shows it, if it was not due by the count from midnight. */
@@ -92,9 +90,10 @@ export async function readNextRun(
 ): Promise<Pick<Recovery, 'nextRunAt' | 'schedulerSeenAt'>> {
   const found = await inspectScheduler(node, inspector);
   if (found === undefined) return {};
-  const { schedule, silenceSeconds, isDead, isRecurring, seenAt, due, next } = found;
+  const { schedule, silenceSeconds, stoppedService, isRecurring, seenAt, due, next } = found;
   const isSeen = seenAt !== undefined && getAgeSeconds(seenAt, due) <= MAX_SILENCE_SECONDS;
-  const isAtWork = ((isSeen && isRecurring) || schedule.isOnAws) && !isDead && silenceSeconds <= MAX_SILENCE_SECONDS;
+  const isRunning = schedule.isOnAws || (isSeen && isRecurring && stoppedService === undefined);
+  const isAtWork = isRunning && silenceSeconds <= MAX_SILENCE_SECONDS;
   return {
     ...(seenAt && { schedulerSeenAt: seenAt.toISOString() }),
     ...(isAtWork && { nextRunAt: next.toISOString() }),
@@ -109,29 +108,45 @@ export const scheduleCheck = {
   run: async (node: CheckedNode, inspector: ScheduleReader): Promise<CheckFinding[]> => {
     const found = await inspectScheduler(node, inspector);
     if (found === undefined) return [];
-    const { schedule, silenceSeconds, isDead } = found;
+    const { schedule, silenceSeconds, stoppedService } = found;
     const { name } = node;
     const { newest, usable } = await inspector.readBackups(node);
     const missed = `${name}: a run was due ${formatSeconds(silenceSeconds)} ago, and has not started`;
-    const raise = (text: string, remedy: string) => [
-      { ...toWarnFinding('SCHEDULER_SILENT', text, remedy), alarm: 'SCHEDULE_SILENT' } as const,
-    ];
-    if (isDead && schedule.heartbeat !== undefined) {
-      const since = formatSeconds(getAgeSeconds(schedule.heartbeat.at, inspector.now));
-      return raise(`${name}: \`ledgerhold serve\` has not been running for ${since}`, 'Start it again.');
-    }
+    if (stoppedService !== undefined) return [toStoppedServiceFinding(name, stoppedService, inspector.now)];
+
     const isLate = silenceSeconds > MAX_SILENCE_SECONDS;
-    if (isLate && schedule.isOnAws) return raise(missed, 'Check that the stack is deployed, and its schedule enabled.');
+    if (isLate && schedule.isOnAws) {
+      const remedy = 'Check that the stack is deployed, and its schedule enabled.';
+      return [{ ...toWarnFinding('SCHEDULER_SILENT', missed, remedy), alarm: 'SCHEDULE_SILENT' }];
+    }
     // No alarm, because a timer may start backups at other times. RPO_EXCEEDED follows if it does not.
     if (isLate && newest?.sealedAt !== undefined && newest.sealedAt < found.due)
       return [
         toWarnFinding('BACKUP_NOT_STARTED', missed, 'Start `ledgerhold serve`, or check the timer that runs it.'),
       ];
     // A chain's export is long only while it catches up.
-    if (node.kind === 'chain') return [];
-    return checkRunTime(name, schedule.everySeconds, usable?.runSeconds);
+    const ofRunTime = node.kind === 'chain' ? [] : checkRunTime(name, schedule.everySeconds, usable?.runSeconds);
+    return [...toUnreadHeartbeatFindings(name, schedule), ...ofRunTime];
   },
 };
+
+/** The alarm waits, so that a restart raises none. */
+function toStoppedServiceFinding(node: string, { at }: ServiceBeat, now: Date): CheckFinding {
+  const seconds = getAgeSeconds(at, now);
+  const text = `${node}: \`ledgerhold serve\` has not been running for ${formatSeconds(seconds)}`;
+  const remedy = 'Start it again, or let a timer run `ledgerhold serve --once`.';
+
+  if (seconds <= MAX_SILENCE_SECONDS) return toWarnFinding('SCHEDULER_STOPPED', text, remedy);
+  return { ...toWarnFinding('SCHEDULER_SILENT', text, remedy), alarm: 'SCHEDULE_SILENT' };
+}
+
+function toUnreadHeartbeatFindings(node: string, { unreadHeartbeat, isOnAws }: NodeSchedule): CheckFinding[] {
+  if (unreadHeartbeat === undefined || isOnAws) return [];
+
+  const text = `${node}: the heartbeat of \`ledgerhold serve\` cannot be read: ${unreadHeartbeat}`;
+  const remedy = 'Run this command as the user of `ledgerhold serve`. A running `serve` replaces a damaged heartbeat.';
+  return [toSkippedFinding('HEARTBEAT_UNREAD', text, remedy)];
+}
 
 function checkRunTime(node: string, everySeconds: number, runSeconds = 0): CheckFinding[] {
   if (doesRunFit({ everySeconds, runSeconds })) return [];

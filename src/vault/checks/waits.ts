@@ -4,6 +4,7 @@ import { type Delay, findAlarmDeadline, getExpectedEnd } from '../../core/checks
 import { type CheckFinding, type CheckInfo, type CheckResult, getAlarm } from '../../core/checks/results.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
+import { isBeatRecent } from '../../core/time/heartbeat.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
@@ -104,13 +105,11 @@ async function findRecoveryWait({ name }: CheckedNode, { inspector: { vault, now
   return { ...wait, isOpen: isOpen(last), progressingSince: Date.parse(last.run.startedAt) };
 }
 
-/** `serve` leaves one every minute. */
-const MAX_HEARTBEAT_AGE_MS = 5 * 60_000;
-
 /** Whether an attempt is about to follow. `serve --once` makes only one. */
 function isAttemptExpected({ isOnAws, queuedAt, heartbeat }: ConfiguredSchedule, now: Date): boolean {
   if (isOnAws || queuedAt !== undefined) return true;
-  return heartbeat?.isService === true && Math.abs(now.getTime() - heartbeat.at.getTime()) < MAX_HEARTBEAT_AGE_MS;
+  // A service that has only just ended may be restarting.
+  return isBeatRecent(heartbeat?.service, now);
 }
 
 /**

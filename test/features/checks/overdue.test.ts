@@ -10,8 +10,11 @@ import { assessNetwork } from '../../../src/features/checks/assess.ts';
 import { readPageDeadlines } from '../../../src/features/checks/page-deadlines.ts';
 import { pruneBackups } from '../../../src/features/prune/prune.ts';
 import { serveOnce } from '../../../src/features/serve/serve.ts';
+import { withHeartbeat } from '../../../src/features/serve/slots/heartbeat.ts';
+import type { ServedNode } from '../../../src/features/serve/slots/node-schedule.ts';
 import { openHeartbeat, tryRecordSchedules } from '../../../src/features/shared/schedules/schedules.ts';
 import { sha256 } from '../../../src/io/crypto/digest.ts';
+import { createLeaseHolderId } from '../../../src/local/holder.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
 import { getScheduleKey } from '../../../src/vault/layout/layout.ts';
@@ -59,9 +62,18 @@ async function backUp(hour: number, { eventHours = [hour], runHours = 0 } = {}) 
 async function assess(hours: number, { hasConfig = true } = {}) {
   const ctx = await folder.load([SET_NODE], { hours });
   const access = hasConfig ? ctx.access : { ...ctx.access, vault: folder.resolve('vault') };
-  const { recovery, findings, needsAttention } = await assessNetwork({ ...ctx, access }, { reach: ['vault'] });
+  const { recovery, findings, needsAttention, notChecked } = await assessNetwork(
+    { ...ctx, access },
+    { reach: ['vault'] },
+  );
   const own = findings.filter(({ id }) => ['restorable', 'schedule', 'standstill'].includes(id));
-  return { ...recovery[0], needsAttention, findings: own, alarms: findings.flatMap(({ alarm }) => alarm ?? []) };
+  return {
+    ...recovery[0],
+    needsAttention,
+    notChecked: notChecked.map(({ problem }) => problem),
+    findings: own,
+    alarms: findings.flatMap(({ alarm }) => alarm ?? []),
+  };
 }
 
 describe('an idle or stalled synchronizer', () => {
@@ -170,14 +182,78 @@ describe('the scheduler', () => {
     expect((await assess(1)).nextRunAt).toBeUndefined();
   });
 
-  test('a stopped scheduler heartbeat raises an alarm, which clears when the next backup runs', async () => {
+  const served = [{ name: 'toy-1' }] as ServedNode[];
+  const runService = async (hours: number, work: () => Promise<unknown> = async () => {}) =>
+    withHeartbeat(await folder.load([SET_NODE], { hours }), served, true, work);
+  const runOnce = async (hours: number) => serveOnce(await folder.load([SET_NODE], { hours }));
+  const SILENT = { alarms: ['SCHEDULE_SILENT'] };
+
+  test('no manual backup ends the silence of a service, also not at a due time', async () => {
     await backUp(0);
     await beat(1);
     expect(await assess(1.2)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
-    const dead = await assess(2);
-    expect([dead.alarms, dead.nextRunAt]).toEqual([['SCHEDULE_SILENT'], undefined]);
+    expect(await assess(2)).toMatchObject(SILENT);
+
+    for (const hour of [2.5, 4]) {
+      await backUp(hour);
+      const answer = await assess(hour + 0.1);
+      expect([answer.alarms, answer.nextRunAt]).toEqual([['SCHEDULE_SILENT'], undefined]);
+    }
+  });
+
+  test('a service on another machine ends the silence with its second run', async () => {
+    await beat(1);
     await backUp(4);
-    expect(await assess(5)).toMatchObject({ alarms: [], nextRunAt: atHour(8).toISOString() });
+    await backUp(8);
+
+    expect(await assess(9)).toMatchObject({ alarms: [], nextRunAt: atHour(12).toISOString() });
+    expect(await assess(12.1)).toMatchObject({ alarms: [] });
+    expect(await assess(12.5)).toMatchObject(SILENT);
+  });
+
+  test('a clean stop shows at once, raises its alarm after 15 minutes, and ends with a restart', async () => {
+    await backUp(0);
+    await runService(1);
+
+    const stopped = await assess(1);
+    expect(stopped).toMatchObject({ needsAttention: false, findings: [{ problem: 'SCHEDULER_STOPPED' }] });
+    expect(stopped.nextRunAt).toBeUndefined();
+    expect(await assess(1.3)).toMatchObject(SILENT);
+
+    await runService(2, async () => {
+      expect(await assess(2)).toMatchObject({ findings: [], nextRunAt: atHour(4).toISOString() });
+    });
+  });
+
+  (process.platform === 'linux' ? test : test.skip)('a killed service shows at once', async () => {
+    await backUp(0);
+    const holder = createLeaseHolderId().split('/').with(4, 'another start').join('/');
+    const heartbeat = { at: atHour(1).toISOString(), holder, isService: true, nodes: ['toy-1'] };
+    await openHeartbeat(await folder.load([SET_NODE])).write(heartbeat);
+
+    expect(await assess(1)).toMatchObject({ alarms: [], findings: [{ problem: 'SCHEDULER_STOPPED' }] });
+  });
+
+  test('one `serve --once` does not end the silence of a service, but a timer does', async () => {
+    await backUp(0);
+    await runService(1);
+
+    expect((await runOnce(2)).assessment.findings.filter(({ id }) => id === 'schedule')).toEqual([]);
+    expect(await assess(2)).toMatchObject(SILENT);
+
+    await runOnce(2.25);
+    expect(await assess(3)).toMatchObject({ alarms: [], nextRunAt: atHour(4).toISOString() });
+  });
+
+  test('runs of `serve --once` beside a service do not hide its later stop', async () => {
+    await backUp(0);
+    await runService(1, async () => {
+      await runOnce(1.01);
+      await runOnce(1.03);
+      expect(await assess(1.04)).toMatchObject({ findings: [], nextRunAt: atHour(4).toISOString() });
+    });
+
+    expect(await assess(2)).toMatchObject(SILENT);
   });
 
   test('no alarm says that the scheduler is down in the hours after `serve --once` has exited', async () => {
@@ -186,6 +262,7 @@ describe('the scheduler', () => {
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: atHour(1).toISOString() });
     await openHeartbeat(await folder.load([SET_NODE])).write({ at: 'soon' } as never);
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: BACKED_UP_AT.toISOString() });
+    expect((await assess(3)).notChecked).toContain('HEARTBEAT_UNREAD');
   });
 });
 

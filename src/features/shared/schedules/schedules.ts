@@ -2,9 +2,11 @@ import * as z from 'zod';
 import { listChainCompanionNodes } from '../../../config/chain/payloads.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { getConfiguredSchedule } from '../../../config/sets/every.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
+import type { Heartbeat } from '../../../core/time/heartbeat.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { isLocalHolderDead } from '../../../local/holder.ts';
 import { updateRecordedSchedule } from '../../../vault/checks/schedules.ts';
 import { getChainManifestKey } from '../../../vault/layout/layout.ts';
 import { assertVaultNetwork } from '../../../vault/logs/format.ts';
@@ -13,29 +15,67 @@ import { type LoadedConfig, openSigner } from '../config.ts';
 import { readConfigPublicKeys } from '../signing-keys.ts';
 import { createStateStore } from '../state.ts';
 
-/** What `serve` leaves in the state folder, because a vault cannot overwrite or cheaply keep one for each minute. */
-const Heartbeat = z.object({
+const StoredBeat = z.object({
   at: z.iso.datetime(),
+  /** The process, as in a lease. */
+  holder: z.string().optional(),
+  hasEnded: z.boolean().optional(),
+});
+
+/** What `serve` leaves in the state folder, because a vault cannot overwrite or cheaply keep one for each minute. */
+const StoredHeartbeat = StoredBeat.extend({
   /** False for `serve --once`, which is expected to end. */
   isService: z.boolean(),
-  /** The last heartbeat of the `serve` before this one. One `serve --once` alone does not show that a timer runs it. */
+  /** The last heartbeat of the `serve --once` before this one. One alone does not show that a timer runs it. */
   previousAt: z.iso.datetime().optional(),
+  /** For `serve --once`: the last heartbeat of a service, until a timer has taken over. */
+  service: StoredBeat.optional(),
   nodes: z.array(z.string()),
   /** When each enabled node was first served with this vault, so that no restart renews the wait for its first backup. */
   added: z.object({ vault: z.string(), at: z.record(z.string(), z.iso.datetime()) }).optional(),
 });
-type Heartbeat = z.infer<typeof Heartbeat>;
+export type StoredHeartbeat = z.infer<typeof StoredHeartbeat>;
 
-export const openHeartbeat = (ctx: LoadedConfig) => createStateStore<Heartbeat>(ctx, 'heartbeat.json');
+export const openHeartbeat = (ctx: LoadedConfig) => createStateStore<StoredHeartbeat>(ctx, 'heartbeat.json');
 
-/** Undefined if there is none, or if it is damaged or closed to this user: the vault's leases then stand in. */
-export const readHeartbeat = (ctx: LoadedConfig): Promise<Heartbeat | undefined> =>
-  openHeartbeat(ctx)
-    .read()
-    .then(
-      (found) => Heartbeat.safeParse(found).data,
-      () => undefined,
-    );
+/** Without `stored` and `unreadable`, no `serve` has run with this state folder. */
+export interface HeartbeatRead {
+  readonly stored?: StoredHeartbeat;
+  /** Why it cannot be read: it is damaged, or closed to this user. */
+  readonly unreadable?: string;
+}
+
+export async function readHeartbeat(ctx: LoadedConfig): Promise<HeartbeatRead> {
+  try {
+    const found = await openHeartbeat(ctx).read();
+    if (found === undefined) return {};
+
+    const parsed = StoredHeartbeat.safeParse(found);
+    return parsed.success ? { stored: parsed.data } : { unreadable: 'the file is damaged' };
+  } catch (error) {
+    return { unreadable: getErrorMessage(error) };
+  }
+}
+
+/** The last heartbeat of a service, unless a timer has taken over since. */
+export function findServiceBeat(stored: StoredHeartbeat | undefined): StoredHeartbeat['service'] {
+  return stored?.isService === true ? StoredBeat.parse(stored) : stored?.service;
+}
+
+export function toHeartbeat(stored: StoredHeartbeat): Heartbeat {
+  const { at, isService, previousAt } = stored;
+  const heartbeat = {
+    at: new Date(at),
+    isService,
+    previousAt: previousAt === undefined ? undefined : new Date(previousAt),
+  };
+
+  const service = findServiceBeat(stored);
+  if (service === undefined) return heartbeat;
+
+  const isKilled = service.holder !== undefined && isLocalHolderDead(service.holder);
+  return { ...heartbeat, service: { at: new Date(service.at), hasEnded: service.hasEnded === true || isKilled } };
+}
 
 /**
  * Brings the recorded schedules of these nodes in line with the config; one that has left it is turned off. A node
