@@ -57,6 +57,14 @@ test.each([
   await expect(read(vault)).rejects.toThrow(HistoryDamaged);
 });
 
+test('an index does not hide that an old chain file was cut short', async () => {
+  const vault = original.copy();
+  const key = findKey(vault, /-block-3-3\.rlp$/);
+  vault.overwrite(key, Buffer.from(vault.objects.get(key) ?? []).subarray(0, -1));
+
+  await expect(read(vault)).rejects.toThrow(HistoryDamaged);
+});
+
 test('an index does not hide that an old record was overwritten', async () => {
   const vault = original.copy();
   const key = findKey(vault, /\/records\//);
