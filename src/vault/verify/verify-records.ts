@@ -6,9 +6,9 @@ import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
 import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getIdentityRecordName, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
+import { getIdentityRecordName, listMissingVersions, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
 import { type BytesOptions, listObjectSizes, verifySize } from '../files/verify-files.ts';
-import { ledgersPrefix } from '../layout/layout.ts';
+import { getFolder, ledgersPrefix } from '../layout/layout.ts';
 import { type Document, readDocument } from '../logs/documents.ts';
 import type { EvidenceReader } from '../logs/trust.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../logs/verify-log.ts';
@@ -96,6 +96,7 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
   };
   const recordKeys = [...sizes.keys()].filter((key) => key.endsWith('.json'));
   const findings = (await mapConcurrent(recordKeys, verifyRecord)).flat();
+  findings.push(...findMissingKeyRecords([...sizes.keys()]));
 
   for (const key of sizes.keys()) {
     if (named.has(key) || /\.(json|sig)$/.test(key)) continue;
@@ -103,6 +104,20 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
     findings.push(createNote('OBJECT_UNCITED', key, text));
   }
   return { findings, unread: options.isRead ? 0 : named.size };
+}
+
+/** The records of a chain's keys, files and ids are numbered without a gap. */
+function findMissingKeyRecords(keys: readonly string[]): Finding[] {
+  const numbered = keys.filter((key) => key.startsWith(NODE_FILES.folder) || key.startsWith(NODE_IDS.folder));
+  const missing = [...Map.groupBy(numbered, getFolder)].flatMap(([prefix, own]) => listMissingVersions(prefix, own));
+
+  return missing.map(({ key }) =>
+    createViolation(
+      'KEY_RECORD_MISSING',
+      key,
+      `the record ${key}_*.json is missing: removed, or its backup was interrupted`,
+    ),
+  );
 }
 
 function verifyRecordLocation(
