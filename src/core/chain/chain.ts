@@ -102,6 +102,10 @@ export const hasBftBlocks = ({ rules }: ChainRecord): boolean =>
 
 const DocumentRef = z.strictObject({ key: z.string(), sha256: Sha256 });
 
+/** A stored version of the genesis. `text` is the digest of the genesis itself. */
+const CitedGenesis = DocumentRef.extend({ text: Sha256 });
+export type CitedGenesis = z.infer<typeof CitedGenesis>;
+
 /** Commits a chain run: lists the records that the run adds to the history and those that it removes. */
 export const ChainManifest = z.strictObject({
   format: z.literal('ledgerhold/chain-manifest/1'),
@@ -113,6 +117,8 @@ export const ChainManifest = z.strictObject({
   orphaned: z.array(DocumentRef),
   /** The last block of the history after this manifest; null if there is none yet. */
   head: BlockRef.nullable(),
+  /** The versions of the genesis that a restore may need, oldest first. */
+  genesis: z.array(CitedGenesis).optional(),
   signer: Sha256,
 });
 export type ChainManifest = z.infer<typeof ChainManifest>;

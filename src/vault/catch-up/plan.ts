@@ -5,14 +5,21 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { forwardVault } from '../access/forward.ts';
 import { listKeys } from '../access/listing.ts';
+import { readGenesisVersionIfWarm } from '../chain/genesis.ts';
 import { listNamesInFolders } from '../copies/copy-vault.ts';
 import { type CitedObject, listCitedObjects } from '../files/cited-objects.ts';
-import { FORMAT_KEY, getChainPrefix, getTombstoneKey, getTombstonesPrefix } from '../layout/layout.ts';
+import {
+  FORMAT_KEY,
+  getChainPrefix,
+  getGenesisPrefix,
+  getTombstoneKey,
+  getTombstonesPrefix,
+} from '../layout/layout.ts';
 import { isKeyOfKind, parseKey, RETENTION_KINDS } from '../layout/parse-key.ts';
 import { type Document, readDocument } from '../logs/documents.ts';
 import { readVaultFormat } from '../logs/format.ts';
 import { HISTORY, type ManifestLog, SETS } from '../logs/manifest-log.ts';
-import { resolveTrustedKeys } from '../logs/trust.ts';
+import { isSignedByTrustedKey, resolveTrustedKeys } from '../logs/trust.ts';
 import { SIGNER_UNTRUSTED } from '../logs/verify-log.ts';
 import { verifyVault } from '../verify/verify.ts';
 import {
@@ -110,7 +117,8 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
   const replaced = new Set([...records.remove, ...own.flatMap(({ remove }) => remove)]);
   const basics = [FORMAT_KEY, ...context.keysNeeded].map((key) => ({ key }));
   const damage = copy.isMember ? [] : await listViolationsOfCopy(request, [...context.trust.values()]);
-  const wanted = [...basics, ...theirs, ...[...other, ...telling].map((key) => ({ key }))];
+  const genesis = copy.isMember ? await mapConcurrent(branches, (each) => listGenesisAtMember(context, each), 1) : [];
+  const wanted = [...basics, ...genesis.flat(), ...theirs, ...[...other, ...telling].map((key) => ({ key }))];
   // The vault's own backups give way only to files that are known to be intact.
   const mayDefer = request.readsOnce === true && branches.every((each) => each.own.length === 0);
   const checked = await checkObjects(context, mayDefer ? deferLargeFiles(wanted) : wanted, replaced);
@@ -166,6 +174,20 @@ async function listObjectsOfBackup(context: BranchContext, manifest: Document<An
   return [...cited.map((each) => ({ ...each, backup })), ...(await citeKeys(vault, documents.flatMap(listSignedKeys)))];
 }
 
+/** A member's store cannot be listed, so its newest manifest tells the versions. One that it has lost is no refusal. */
+async function listGenesisAtMember({ copy, trust }: BranchContext, { theirs }: Branches): Promise<ObjectToTake[]> {
+  const newest = theirs.at(-1)?.value;
+  const cited = newest !== undefined && 'records' in newest ? (newest.genesis ?? []) : [];
+
+  const objects: ObjectToTake[] = [];
+  for (const { key, sha256 } of cited) {
+    const stored = await readGenesisVersionIfWarm(copy.vault, key);
+    if (stored?.sha256 !== sha256 || !(await isSignedByTrustedKey(copy.vault, trust, stored))) continue;
+    objects.push(...(await citeKeys(copy.vault, listSignedKeys(stored))));
+  }
+  return objects;
+}
+
 /** Verifies the copy's other documents. A receipt that was copied before its manifest is no damage. */
 async function listViolationsOfCopy({ copy, lookupProtocol, signal }: CatchUpInput, publicKeys: readonly string[]) {
   const options = { vault: copy.vault, publicKeys, lookupProtocol, signal, newest: true };
@@ -185,6 +207,7 @@ async function planOwnBranch(vault: Vault, branches: Branches, taken: readonly O
   const slots = new Set(theirs.map(({ value }) => value.slot));
   const remove = own.flatMap(listSignedKeys).toReversed();
   const duplicate = [FORMAT_KEY, ...(await listKeys(vault, 'keys/')), ...(await listKeys(vault, log.getPrefix(node)))];
+  duplicate.push(...(await listKeys(vault, getGenesisPrefix(node))));
   for (const manifest of own) {
     const { value } = manifest;
     const isExpired = (await readTombstoneOf(vault, manifest)) !== undefined;

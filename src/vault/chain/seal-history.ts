@@ -7,7 +7,7 @@ import {
   HistoryDamaged,
   HistoryMoved,
 } from '../../core/chain/chain.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { runBestEffort } from '../../core/errors.ts';
 import { Seq, toInstant } from '../../core/names.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type ChainSource } from '../../protocols/ethereum/nodes/chain-source.ts';
@@ -15,6 +15,7 @@ import { getChainFileKey, getChainManifestKey } from '../layout/layout.ts';
 import { type Document, putSigned } from '../logs/documents.ts';
 import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';
 import { type SigningPorts, storeSignerPublicKey } from '../logs/trust.ts';
+import { citeGenesisVersions } from './cited-genesis.ts';
 import { storeGenesisIfChanged } from './genesis.ts';
 import { FIRST_SUMMARIZED_RUN } from './listings.ts';
 import { putChainSummary } from './state.ts';
@@ -51,13 +52,15 @@ export async function sealNextChainManifest(
     head: getEndBlock(records.at(-1)?.value) ?? base,
     signer: await storeSignerPublicKey(vault, signer),
   });
-  if (source !== undefined) await storeGenesisIfChanged(ports, manifest, source);
+  const current = source && (await storeGenesisIfChanged(ports, manifest, source));
+  const genesis = await citeGenesisVersions(vault, before?.value, current);
+  if (genesis !== undefined) manifest.genesis = genesis;
+
   await putSigned(vault, signer, getChainManifestKey(node, manifest.seq), manifest);
   const stored = await readSealedManifest(vault, HISTORY, node, manifest.seq);
   if (stored?.value.slot === run.slot && stored.value.fence === fence) {
     // The run is sealed, and readers do without its summary. Whatever was wrong, the next of them reports it.
-    if (manifest.seq >= FIRST_SUMMARIZED_RUN)
-      await putChainSummary(vault, signer, node).catch(ignoreError(LedgerholdError));
+    if (manifest.seq >= FIRST_SUMMARIZED_RUN) await runBestEffort(() => putChainSummary(vault, signer, node));
     return stored;
   }
   throw new HistoryMoved(

@@ -127,7 +127,7 @@ export async function verifyHistory(node: string, options: HistoryOptions): Prom
   }
   const objects = await Array.fromAsync(vault.list(getChainPrefix(node)));
   const sizes = new Map(objects.map(({ key, size }) => [key, size]));
-  const genesis = await verifyGenesisVersions(context, sizes.keys());
+  const genesis = await verifyGenesisVersions(context, sizes, getNewestManifest(entries));
   findings.push(...genesis.findings);
   const chain = { node, network, storedGenesis: genesis.text };
   const verifyFiles = () => verifyChainFiles(chain, [...knownRecords.values()], { objects, sizes, coldUpTo }, options);
@@ -257,6 +257,9 @@ function verifyBlockContinuity(
 }
 
 type NumberedEntry = Awaited<ReturnType<typeof readManifestWithRecords>> & { readonly seq: number };
+
+const getNewestManifest = (entries: readonly NumberedEntry[]): ChainManifest | undefined =>
+  entries.at(-1)?.manifest?.value;
 
 /** Up to the last cold manifest or record, the sequence of blocks is unknown. It resumes with the next record. */
 function findColdStretch(entries: readonly NumberedEntry[]) {

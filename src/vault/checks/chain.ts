@@ -7,8 +7,9 @@ import { ChainDamaged } from '../../core/sets/manifest.ts';
 import { isInFuture } from '../../core/time/future.ts';
 import type { Vault } from '../../core/vault.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
-import { createViolation, type Finding } from '../../core/verify/proof.ts';
+import { createUnknownFinding, createViolation, type Finding } from '../../core/verify/proof.ts';
 import { toColdFindings } from '../access/cold.ts';
+import { findCitedGenesisDamage } from '../chain/cited-genesis.ts';
 import { readHistory } from '../chain/history.ts';
 import { CHAIN_FILE, listChainFiles } from '../chain/listings.ts';
 import { readChainManifestsNewestFirst } from '../chain/newest-history.ts';
@@ -28,7 +29,7 @@ import { readDocument } from '../logs/documents.ts';
 import { findNewestNumber, toLog } from '../logs/numbered.ts';
 import { isSignedByTrustedKey } from '../logs/trust.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
-import { explainNeedOfTest, judgeGenesis, readGenesisFacts } from './genesis.ts';
+import { explainNeedOfTest, type GenesisFacts, judgeGenesis, readGenesisFacts } from './genesis.ts';
 import type { InspectorPorts, NodeBackups, VaultCheckPorts } from './ports.ts';
 
 /** The name of a chain's only component in metrics. */
@@ -55,15 +56,15 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
   const damage =
     signed === undefined ? findings : await findChainDamage(ports, signed.value, archived).catch(toColdFindings);
   const id = formatSetId(node, signed?.value.seq ?? newestSeq);
-  const newest = {
-    id: formatSetId(node, newestSeq),
-    sealedAt: signed && new Date(signed.value.sealedAt),
-    findings: [...new Set([...findings, ...damage])],
-  };
   const [evidence, genesisFacts] = await Promise.all([
     ports.readEvidence({ name: node }),
     readGenesisFacts(vault, node, trust),
   ]);
+  const newest = {
+    id: formatSetId(node, newestSeq),
+    sealedAt: signed && new Date(signed.value.sealedAt),
+    findings: [...new Set([...findings, ...damage, ...(signed ? listUnusableCheck(node, genesisFacts) : [])])],
+  };
   const faults = listChainFaults(evidence, damage, archived);
   if (signed === undefined || faults.length > 0)
     return { newest, rejections: faults.map(({ cause, text }) => ({ cause, text: `${id}: ${text}` })) };
@@ -94,6 +95,13 @@ export async function readChainBackups(node: string, ports: InspectorPorts): Pro
   };
 }
 
+function listUnusableCheck(node: string, { unusableKey: key }: GenesisFacts): Finding[] {
+  if (key === undefined) return [];
+
+  const text = `${key} cannot be read or trusted, so the genesis may not fit the blocks. \`ledgerhold backup --node ${node}\` compares them again`;
+  return [createUnknownFinding('GENESIS_CHECK_UNUSABLE', key, text)];
+}
+
 /** `seconds`: how long the export took, after the run had chosen its last block. */
 async function readRunTimes(
   vault: VaultCheckPorts['vault'],
@@ -119,6 +127,7 @@ async function findChainDamage(
   const { vault } = ports;
   const { node, records } = manifest;
   const findings = [...(await verifyAgreement(vault, manifest)).findings];
+  findings.push(...(await findCitedGenesisDamage(vault, await ports.readTrust(), manifest)));
   // Before the files, because a run stores a file before its record.
   const state = await readStateOrDamage(ports, manifest);
   const listed = typeof state === 'string' ? undefined : state;

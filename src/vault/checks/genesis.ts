@@ -3,7 +3,7 @@ import { describeRuleChange, getTestedVersion, type RuleChange } from '../../cor
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
 import type { Evidence } from '../../core/evidence/record.ts';
 import type { Vault } from '../../core/vault.ts';
-import { readGenesisCheck } from '../chain/genesis-checks.ts';
+import { readNewestGenesisCheck } from '../chain/genesis-checks.ts';
 import { findNewestRuleChange } from '../chain/rule-changes.ts';
 import type { Trust } from '../logs/trust.ts';
 import { isDeliveredCopy } from '../members/delivered-copy.ts';
@@ -11,20 +11,23 @@ import { findNewestPassedDrill } from '../sets/drills.ts';
 
 export interface GenesisFacts {
   readonly check: GenesisCheck | undefined;
+  /** The key of the newest check, if it cannot be used. It may have ruled out a restore. */
+  readonly unusableKey?: string | undefined;
   readonly change: RuleChange | undefined;
   /** The same, unless a test from block 0 has passed since. */
   readonly untestedChange: RuleChange | undefined;
 }
 
 export async function readGenesisFacts(vault: Vault, node: string, trust: Trust): Promise<GenesisFacts> {
-  const check = await readGenesisCheck(vault, node, trust);
+  const { check, unusableKey } = await readNewestGenesisCheck(vault, node, trust);
   const change = await findNewestRuleChange(vault, node, check);
 
   // A member's copy has no records of tests.
-  if (change === undefined || (await isDeliveredCopy(vault))) return { check, change, untestedChange: undefined };
+  if (change === undefined || (await isDeliveredCopy(vault)))
+    return { check, unusableKey, change, untestedChange: undefined };
 
   const isTested = getTestedVersion(await findNewestPassedDrill(vault, node, trust)) >= change.version;
-  return { check, change, untestedChange: isTested ? undefined : change };
+  return { check, unusableKey, change, untestedChange: isTested ? undefined : change };
 }
 
 /** A restore test that has passed since the check overrules what the headers left in doubt, if it had the same rules. */

@@ -1,12 +1,12 @@
 import pLimit from 'p-limit';
 import { ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError } from '../../core/errors.ts';
 import type { Cursor, Deliverable } from '../../core/members/delivery.ts';
 import type { Sha256 } from '../../core/names.ts';
-import { ColdObject, type Vault } from '../../core/vault.ts';
+import type { Vault } from '../../core/vault.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { matchesKeyFingerprint, verifySignature } from '../../io/crypto/signatures.ts';
-import { listGenesisKeys, readGenesisVersionIfWarm, readStoredGenesis, type StoredGenesis } from '../chain/genesis.ts';
+import { listGenesisKeys, readEarlierGenesis, readStoredGenesis } from '../chain/genesis.ts';
 import { isChainKey } from '../files/uncited.ts';
 import { InvalidKey } from '../layout/keys.ts';
 import {
@@ -20,7 +20,6 @@ import { readDocument } from '../logs/documents.ts';
 import { readFormatBytes } from '../logs/format.ts';
 import { HISTORY, readSealedManifest, readSealedManifestWithSignature } from '../logs/manifest-log.ts';
 import { findFirstNumber } from '../logs/numbered.ts';
-import { isSignedByTrustedKey, resolveTrustedKeys } from '../logs/trust.ts';
 
 /**
  * Everything that one manifest adds. The manifest comes last: without it, the rest is not part of the member's history.
@@ -32,6 +31,8 @@ export interface DeliveryUnit {
   readonly previous: Sha256 | null;
   /** Fingerprint of the key that verifies the manifest. */
   readonly signer: Sha256;
+  /** The key of the newest genesis that it cites. */
+  readonly genesisKey?: string | undefined;
   readonly items: readonly Deliverable[];
 }
 
@@ -159,8 +160,9 @@ async function readDeliveryUnitOfManifest(
   const foreignItem = items.find((item) => !isChainKey(node, item.key));
   if (foreignItem !== undefined) throw createDamagedError(foreignItem.key);
   const cursor = { seq: value.seq, sha256: digest, sealedAt: value.sealedAt, block: value.head?.number ?? null };
+  const genesisKey = value.genesis?.at(-1)?.key;
   const taggedItems = items.map((item) => ({ ...item, manifest: value.seq }));
-  return { node, cursor, previous: value.previous, signer: value.signer, items: taggedItems };
+  return { node, cursor, previous: value.previous, signer: value.signer, genesisKey, items: taggedItems };
 }
 
 /** The format and the public keys with their endorsements. They make a member's copy a vault that can be verified. */
@@ -205,20 +207,6 @@ export async function* readGenesisDeliverables(
     yield toDeliverableDocument(signatureKey, signature);
     yield toDeliverableDocument(key, genesis.bytes);
   }
-}
-
-/** Undefined unless a key of the chain has signed it. Any other version would make a member's verification fail. */
-async function readEarlierGenesis(vault: Vault, key: string, newest: StoredGenesis) {
-  const genesis = await readGenesisVersionIfWarm(vault, key);
-  if (genesis === undefined || genesis.value.network !== newest.network) return undefined;
-
-  const { node, version, signer } = genesis.value;
-  const readManifestSigner = async () => (await readSealedManifest(vault, HISTORY, node, version))?.value.signer;
-  if (signer !== newest.signer && signer !== (await readManifestSigner().catch(ignoreError(ColdObject))))
-    return undefined;
-
-  const isSigned = await isSignedByTrustedKey(vault, await resolveTrustedKeys(vault, [signer]), genesis);
-  return isSigned ? genesis : undefined;
 }
 
 async function isValidEndorsement(

@@ -192,14 +192,14 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
     const position = share.getDeliveredChainPosition(node);
     // The member has manifests already, and gets their chain files now: check that the manifests are the same.
     if (cursor !== undefined && cursor.seq !== position?.seq) await assertManifestUnchanged(documents, node, cursor);
-    let isGenesisSent = false;
+    let previous: DeliveryUnit | undefined;
     for await (const unit of readDeliveryUnits(documents, node, position)) {
       // A new signer's key must arrive before what it signs.
       if (!trusted.has(unit.signer)) await sendVaultMetadata(context);
       trusted.add(unit.signer);
       // A new genesis always comes with a manifest.
-      if (!isGenesisSent) await sendGenesisVersions(context, node);
-      isGenesisSent = true;
+      if (previous === undefined || unit.genesisKey !== previous.genesisKey) await sendGenesisVersions(context, node);
+      previous = unit;
       const sent = sendUnitExceptManifest(context, unit, limit);
       // `finishOldestUnit` handles a rejection later.
       sent.catch(() => {});
@@ -207,6 +207,8 @@ async function deliverChain(context: DeliveryContext, node: string): Promise<voi
       if (inFlight.length >= concurrency) await finishOldestUnit();
       if (hasReachedLimit() || failures.length > 0 || !share.isActive) break;
     }
+    // A version that the vault had lost may be back.
+    if (previous === undefined && position !== undefined) await sendGenesisVersions(context, node);
   } catch (error) {
     failures.push(error);
   }

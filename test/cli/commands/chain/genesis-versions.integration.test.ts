@@ -4,8 +4,10 @@ import { RLP } from '@ethereumjs/rlp';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { GenesisUse } from '../../../../src/core/chain/genesis-use.ts';
 import type { Assessment } from '../../../../src/core/checks/findings.ts';
+import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { toHex } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { FIELD } from '../../../../src/protocols/ethereum/blocks/layout.ts';
+import { readStoredGenesis } from '../../../../src/vault/chain/genesis.ts';
 import type { EthereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { type NetworkCli, openNetworkCli } from '../../../support/chain/network-cli.ts';
 import { buildRuleChain, type Config, type History, START } from '../../../support/chain/rule-chain.ts';
@@ -94,6 +96,81 @@ test('a member who joins late restores with each signed version, and with no oth
     { first: 3, last: 5, genesis: FIRST_VERSION },
     { first: 6, last: 8, genesis: NODES },
   ]);
+});
+
+const remove = (pattern: string) => globSync(at(pattern)).forEach((file) => rmSync(file));
+
+async function readVerdicts(...access: string[]) {
+  const verified = await run('verify', '--all', ...access);
+  const isLossNamed = JSON.stringify(verified.json).includes('GENESIS_LOST');
+  return { verify: verified.exit, isLossNamed, status: (await run('status', '--check', ...access)).exit };
+}
+const WHOLE = { verify: 0, isLossNamed: false, status: 0 };
+const LOST = { verify: 1, isLossNamed: true, status: 1 };
+
+test('a lost earlier version fails `verify` and `status`, also after more backups, until it is put back', async () => {
+  await start({ refuses: [6] });
+  await backUpTo(4);
+  await backUpTo(8, { refuses: [3] });
+  const files = globSync(at('vault/**/genesis/00000001_*')).map((file) => [file, readFileSync(file)] as const);
+
+  remove('vault/**/genesis/00000001_*');
+  expect(await readVerdicts()).toEqual(LOST);
+  await backUpTo(9);
+  expect(await readVerdicts()).toEqual(LOST);
+
+  // The member gets the version as soon as the vault has it again.
+  mkdirSync(at('member'));
+  await run('members', 'add', 'bank-a', '--deliver');
+  await run('deliver');
+  expect(await readVerdicts(...COPY)).toEqual(LOST);
+  for (const [file, bytes] of files) writeFileSync(file, bytes);
+  await run('deliver');
+  expect([await readVerdicts(), await readVerdicts(...COPY)]).toEqual([WHOLE, WHOLE]);
+});
+
+test('no earlier version stands in for a lost newest one, which the next backup stores again', async () => {
+  await start({});
+  await backUpTo(4);
+  await backUpTo(8, { berlinBlock: 900 });
+
+  remove('vault/**/genesis/00000002_*');
+  expect(await readVerdicts()).toEqual(LOST);
+  expect(await readStoredGenesis(createFolderVault(at('vault')), 'consortium', 'any-signer')).toBeUndefined();
+
+  await backUpTo(9);
+  expect(await readVerdicts()).toEqual(WHOLE);
+});
+
+test('a member that has lost a version gets it again, and a vault gets the versions back from a member', async () => {
+  await start({ refuses: [6] });
+  await backUpTo(4);
+  await backUpTo(8, { refuses: [3] });
+  await deliverWithCheckpoint();
+
+  remove('member/**/genesis/00000001_*');
+  expect(await readVerdicts(...COPY)).toEqual(LOST);
+  expect(await run('verify', '--all', ...COPY, '--checkpoint', 'checkpoint.json')).toMatchObject({ exit: 1 });
+  await run('members', 'add', 'bank-a', '--again', '--deliver');
+  await run('deliver');
+  expect(await readVerdicts(...COPY)).toEqual(WHOLE);
+
+  remove('vault/chain/consortium/{genesis,manifests}/00000002*');
+  expect(await run('catch-up')).toMatchObject({ exit: 0 });
+  expect(globSync(at('vault/**/genesis/00000002_*'))).toHaveLength(2);
+});
+
+test('a damaged comparison with the headers is no good result, and the next backup replaces it', async () => {
+  await start({});
+  await backUpTo(4);
+
+  const [check = ''] = globSync(at('vault/**/genesis/checks/*.json'));
+  rmSync(check);
+  writeFileSync(check, '{');
+  expect(await run('status', '--check')).toMatchObject({ exit: 3 });
+
+  await backUpTo(5);
+  expect(await run('status', '--check')).toMatchObject({ exit: 0 });
 });
 
 test.each([1, 3])('an interrupted import still says which version block %d needed', async (first) => {
