@@ -10,6 +10,7 @@ import {
   NodeUnavailable,
   ReorganisedMeanwhile,
 } from '../../src/core/chain/chain.ts';
+import { KeySecretSettings } from '../../src/core/chain/key-secrets.ts';
 import { GenesisSettings } from '../../src/core/chain/settings.ts';
 import { Fence, Seq, Sha256 } from '../../src/core/names.ts';
 import { ChainDamaged } from '../../src/core/sets/manifest.ts';
@@ -17,16 +18,8 @@ import { StaleFence } from '../../src/core/sets/slot.ts';
 import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
 import { VaultUnavailable } from '../../src/core/vault.ts';
 
-const SealSettings = GenesisSettings.extend({
-  /** The ARNs in `restore.keySecrets`, except those in `KEY_SECRETS`. */
-  keySecrets: z.array(z.string()).readonly().optional(),
-  /** `encryption.recipients`, if the chain has such secrets. */
-  recipients: z.array(z.string()).readonly().optional(),
-});
+const SealSettings = GenesisSettings.extend(KeySecretSettings.shape);
 export type SealSettings = z.infer<typeof SealSettings>;
-
-/** An optional variable: the ARNs in `restore.keySecrets` that only CloudFormation knows, with spaces between them. */
-export const KEY_SECRETS = 'KEY_SECRETS';
 
 export function selectSealSettings(config: Config, { restore }: EthereumNode): SealSettings {
   const keySecrets = restore?.keySecrets ?? [];

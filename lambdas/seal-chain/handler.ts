@@ -1,14 +1,13 @@
 import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
 import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { readSecretVersion } from '../../src/aws/secrets/key-secrets.ts';
+import { KEY_SECRETS, listKeySecretArns } from '../../src/core/chain/key-secrets.ts';
 import { serve } from '../serve.ts';
 import { withBundledGenesis } from '../shared/bundled-genesis.ts';
 import { createChainOpener } from '../shared/chain-opener.ts';
 import { createVaultPorts } from '../vault-ports.ts';
-import { KEY_SECRETS, sealChain } from './contract.ts';
+import { sealChain } from './contract.ts';
 import { run } from './run.ts';
-
-const resolvedSecrets = process.env[KEY_SECRETS]?.split(' ') ?? [];
 
 export const handler = serve(sealChain, run, (env, journal, { genesis, keySecrets = [], recipients = [] }) => ({
   ...createVaultPorts(env),
@@ -16,6 +15,6 @@ export const handler = serve(sealChain, run, (env, journal, { genesis, keySecret
   warn: (text: string) => journal.note(text, {}),
   signer: createLambdaSigner(env.SIGNING_KEY),
   openChain: withBundledGenesis(createChainOpener(env), genesis, journal),
-  keySecrets: { arns: [...keySecrets, ...resolvedSecrets], recipients, read: readSecretVersion },
+  keySecrets: { arns: listKeySecretArns(keySecrets, process.env[KEY_SECRETS]), recipients, read: readSecretVersion },
   ...(env.DELIVERIES !== '' && { deliveries: createLambdaExecutionsClient(env.DELIVERIES) }),
 }));

@@ -19,7 +19,7 @@ export const DeployedChain = z.strictObject({
   client: z.enum(['geth', 'quorum', 'besu']),
   monitor: Rpc,
   validators: z.array(Rpc).min(1),
-  agreement: z.union([z.literal('all'), z.int().min(1)]),
+  agreement: z.union([z.literal('all'), z.int().min(1)]).optional(),
   confirmations: z.int().min(0),
   blocksPerFile: z.int().min(1),
   compression: FileCompression,

@@ -1,12 +1,13 @@
 import { Token } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import { KEY_SECRETS, type SealSettings } from '../../lambdas/seal-chain/contract.ts';
+import type { SealSettings } from '../../lambdas/seal-chain/contract.ts';
+import { KEY_SECRETS } from '../../src/core/chain/key-secrets.ts';
 import { createAgeEncryption } from '../../src/io/crypto/age.ts';
 import { allowReadingSecrets } from '../permissions/grants.ts';
 import type { Storage } from '../storage/storage.ts';
 import { type ChainAccess, ChainTooWide, MAX_CHAINS_BYTES } from './access.ts';
 
-/** What the step that seals a backup needs to store validators' keys. Without secrets, that is nothing. */
+/** What a step needs to store validators' keys. Without secrets, that is nothing. */
 export interface KeySecretAccess {
   readonly settings: SealSettings;
   readonly environment: Readonly<Record<string, string>>;
@@ -40,7 +41,19 @@ export function buildKeySecretAccess(storage: Storage, { chains }: ChainAccess, 
     environment: tokens.length === 0 ? {} : { [KEY_SECRETS]: tokens.join(' ') },
     grant: (role) => {
       storage.grant(role, { read: [RECORDS], writeOnce: [RECORDS] });
-      allowReadingSecrets(role, keySecrets, 'It stores the validators’ keys, encrypted for the recipients.');
+      const because = 'It stores the validators’ keys, encrypted for the recipients.';
+      allowReadingSecrets(role, keySecrets.flatMap(listArnPatterns), because);
     },
   };
+}
+
+/** Secrets Manager accepts an ARN without the six random characters at its end, but IAM matches only the full one. */
+function listArnPatterns(arn: string): string[] {
+  if (Token.isUnresolved(arn)) return [arn];
+
+  const suffix = /-([a-zA-Z0-9]{6})$/.exec(arn)?.[1];
+  if (suffix === undefined) return [`${arn}-??????`];
+
+  // A name may end like that too, as `bank-signer` does. Nearly every random suffix has a capital after its first letter.
+  return /.[A-Z]/.test(suffix) ? [arn] : [arn, `${arn}-??????`];
 }

@@ -5,6 +5,7 @@ import { claimChainSlot } from '../../lambdas/claim-chain-slot/contract.ts';
 import { exportRange } from '../../lambdas/export-range/contract.ts';
 import { planRanges } from '../../lambdas/plan-ranges/contract.ts';
 import { type SealSettings, sealChain } from '../../lambdas/seal-chain/contract.ts';
+import { storeKeys } from '../../lambdas/store-keys/contract.ts';
 import type { ChainTick } from '../../src/core/chain/settings.ts';
 import { allowStartingExecutions } from '../permissions/grants.ts';
 import { FailRun } from '../sets/fail-run.ts';
@@ -31,6 +32,8 @@ export class ChainSteps extends Construct {
   readonly exportRange: StepLambda<typeof exportRange>;
   readonly sealChain: StepLambda<typeof sealChain>;
   readonly failRun: FailRun;
+  /** Undefined if the chain names no secrets with keys. */
+  readonly storeKeys: StepLambda<typeof storeKeys> | undefined;
 
   constructor(
     scope: Construct,
@@ -128,10 +131,31 @@ export class ChainSteps extends Construct {
       },
     });
     this.failRun = new FailRun(this, storage);
+
+    const { keySecrets, recipients } = keys.settings;
+    if (keySecrets === undefined) return;
+    this.storeKeys = new StepLambda(this, 'StoreKeys', {
+      step: storeKeys,
+      // Silent nodes cost some minutes.
+      timeout: Duration.minutes(10),
+      settings: { keySecrets, recipients },
+      vpc: access.vpc,
+      environment: { ...getSigningEnvironment(storage), CHAINS: access.chains, ...keys.environment },
+      grant: (role) => {
+        storage.grant(role, {
+          read: ['keys/*', 'format.json', 'evidence/*', 'ledgers/ethereum/node-ids/*'],
+          writeOnce: ['keys/*', 'evidence/*'],
+        });
+        storage.grantSigning(role, 'It signs the records of the validators’ keys.');
+        access.grant(role);
+        keys.grant(role);
+      },
+    });
   }
 
   get all(): StepOf<ChainSteps>[] {
-    const { claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun } = this;
-    return [claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun];
+    const { claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun, storeKeys } = this;
+    const steps = [claimChainSlot, agreeEnd, planRanges, exportRange, sealChain, failRun];
+    return storeKeys === undefined ? steps : [...steps, storeKeys];
   }
 }

@@ -15,7 +15,9 @@ import {
 } from '../steps/workflow-parts.ts';
 import type { ChainSteps } from './steps.ts';
 
-type Steps = { readonly [Name in Exclude<keyof ChainSteps, keyof Construct | 'all'>]: ChainSteps[Name]['step'] };
+type Steps = {
+  readonly [Name in Exclude<keyof ChainSteps, keyof Construct | 'all' | 'storeKeys'>]: ChainSteps[Name]['step'];
+};
 
 interface RunState extends OutputsOf<Steps['claimChainSlot' | 'agreeEnd' | 'planRanges' | 'sealChain']>, RunFailures {
   readonly run: ChainRunRequest;
@@ -78,5 +80,6 @@ function buildChainBackupFlow(scope: Construct, steps: ChainSteps): IChainable {
       steps.sealChain.task('SignManifest', { ...claimed, retries: [...claimed.retries, KMS_RETRY] }),
     ],
     recordFailure: steps.failRun.task('RecordFailure', { input: { run, fence, failure }, retries: [VAULT_RETRY] }),
+    afterFailure: steps.storeKeys?.task('StoreValidatorKeys', { input: { run } }),
   });
 }

@@ -183,6 +183,8 @@ export interface RunStates {
   /** The states that run under the lease, in order. */
   readonly work: readonly (TaskStateBase | MapState)[];
   readonly recordFailure: TaskStateBase;
+  /** Work that a failed run still does. */
+  readonly afterFailure?: TaskStateBase | undefined;
 }
 
 /** What a failed run has in its state. */
@@ -193,14 +195,16 @@ export interface RunFailures {
 }
 
 /** Claims the slot, and does the work if this run has taken it. If the work fails, writes the reason to the lease. */
-export function buildRunFlow(scope: Construct, { claim, isTaken, work, recordFailure }: RunStates): IChainable {
+export function buildRunFlow(scope: Construct, states: RunStates): IChainable {
+  const { claim, isTaken, work, recordFailure, afterFailure } = states;
   const { failure, untold } = createStateRefs<RunFailures>();
   const done = new Succeed(scope, 'Done');
   const failed = createFailStates(scope, failure);
   for (const each of work) each.addCatch(recordFailure, buildCatchAllProps(failure));
   // The run fails with the original error, even if recording it in the lease fails. A failed claim has no lease to
   // record it in.
-  recordFailure.addCatch(failed, buildCatchAllProps(untold)).next(failed);
+  const ending = afterFailure?.addCatch(failed, buildCatchAllProps(untold)).next(failed) ?? failed;
+  recordFailure.addCatch(ending, buildCatchAllProps(untold)).next(ending);
   claim.addCatch(failed, buildCatchAllProps(failure));
   const backup = work.reduceRight<IChainable>((rest, each) => each.next(rest), done);
   return claim.next(new Choice(scope, 'IsLockTaken').when(isTaken, backup).otherwise(done));

@@ -40,11 +40,15 @@ export async function readSecretVersion(arn: string): Promise<SecretVersion> {
   if (value.length === 0 || secret.VersionId === undefined)
     throw new KeySecretUnreadable('the secret has no value', 'Store the key in it, or correct `restore.keySecrets`.');
 
-  return { versionId: secret.VersionId, value };
+  return { versionId: secret.VersionId, value, isBinary: secret.SecretBinary !== undefined };
 }
 
 /** Resolves to the new secret's ARN. Never changes an existing one. Rejects with `SecretExists` or `SecretNotCreated`. */
-export async function createSecret(name: string, value: Uint8Array, region: string | undefined): Promise<string> {
+export async function createSecret(
+  name: string,
+  { value, isBinary = false }: Pick<SecretVersion, 'value' | 'isBinary'>,
+  region: string | undefined,
+): Promise<string> {
   const client = createAwsClient(SecretsManagerClient, buildClientOptions(region));
   const rules: ErrorRules = {
     mayQuoteSecrets: true,
@@ -58,7 +62,8 @@ export async function createSecret(name: string, value: Uint8Array, region: stri
     },
   };
 
-  const content = isUtf8(value) ? { SecretString: Buffer.from(value).toString() } : { SecretBinary: value };
+  const content =
+    !isBinary && isUtf8(value) ? { SecretString: Buffer.from(value).toString() } : { SecretBinary: value };
   const { ARN } = await callAws(rules, () => client.send(new CreateSecretCommand({ Name: name, ...content })));
   return ARN ?? name;
 }

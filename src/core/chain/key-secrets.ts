@@ -19,7 +19,12 @@ export interface SecretVersion {
   /** The value of a version never changes. */
   readonly versionId: string;
   readonly value: Uint8Array;
+  /** The value is the secret's `SecretBinary`, and not its `SecretString`. */
+  readonly isBinary?: boolean;
 }
+
+/** The encrypted contents of a binary secret have an empty entry of this name beside the value. */
+export const BINARY_MARK = 'SecretBinary';
 
 /** A secret is gone or denied, so a retry does not help. */
 export const KeySecretUnreadable = defineError('KeySecretUnreadable', 'usage');
@@ -37,3 +42,19 @@ export const KeySecretProblems = z.array(KeySecretProblem).nullable();
 export type KeySecretProblems = z.infer<typeof KeySecretProblems>;
 
 export const formatKeySecretProblem = ({ text, remedy }: KeySecretProblem): string => `${text}. ${remedy}`;
+
+/** The settings of the steps that store validators' keys. */
+export const KeySecretSettings = z.strictObject({
+  /** The ARNs in `restore.keySecrets`, except those in `KEY_SECRETS`. */
+  keySecrets: z.array(z.string()).readonly().optional(),
+  /** `encryption.recipients`, if the chain has such secrets. */
+  recipients: z.array(z.string()).readonly().optional(),
+});
+
+/** An optional variable: the ARNs in `restore.keySecrets` that only CloudFormation knows, with spaces between them. */
+export const KEY_SECRETS = 'KEY_SECRETS';
+
+export const listKeySecretArns = (bundled: readonly string[], variable: string | undefined): string[] => [
+  ...bundled,
+  ...(variable?.split(' ') ?? []),
+];

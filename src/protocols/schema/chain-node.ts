@@ -85,10 +85,7 @@ function hasUnsupportedComponent({ value, issues }: z.core.ParsePayload): boolea
 export const EthereumNode = z
   .strictObject({
     ...z.strictObject(common).omit({ every: true, maxSpread: true, maxSetAge: true, pruningWindow: true }).shape,
-    enabled: z
-      .boolean()
-      .default(false)
-      .describe('Whether the chain is backed up on schedule. You must enable a new chain yourself'),
+    enabled: z.boolean().default(true).describe('Whether the chain is backed up on schedule'),
     protocol: z.literal('ethereum'),
     client: z.enum(['geth', 'quorum', 'besu']),
     monitor: z.strictObject(rpcNode).describe('The node from which blocks are read'),
@@ -104,8 +101,8 @@ export const EthereumNode = z
       .describe('The nodes that must report the same block hash as the monitor before a block is exported'),
     agreement: z
       .union([z.literal('all'), z.int().min(1)])
-      .default('all')
-      .describe('How many validators must agree'),
+      .optional()
+      .describe('How many validators must agree; default: as many as still answer while the network has a quorum'),
     confirmations: z
       .int()
       .min(0)
@@ -136,7 +133,7 @@ export const EthereumNode = z
     error: `with components the name can have at most ${MAX_CHAIN_NAME_LENGTH} characters, because their backups are called NAME-tessera`,
     path: ['name'],
   })
-  .refine(({ agreement, validators }) => agreement === 'all' || agreement <= validators.length, {
+  .refine(({ agreement = 'all', validators }) => agreement === 'all' || agreement <= validators.length, {
     error: 'agreement is higher than the number of validators',
     path: ['agreement'],
   });

@@ -3,15 +3,16 @@
 import { Readable } from 'node:stream';
 import { toCanonicalBytes } from '../../core/canonical.ts';
 import type { ChainAgreement } from '../../core/chain/chain.ts';
-import { formatNodeId, type StoredNodeFile } from '../../core/chain/identity.ts';
+import { type FileContents, formatNodeId, type StoredNodeFile } from '../../core/chain/identity.ts';
 import {
+  BINARY_MARK,
   formatKeySecretProblem,
   isKeySecretRecord,
   type KeySecretProblem,
   KeySecretProblems,
   type SecretVersion,
 } from '../../core/chain/key-secrets.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
@@ -55,23 +56,22 @@ export const openKeySecretProblems = (
   keys: StatePlace['keys'],
 ): TaskState<KeySecretProblems> => openTaskState({ vault, name: `${node}.key-secrets`, keys }, KeySecretProblems, null);
 
-/** Stores each key that has changed. A failure only warns, because the blocks are saved. */
-export async function storeKeySecrets(
-  agreement: ChainAgreement,
-  source: ChainSource,
-  ports: KeySecretPorts,
-): Promise<void> {
+/** A run whose validators have not agreed has no evidence. */
+type Run = Pick<ChainAgreement, 'network' | 'node'> & Partial<Pick<ChainAgreement, 'evidence'>>;
+
+/** Stores each key that has changed. A failure only warns, because the run's result does not depend on it. */
+export async function storeKeySecrets(run: Run, source: ChainSource, ports: KeySecretPorts): Promise<void> {
   const { keySecrets, vault, signer, warn } = ports;
   if (keySecrets === undefined || keySecrets.arns.length === 0) return;
 
   try {
-    const { network, node } = agreement;
+    const { network, node } = run;
     const keys = [await signer.fingerprint(), ...((await ports.readPublicKeys?.()) ?? [])];
     const job: Job = {
       network,
       node,
       recipients: keySecrets.recipients,
-      validators: await readValidators(agreement, source, keys, ports),
+      validators: await readValidators(run, source, keys, ports),
       records: await readIdentityRecords(vault, NODE_FILES, node, keys),
     };
 
@@ -87,18 +87,23 @@ export async function storeKeySecrets(
 }
 
 async function readValidators(
-  { node, evidence }: ChainAgreement,
+  { node, evidence }: Run,
   { monitor }: ChainSource,
   keys: readonly string[],
-  { vault, signal }: KeySecretPorts,
+  { vault, signal, warn }: KeySecretPorts,
 ): Promise<Validators> {
   const recorded = (await readIdentityRecords(vault, NODE_IDS, node, keys)).at(-1)?.ids ?? {};
-  const names = evidence.answers.map(({ validator }): string => validator);
+  const names = evidence?.answers.map(({ validator }): string => validator) ?? Object.keys(recorded);
+  const ids = Object.fromEntries(Object.entries(recorded).filter(([name]) => names.includes(name)));
 
-  return {
-    ids: Object.fromEntries(Object.entries(recorded).filter(([name]) => names.includes(name))),
-    isListed: await fetchValidatorTest(monitor, evidence.end.number, signal),
-  };
+  const isListed = await readOrElse(
+    async () => fetchValidatorTest(monitor, evidence?.end.number ?? (await monitor.fetchHead(signal)), signal),
+    (failure) => {
+      warn?.(`the keys were not compared with the chain’s validators: ${failure.message}`);
+      return () => undefined;
+    },
+  );
+  return { ids, isListed };
 }
 
 /** Reads side by side, and writes in turn, because each record takes the next version. */
@@ -126,20 +131,31 @@ function toFailure(arn: string, { kind, message, remedy }: LedgerholdError, { re
   return { kind: isStored && kind === 'external' ? 'unchecked' : 'not-stored', text: `${state}: ${message}`, remedy };
 }
 
-/** Resolves to a problem if the secret has no validator's key. It is stored all the same. */
+/**
+ * Writes a record with the whole value for each validator whose key is in it. Resolves to a problem if the secret has
+ * no validator's key. It is stored all the same.
+ */
 async function storeIfChanged(
   arn: string,
-  { versionId, value }: SecretVersion,
-  { network, node, recipients, validators, records }: Job,
+  secret: SecretVersion,
+  job: Job,
   ports: KeySecretPorts,
 ): Promise<KeySecretProblem | undefined> {
-  const { id, owner } = identifyKey(value, validators);
-  // It covers no part of the value, so a reader of the vault can test no guess against it.
-  const mac = sha256(toCanonicalBytes([arn, versionId, recipients.toSorted()]));
+  const { network, node, recipients, records } = job;
+  const keys = identifyKeys(secret.value, job);
+  const owned = keys.filter(({ owner }) => owner !== undefined);
 
-  const newest = records.findLast(({ path }) => path === arn);
-  const hasNewOwner = owner !== undefined && owner !== newest?.owner;
-  if (newest?.mac !== mac || hasNewOwner) {
+  // It covers no part of the value, so a reader of the vault can test no guess against it.
+  const form = secret.isBinary === true ? [BINARY_MARK] : [];
+  const mac = sha256(toCanonicalBytes([arn, secret.versionId, recipients.toSorted(), ...form]));
+
+  // A secret may return to an earlier version, so only its last records count.
+  const ofSecret = records.filter(({ path }) => path === arn);
+  const current = ofSecret.slice(ofSecret.findLastIndex((each) => each.mac !== mac) + 1);
+
+  for (const { id, owner } of owned.length > 0 ? owned : [{ id: keys[0]?.id, owner: undefined }]) {
+    if (current.some((each) => owner === undefined || each.owner === owner)) continue;
+
     await appendIdentityRecord(ports, NODE_FILES, {
       format: 'ledgerhold/chain-node-file/1',
       network,
@@ -150,25 +166,29 @@ async function storeIfChanged(
       ...(id !== undefined && { hasKeyOf: id }),
       isOwnedByRoot: false,
       encoding: 'age',
-      data: await encryptValue(value, recipients),
+      data: await encryptValue(secret, recipients),
       mac,
     });
   }
 
-  return owner === undefined ? describeUnmatched(arn, id) : undefined;
+  return owned.length === 0 ? describeUnmatched(arn, keys[0]?.id) : undefined;
 }
 
-/** `owner` is the validator's name in the config, or else its id. Undefined if no validator is known to have the key. */
-function identifyKey(value: Uint8Array, { ids, isListed }: Validators): { id?: string; owner?: string } {
-  const keys = findNodeKeys(value, Object.values(ids));
+interface IdentifiedKey {
+  readonly id: string;
+  /** The validator's name in the config, or else its id. Undefined if no validator is known to have the key. */
+  readonly owner: string | undefined;
+}
 
-  for (const { id } of keys) {
+function identifyKeys(value: Uint8Array, { validators: { ids, isListed }, records }: Job): IdentifiedKey[] {
+  const found = new Set(findNodeKeys(value, Object.values(ids)).map(({ id }) => id));
+
+  return Array.from(found, (id) => {
     const name = Object.keys(ids).find((each) => ids[each] === id);
-    const isValidator = isListed(id) ?? name !== undefined;
-    if (isValidator) return { id, owner: name ?? id };
-  }
-
-  return keys[0] === undefined ? {} : { id: keys[0].id };
+    const wasListed = records.some(({ owner }) => owner === id);
+    const isValidator = isListed(id) ?? (name !== undefined || wasListed);
+    return { id, owner: isValidator ? (name ?? id) : undefined };
+  });
 }
 
 function describeUnmatched(arn: string, id: string | undefined): KeySecretProblem {
@@ -179,10 +199,12 @@ function describeUnmatched(arn: string, id: string | undefined): KeySecretProble
   return { kind: 'unmatched', text: `${arn} is backed up, but ${why}`, remedy };
 }
 
-async function encryptValue(value: Uint8Array, recipients: readonly string[]): Promise<string> {
+async function encryptValue({ value, isBinary }: SecretVersion, recipients: readonly string[]): Promise<string> {
   // Most chains name no secret, and their backups need not load age.
   const { encryptToRecipients } = await import('../../io/crypto/age.ts');
-  const contents = Buffer.from(JSON.stringify({ '': Buffer.from(value).toString('base64') }));
+  const files: FileContents = { '': Buffer.from(value).toString('base64') };
+  if (isBinary === true) files[BINARY_MARK] = '';
+  const contents = Buffer.from(JSON.stringify(files));
 
   return (await readAllBytes(encryptToRecipients(Readable.from([contents]), recipients))).toString('base64');
 }

@@ -4,10 +4,15 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
+import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Ledgerhold, type LedgerholdProps } from '../../../lib/cdk.ts';
+import type { ChainAccess } from '../../../lib/chain/access.ts';
+import { buildKeySecretAccess } from '../../../lib/chain/key-secrets.ts';
+import { allowDecryptingSecrets } from '../../../lib/permissions/secret-keys.ts';
 import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+import type { Storage } from '../../../lib/storage/storage.ts';
 import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-key-secrets-'));
@@ -41,7 +46,7 @@ const listPolicies = (stack: Stack, text: string): string[] =>
     Object(each).Type.endsWith('Policy') && JSON.stringify(each).includes(text) ? id : [],
   );
 
-test('only the step that seals reads the secrets, of which only the tokens are in its environment', () => {
+test('only the two steps that store keys read the secrets, of which only the tokens are in its environment', () => {
   const tests = { testRestoreEvery: Duration.days(7), testRestoreInFargate: {} };
   const stack = build(
     (scope) => [
@@ -52,18 +57,58 @@ test('only the step that seals reads the secrets, of which only the tokens are i
   );
 
   const settings = stack.node.findAll().flatMap((each) => (each instanceof StepLambda ? (each.settings ?? []) : []));
-  expect(settings.filter((each) => 'keySecrets' in each)).toEqual([
-    expect.objectContaining({ keySecrets: Array.from({ length: 49 }, (_, n) => toArn(n)), recipients: [recipient] }),
-  ]);
+  const expected = expect.objectContaining({
+    keySecrets: Array.from({ length: 49 }, (_, n) => toArn(n)),
+    recipients: [recipient],
+  });
+  expect(settings.filter((each) => 'keySecrets' in each)).toEqual([expected, expected]);
   Template.fromStack(stack).hasResourceProperties('AWS::Lambda::Function', {
     Environment: { Variables: { KEY_SECRETS: { Ref: Match.stringLikeRegexp('^Own') } } },
   });
   for (const granted of ['GetSecretValue', '"OwnKey', 'node-files'])
-    expect(new Set(listPolicies(stack, granted).map((id) => id.includes('SealChain')))).toEqual(new Set([true]));
+    expect(new Set(listPolicies(stack, granted).map((id) => /SealChain|StoreKeys/.test(id)))).toEqual(new Set([true]));
   expect(JSON.stringify(Template.fromStack(stack).findResources('AWS::Scheduler::Schedule'))).toContain(
     'hasKeySecrets',
   );
   Annotations.fromStack(stack).hasNoWarning('*', Match.stringLikeRegexp('does nothing'));
+});
+
+test('a run that has failed still stores the keys', () => {
+  const machines = Template.fromStack(build((stack) => importSecrets(stack, 1))).findResources(
+    'AWS::StepFunctions::StateMachine',
+  );
+  const texts = Object.values(machines).map(({ Properties }) =>
+    Properties.DefinitionString['Fn::Join'][1].filter((part: unknown) => typeof part === 'string').join(''),
+  );
+  const { States } = JSON.parse(texts.find((text) => text.includes('AgreeOnLastBlock')));
+
+  expect(States.AgreeOnLastBlock.Catch).toMatchObject([{ Next: 'RecordFailure' }]);
+  expect(States.RecordFailure).toMatchObject({ Next: 'StoreValidatorKeys', Catch: [{ Next: 'StoreValidatorKeys' }] });
+  expect(States.StoreValidatorKeys.Catch).toMatchObject([{ Next: States.StoreValidatorKeys.Next }]);
+});
+
+test.each([
+  ['besu/bank-a', true],
+  ['besu/bank-signer', true],
+  ['besu/bank-a-AbCdEf', false],
+])('the grant for an ARN that ends with %s allows a suffix: %s', (name, hasPattern) => {
+  const arn = `arn:aws:secretsmanager:eu-central-1:111111111111:secret:${name}`;
+  const role = new Role(new Stack(), 'Reader', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
+  const storage = { grant: () => {} } as unknown as Storage;
+
+  buildKeySecretAccess(storage, { chains: '{}' } as ChainAccess, { keySecrets: [arn], recipients: [recipient] }).grant(
+    role,
+  );
+
+  expect(listPolicies(Stack.of(role), `${arn}-??????`)).toHaveLength(Number(hasPattern));
+});
+
+test('a key in another Region may decrypt through Secrets Manager of that Region', () => {
+  const stack = build((scope) => importSecrets(scope, 1));
+
+  allowDecryptingSecrets([stack], ['arn:aws:kms:eu-west-1:111111111111:key/1']);
+
+  expect(listPolicies(stack, 'secretsmanager.eu-west-1.amazonaws.*')).toHaveLength(2);
 });
 
 test('without secrets, the stack has no permission for them, and says that it backs up no key', () => {

@@ -17,8 +17,10 @@ describe.each(['secp256k1', 'prime256v1'])('a key on %s', (namedCurve) => {
     ['DER of SEC 1', privateKey.export({ type: 'sec1', format: 'der' })],
     ['PEM', privateKey.export({ type: 'sec1', format: 'pem' })],
     ['a value in JSON', JSON.stringify({ name: 'bank-a', port: 1, more: null, nodekey: hex })],
+    ['a nested value in JSON', JSON.stringify([{ keys: { node: hex } }])],
+    ['a line among others', `# bank-a\nKEY=0x${hex}\nPORT=1\n`],
   ])('is found as %s', (_, value) => {
-    expect(findNodeKeys(Buffer.from(value), [id])).toEqual([{ hex, id }]);
+    expect(findNodeKeys(Buffer.from(value), [id])).toMatchObject([{ hex, id }]);
     expect(deriveNodeId(hex, id)).toBe(id);
   });
 });

@@ -2,17 +2,23 @@ import { formatCount } from '../../../core/text/format-count.ts';
 import { formatSeconds, formatTable } from '../../../features/shared/format.ts';
 import type { ChainBackupPlan } from '../../../features/status/plan/plan.ts';
 
-export function formatChainPlan({ node, everySeconds, next, storedKeys }: ChainBackupPlan): string[] {
+export function formatChainPlan({
+  node,
+  everySeconds,
+  next,
+  storedKeys,
+  isDefaultAgreement,
+}: ChainBackupPlan): string[] {
   const { name, client, agreement, confirmations, blocksPerFile, compression, validators } = node;
   const who = validators.map((each) => each.name).join(', ');
-  const needed = agreement === 'all' ? 'all of' : `${agreement} of`;
+  const count = isDefaultAgreement && agreement !== 'all' ? `a quorum (at most ${agreement})` : agreement;
   const every = formatSeconds(everySeconds);
   const from = node.at === undefined ? '' : ` from ${node.at}`;
   return [
     '',
     `${name}  chain, ${client}`,
     ...formatTable([
-      ['  up to', `the newest block on which the monitor node agrees with ${needed} these validators: ${who}`],
+      ['  up to', `the newest block on which the monitor node agrees with ${count} of these validators: ${who}`],
       ...(confirmations === 0 ? [] : [['  wait', `until a block is ${confirmations} blocks below the newest`]]),
       ['  export', `and verify from block ${next} on, at most ${blocksPerFile} blocks in a file (${compression})`],
       ['  keys', describeKeys(node, storedKeys)],

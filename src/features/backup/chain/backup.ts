@@ -12,12 +12,13 @@ import { readChainState } from '../../../vault/chain/state.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import type { Context } from '../../shared/context.ts';
 import { listSigningKeyWarnings } from '../../shared/signing-keys.ts';
+import { openVault } from '../../shared/vaults.ts';
 import { restartStoppedNodesOrWarn } from '../halted-nodes.ts';
 import type { BackupRequest } from '../run-backup.ts';
 import type { ChainProgress } from '../runtime/chain.ts';
 import { createWarningReporter } from '../warn.ts';
 import { runChainOnAws } from './on-aws.ts';
-import { type ChainDeps, type ChainResult, runChainBackupLocally } from './run.ts';
+import { type ChainDeps, type ChainResult, isFailureOfNodes, runChainBackupLocally } from './run.ts';
 import { type RunWarnings, readRunWarnings } from './run-warnings.ts';
 import { storeNodeFilesOrWarn } from './store-files.ts';
 
@@ -40,7 +41,11 @@ export async function backUpChain(
   const { clock, signal } = ctx;
   const warn = createWarningReporter(ctx);
   if (deployment !== undefined) {
-    const result = await runChainOnAws(ctx, node, request, deployment);
+    const result = await runChainOnAws(ctx, node, request, deployment).catch(async (error: unknown) => {
+      if (isFailureOfNodes(error))
+        await storeNodeFilesOrWarn(ctx, node, { vault: await openVault(ctx.config.vault, ctx), clock, warn });
+      throw error;
+    });
     await storeNodeFilesOrWarn(ctx, node, { vault: result.vault, clock, warn });
     if (hasKeySecrets(node)) for (const warning of await readKeySecretWarnings(result)) warn(warning);
     return summarizeRun(ctx, result, []);

@@ -1,12 +1,22 @@
 import * as z from 'zod';
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { type BlockRange, ChainManifest, ChainRun, hasReachedFilesPerRunLimit } from '../../../core/chain/chain.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import {
+  type BlockRange,
+  ChainManifest,
+  ChainRun,
+  ConsensusStalled,
+  hasReachedFilesPerRunLimit,
+  NodeBehind,
+  NodeUnavailable,
+  ValidatorsUnreachable,
+} from '../../../core/chain/chain.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { withOutageWaits } from '../../../io/async/outages.ts';
 import { createLeaseHolderId, isHolderProcessCertainlyDead } from '../../../local/holder.ts';
 import type { ChainSource } from '../../../protocols/ethereum/nodes/chain-source.ts';
+import { storeKeySecrets } from '../../../vault/chain/key-secrets.ts';
 import { getChainManifestKey } from '../../../vault/layout/layout.ts';
 import { type Document, readDocument } from '../../../vault/logs/documents.ts';
 import { HISTORY } from '../../../vault/logs/manifest-log.ts';
@@ -81,12 +91,23 @@ async function runChainWorkflow(
     blocksPerFile: () => node.blocksPerFile,
   };
   const workflow = createChainRuntime(await readWorkflowDefinition('chain'), ports, onStep);
-  const output = await workflow(run, { executionId: createLeaseHolderId(), signal });
+  const output = await workflow(run, { executionId: createLeaseHolderId(), signal }).catch(async (error: unknown) => {
+    if (isFailureOfNodes(error)) {
+      await storeKeySecrets(run, checked ?? source, { ...ports, signal });
+      await storeNodeFilesOrWarn(ctx, node, { vault, clock, warn });
+    }
+    throw error;
+  });
   const result = await readSealedChainResult(vault, run, output);
   await storeNodeFilesOrWarn(ctx, node, { vault, clock, warn });
   await tryRecordSchedules(ctx, [node.name], { vault, clock, warn });
-  return { ...result, left: await countRemainingBlocks(result.manifest.value, checked ?? source, signal) };
+  return { ...result, left: await countRemainingBlocks(result.manifest.value, checked ?? source, { signal, warn }) };
 }
+
+/** Whether a run has failed because of the chain's nodes. The keys need none of them, and are still stored. */
+export const isFailureOfNodes = (error: unknown): boolean =>
+  error instanceof Error &&
+  [ConsensusStalled, ValidatorsUnreachable, NodeUnavailable, NodeBehind].some(({ name }) => name === error.name);
 
 /** The fields of the chain workflow's output that identify the manifest. */
 export const ChainWorkflowOutput = z.object({
@@ -111,8 +132,15 @@ export async function readSealedChainResult(
  * Counts the blocks left for later runs if this run reached its file limit. Returns undefined if the node does not
  * answer, because the run is already sealed and must not fail.
  */
-async function countRemainingBlocks(manifest: ChainManifest, source: ChainSource, signal: AbortSignal) {
+async function countRemainingBlocks(
+  manifest: ChainManifest,
+  source: ChainSource,
+  { signal, warn }: Pick<ChainDeps, 'signal' | 'warn'>,
+): Promise<number | undefined> {
   if (!hasReachedFilesPerRunLimit(manifest)) return 0;
-  const height = await source.fetchHeight(signal).catch(ignoreError(LedgerholdError));
+  const height = await readOrElse(
+    () => source.fetchHeight(signal),
+    (failure) => void warn(`the number of remaining blocks is not known: ${failure.message}`),
+  );
   return height === undefined ? undefined : Math.max(0, height - (manifest.head?.number ?? -1));
 }

@@ -14,6 +14,8 @@ import { fetchNodeIds, fetchValidatorTest } from '../../../protocols/ethereum/no
 import { findSplit } from '../../../protocols/ethereum/nodes/split.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
+import { openKeySecretProblems } from '../../../vault/chain/key-secrets.ts';
+import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { decryptNodeFile, formatOtherKeyRemedy, type OwnNode, readOwnNode } from '../../backup/chain/own-node.ts';
 import { openChainClients } from '../../backup/chain/source.ts';
 import type { Check, CheckContext } from '../check.ts';
@@ -35,7 +37,11 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
   const split = await findSplit(heads, ctx.signal);
   const ofOwnNode = await catchErrorAsFinding(async () => {
     const own = await readOwnNode(ctx.vault, chain, await ctx.readTrustedKeys());
-    return [...(await checkNodeId(ctx, chain, own, heads)), ...(await checkStoredFiles(ctx, chain, own, heads))];
+    return [
+      ...(await checkNodeId(ctx, chain, own, heads)),
+      ...(await checkStoredFiles(ctx, chain, own, heads)),
+      ...(await checkNewKeySecrets(ctx, chain, own)),
+    ];
   });
   const ofNetwork: CheckFinding[] = split
     ? [{ ...toFailFinding('SPLIT', describeSplit(split), SPLIT_REMEDY), alarm: 'BLOCKS_REPLACED', occurrence: 'SPLIT' }]
@@ -102,6 +108,24 @@ async function checkStoredFiles(
       remedy,
     ),
   ];
+}
+
+/** The entries of `restore.keySecrets` that were added after the last backup. */
+async function checkNewKeySecrets(
+  ctx: CheckContext,
+  { name, restore }: EthereumNode,
+  own: OwnNode,
+): Promise<CheckFinding[]> {
+  const unstored = (restore?.keySecrets ?? []).filter((arn) => !own.secrets.some(({ path }) => path === arn));
+  if (unstored.length === 0) return [];
+
+  // `keySecretsCheck` reports that no backup has read any secret, and each secret that a backup could not store.
+  const trust = await resolveTrustedKeys(ctx.vault, await ctx.readTrustedKeys());
+  const problems = await openKeySecretProblems(ctx.vault, name, { trust }).read();
+  if (problems === null || problems.filter(({ kind }) => kind === 'not-stored').length >= unstored.length) return [];
+
+  const remedy = `Run \`ledgerhold backup --node ${name}\`. If its backups run on AWS, deploy the config first.`;
+  return [toWarnFinding('KEY_SECRETS_UNREAD', `no backup has the key in ${unstored.join(', ')} yet`, remedy)];
 }
 
 /** Shows that the user's age identity opens the newest version of each secret. KMS opens none of them. */

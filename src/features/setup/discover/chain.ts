@@ -6,9 +6,7 @@ import { getPacer } from '../../../io/async/pacer.ts';
 import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
 import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
 import { readTextFile } from '../../../io/system/text-file.ts';
-import { hasIstanbulMixHash } from '../../../protocols/ethereum/blocks/hash-rules.ts';
 import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
-import { parseBlockLayout } from '../../../protocols/ethereum/blocks/layout.ts';
 import { CLIENTS, type Client, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
 import { callOne } from '../../../protocols/ethereum/nodes/calls.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from '../../../protocols/ethereum/nodes/chain-node.ts';
@@ -18,7 +16,6 @@ import { LAST_PRE_POS_GETH } from '../../../protocols/ethereum/restore/geth-vers
 import { findLiveRulesDifferingFromGenesis } from '../../../protocols/ethereum/restore/rules.ts';
 import { listStorageHazards } from '../../../protocols/ethereum/restore/storage-hazards.ts';
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
-import { readListedValidators } from '../../../protocols/ethereum/seals/read-seals.ts';
 import { toRpcEndpoint } from '../../../protocols/schema/rpc-address.ts';
 import { systemRetryTiming, withRateLimitWaits } from '../../../protocols/shared/retry.ts';
 import { askClient, requireCompatibleClientBinary } from '../../restore/ledgers/chain/compatible-client.ts';
@@ -66,11 +63,10 @@ export async function discoverChain(
       type: 'progress',
       message: `${GENESIS} is a copy of the genesis: update it at each fork or transition.`,
     });
-  const agreement = await chooseAgreement(ctx, node, validators.length);
   const args = service?.args ?? (await askStorageOptions(ctx, client));
   const restore = { ...(genesis && { genesis: GENESIS }), ...(args.length > 0 && { args }), storeState: true };
   await warnIfClientUnusable(ctx, client, service, genesis?.path);
-  const config = { name: 'chain', protocol: 'ethereum', client, enabled: true, monitor: { rpc: validators[0]?.rpc } };
+  const config = { name: 'chain', protocol: 'ethereum', client, monitor: { rpc: validators[0]?.rpc } };
   return {
     protocol: 'ethereum',
     network: `chain-${genesisHash.slice(2, 10)}`,
@@ -78,7 +74,6 @@ export async function discoverChain(
       {
         ...config,
         validators,
-        ...(agreement < validators.length && { agreement }),
         restore: { ...restore, ...service?.restore },
         ...(service && { deployment: service.deployment }),
       },
@@ -127,19 +122,6 @@ async function warnIfClientUnusable(
     const remedy = service !== undefined && error instanceof LedgerholdError ? error.remedy : install;
     ctx.report({ type: 'warning', message: `Restore tests cannot run: ${getErrorMessage(error)}. ${remedy}` });
   }
-}
-
-/** How many of the given nodes still answer when the network has lost as many as it can bear. */
-async function chooseAgreement({ signal }: DiscoveryContext, node: ChainNode, given: number): Promise<number> {
-  if (given === 1) return 1;
-  const head = await node.fetchHead(signal);
-  for await (const block of node.streamBlocks(head, head, signal)) {
-    const layout = parseBlockLayout(block);
-    if (!hasIstanbulMixHash(block, layout)) break;
-    return Math.max(1, given - Math.floor(Math.max(given, readListedValidators(block, layout, false).length) / 3));
-  }
-  // Clique and Raft go on with a majority.
-  return Math.floor(given / 2) + 1;
 }
 
 async function askStorageOptions(ctx: DiscoveryContext, client: Client): Promise<string[]> {

@@ -42,6 +42,8 @@ export interface Discovery {
   readonly postgresVersions: readonly number[];
   /** The folders of the node's sockets and files, which the service must see. */
   readonly sockets?: readonly string[];
+  /** A chain's node has a key or other files. Its blocks alone need no encryption. */
+  readonly hasNodeFiles?: boolean;
   /** For restore tests, if the system's temporary folder will not do. */
   readonly testFolder?: string | undefined;
   /** Prepares the node once the config is written. Resolves to what a person must do next, line by line. */

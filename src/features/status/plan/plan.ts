@@ -12,6 +12,7 @@ import type { SnapshotBudget } from '../../../core/retention/snapshot-budget.ts'
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { countBftAgreement } from '../../../protocols/ethereum/nodes/quorum.ts';
 import { NODE_FILES, readIdentityRecords } from '../../../vault/chain/identity.ts';
 import { readStoredOrDefaultSettings } from '../../../vault/chain/settings.ts';
 import { listKeyFingerprints } from '../../../vault/logs/trust.ts';
@@ -37,7 +38,9 @@ export interface BackupPlanRequest extends GivenSize {
 }
 
 export interface ChainBackupPlan {
-  readonly node: EthereumNode;
+  readonly node: EthereumNode & { readonly agreement: 'all' | number };
+  /** The config has no `agreement`, so that of `node` is the most that a run can ask for. */
+  readonly isDefaultAgreement: boolean;
   readonly everySeconds: number;
   /** The first block that the next run exports. */
   readonly next: number;
@@ -117,8 +120,13 @@ const readChainSettings = (vault: Vault, node: EthereumNode) =>
 async function planChainBackup(vault: Vault, node: EthereumNode, now: Date): Promise<ChainBackupPlan> {
   const { last } = await readChainBackupStatus(vault, node.name, now);
   const everySeconds = getChainIntervalSeconds(await readChainSettings(vault, node));
+
+  const most = countBftAgreement(node.validators.length);
+  const agreement = node.agreement ?? (most === node.validators.length ? 'all' : most);
+
   return {
-    node,
+    node: { ...node, agreement },
+    isDefaultAgreement: node.agreement === undefined,
     everySeconds,
     next: (last?.value.head?.number ?? -1) + 1,
     storedKeys: await countStoredKeys(vault, node),

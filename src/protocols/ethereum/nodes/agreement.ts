@@ -12,14 +12,14 @@ import { toInstant } from '../../../core/names.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { ChainNode } from './chain-node.ts';
 import type { NodeHead } from './chain-source.ts';
+import { type AgreementRule, chooseAgreement } from './quorum.ts';
 
 const MAX_LOOKBACK_BLOCKS = 10_000;
 
 export interface AgreementProps {
   readonly monitor: ChainNode;
   readonly validators: readonly ChainNode[];
-  /** How many validators must have the same block as the monitor. */
-  readonly rule: 'all' | number;
+  readonly rule: AgreementRule;
   readonly clock: Clock;
   readonly signal?: AbortSignal | undefined;
   /** How long to wait for the answer of one node, in milliseconds. Default: 30 s. */
@@ -51,7 +51,8 @@ export async function findHighestAgreedBlock(
   }
   const top = Math.max(lowest, Math.min(height, highest));
   const lowestBlockNumber = Math.max(lowest, top - MAX_LOOKBACK_BLOCKS);
-  const poll = await createValidatorPoll(props, lowestBlockNumber);
+  const rule = props.rule ?? (await chooseAgreement(monitor, head, props.validators.length, signal));
+  const poll = await createValidatorPoll(props, rule, lowestBlockNumber);
   let good = await findAgreedBlockInDoublingSteps(top, lowestBlockNumber, poll);
   if (good === undefined) throw createStalledError(poll.getLastAnswers(), lowestBlockNumber);
   // Binary search until the block after the agreed one is known to be rejected.
@@ -61,7 +62,7 @@ export async function findHighestAgreedBlock(
     if (vote.agreed) [low, good] = [middle, vote];
     else high = middle;
   }
-  return buildAgreementEvidence(good, poll, props);
+  return buildAgreementEvidence(good, poll, rule, monitor);
 }
 
 /** The newest block that may be exported: the newest final one, or one with enough blocks after it. */
@@ -101,8 +102,12 @@ async function findAgreedBlockInDoublingSteps(
 }
 
 /** The poll excludes validators that are unreachable or on another chain, to save time in later rounds. */
-async function createValidatorPoll(props: AgreementProps, lowestBlockNumber: number): Promise<Poll> {
-  const { validators, rule, monitor } = props;
+async function createValidatorPoll(
+  props: AgreementProps,
+  rule: EndEvidence['rule'],
+  lowestBlockNumber: number,
+): Promise<Poll> {
+  const { validators, monitor } = props;
   const needed = rule === 'all' ? validators.length : rule;
   const excluded = new Map<string, Answer>(await findUnusableValidators(props));
   const last = new Map<string, Answer>(excluded);
@@ -200,7 +205,12 @@ async function callWithTimeout<T>(
 }
 
 /** Combines the answers that agree on the end block with the last answers of the other validators. */
-function buildAgreementEvidence({ end, answers }: Vote, poll: Poll, { rule, monitor }: AgreementProps): EndEvidence {
+function buildAgreementEvidence(
+  { end, answers }: Vote,
+  poll: Poll,
+  rule: EndEvidence['rule'],
+  monitor: ChainNode,
+): EndEvidence {
   const agreeing = answers.filter(({ outcome }) => outcome === 'agrees');
   const others = poll
     .getLastAnswers()

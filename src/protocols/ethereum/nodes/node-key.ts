@@ -7,22 +7,40 @@ export interface NodeKey {
   /** The 64 digits of a client's key file. */
   readonly hex: string;
   readonly id: string;
+  /** The name of its field, if the value is JSON. Dots join nested names. */
+  readonly field?: string;
 }
 
 /**
  * Finds the private keys in the value of a secret: hexadecimal digits, PEM, or DER as it is or in base64, which is how
- * KMS returns a key pair. Each may also be a value in a JSON object. `knownIds` tell Besu's other curve from the usual one.
+ * KMS returns a key pair. Several may be values in JSON, or follow each other.
+ * `knownIds` tell Besu's other curve from the usual one.
  */
 export function findNodeKeys(value: Uint8Array, knownIds: readonly string[] = []): NodeKey[] {
   const text = new TextDecoder().decode(value).trim();
-  const texts = text.startsWith('{') ? Object.values(Object(tryParseJson(text))) : [text];
+  const json = /^[{[]/.test(text) ? tryParseJson(text) : undefined;
 
-  const fromTexts = texts.flatMap((each) => (typeof each === 'string' ? (parseText(each.trim(), knownIds) ?? []) : []));
+  const fromTexts = json === undefined ? parseTexts(text, knownIds) : parseFields(json, [], knownIds);
   if (fromTexts.length > 0) return fromTexts;
 
   const fromBytes = parseDer(Buffer.from(value));
   return fromBytes === undefined ? [] : [fromBytes];
 }
+
+/** Far more than any secret has. It keeps the recursion within the stack. */
+const MAX_DEPTH = 16;
+
+function parseFields(value: unknown, path: readonly string[], knownIds: readonly string[]): NodeKey[] {
+  if (typeof value === 'string') return parseTexts(value, knownIds).map((key) => ({ ...key, field: path.join('.') }));
+  if (typeof value !== 'object' || value === null || path.length >= MAX_DEPTH) return [];
+
+  return Object.entries(value).flatMap(([name, inner]) => parseFields(inner, [...path, name], knownIds));
+}
+
+const PEM_OR_DIGITS = /-----BEGIN[^-]*-----[^-]*-----END[^-]*-----|\b(?:0x)?[0-9a-f]{64}\b/gi;
+
+const parseTexts = (text: string, knownIds: readonly string[]): NodeKey[] =>
+  (text.match(PEM_OR_DIGITS) ?? [text.trim()]).flatMap((each) => parseText(each, knownIds) ?? []);
 
 function parseText(text: string, knownIds: readonly string[]): NodeKey | undefined {
   const usualId = deriveNodeId(text);

@@ -18,12 +18,13 @@ import {
 import { createChainHttp } from './chain-http.ts';
 import { type ChainNode, openChainNode } from './chain-node.ts';
 import type { ChainSource, NodeHead } from './chain-source.ts';
+import { type AgreementRule, chooseAgreement } from './quorum.ts';
 
 export interface ChainAddresses {
   readonly client: Client;
   readonly monitor: RpcAddress;
   readonly validators: readonly RpcAddress[];
-  readonly agreement: 'all' | number;
+  readonly agreement?: AgreementRule;
   readonly confirmations: number;
   readonly blocksPerFile: number;
   readonly compression: FileCompression;
@@ -91,14 +92,19 @@ export async function openChainSource(
   const { monitor, validators } = await openChainNodes(addresses, warn);
   const source = createSource(addresses, { monitor, validators }, clock);
   const isValidator = addresses.validators.some(({ url }) => url === addresses.monitor.url);
-  if (!isValidator || addresses.agreement === 'all') return source;
+  if (!isValidator || addresses.agreement === 'all' || validators.length === 1) return source;
   const { agreement } = addresses;
   let chosen = source;
   async function chooseMonitor(signal: AbortSignal = AbortSignal.any([])): Promise<ChainSource> {
     const [own] = await fetchHeadsOfRespondingNodes([chosen.monitor], { clock, signal });
     // This is asked before each file, so a silent validator must not hold up a monitor that answers.
     const heads = await fetchHeadsOfRespondingNodes(validators, { clock, signal, ...(own && { patienceMs: 5000 }) });
-    const next = heads.toSorted((one, other) => other.head - one.head)[own ? agreement - 1 : 0];
+    const ranked = heads.toSorted((one, other) => other.head - one.head);
+    const [highest] = ranked;
+    if (highest === undefined || (own && own.head >= highest.head)) return chosen;
+
+    const needed = own ? (agreement ?? (await chooseAgreement(own.node, own.head, validators.length, signal))) : 1;
+    const next = ranked[needed - 1];
     if (next === undefined || (own && !(await staysBehind(own, next, clock, signal)))) return chosen;
     const why = own ? `is behind, at block ${own.head}` : 'does not answer';
     warn?.(`${chosen.monitor.name} ${why}, so the blocks are read from ${next.node.name}`);

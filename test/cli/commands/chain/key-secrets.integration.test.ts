@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../../../src/io/crypto/age.ts';
 import { startFakeEthereumNode } from '../../../fakes/chain/ethereum-node.ts';
 import { ServiceFault, serveAwsJson } from '../../../support/aws-json.ts';
+import { buildToyChain } from '../../../support/chain/toy-chain.ts';
 import { buildValidatorBlocks, KEYS } from '../../../support/chain/validators.ts';
 import { runCli } from '../../../support/cli/cli.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
@@ -33,7 +34,7 @@ function toBase64Der({ text, id }: typeof KEYS.own): string {
 let cwd: string;
 let stops: AsyncDisposableStack;
 let rpc: string;
-let secrets: Map<string, { SecretString: string; VersionId: string } | ServiceFault>;
+let secrets: Map<string, { SecretString?: string; SecretBinary?: string; VersionId: string } | ServiceFault>;
 let requests: number;
 let printed: string;
 
@@ -97,9 +98,9 @@ beforeEach(async () => {
       if (found instanceof ServiceFault) throw found;
       return found;
     },
-    CreateSecret: ({ Name, SecretString }: { Name: string; SecretString: string }) => {
+    CreateSecret: ({ Name, ...value }: { Name: string }) => {
       if (secrets.has(toArn(Name))) throw new ServiceFault('ResourceExistsException');
-      putSecret(toArn(Name), SecretString);
+      secrets.set(toArn(Name), { ...value, VersionId: randomUUID() });
       return { ARN: toArn(Name) };
     },
   });
@@ -215,6 +216,73 @@ test('an unreadable secret is named and raises an alarm, and the blocks and the 
     expect.objectContaining({ alarm: 'CHECK_FAILED', message: expect.stringContaining(OTHER) }),
     expect.objectContaining({ severity: 'warn', message: expect.stringContaining(OWN) }),
   ]);
+});
+
+test('each key of one secret comes back by its own name, and the secret’s name gives no key file', async () => {
+  const value = JSON.stringify({ first: KEYS.own.text, second: KEYS.other.text, spare: KEYS.fresh.text });
+  putSecret(OWN, value);
+  await configure([OWN]);
+  await backUp();
+  await backUp();
+  expect(await countRecords()).toBe(2);
+  expect((await cli('plan')).text).toContain('the backups have 2 keys');
+
+  for (const [name, key] of [
+    ['bank-a', KEYS.own],
+    [KEYS.other.id, KEYS.other],
+    ['second', KEYS.other],
+    ['spare', KEYS.fresh],
+  ] as const) {
+    expect((await restoreKey(name, '--hex', '--to', name, '--json')).json()).toMatchObject({ id: key.id });
+    expect(await read(name)).toBe(key.text.slice(2));
+  }
+
+  expect(await restoreKey('besu/own', '--hex', '--to', 'key')).toMatchObject({
+    exit: 2,
+    text: expect.stringContaining('bank-a, second, spare'),
+  });
+  await restoreKey('besu/own', '--to-secret', 'new');
+  expect(secrets.get(toArn('new'))).toMatchObject({ SecretString: value });
+});
+
+test('a binary secret comes back as a binary one, also if its bytes are text', async () => {
+  secrets.set(OWN, { SecretBinary: btoa(KEYS.own.text), VersionId: randomUUID() });
+  await backUp();
+
+  await restoreKey('bank-a', '--to-secret', 'new');
+
+  expect(secrets.get(toArn('new'))).toMatchObject({ SecretBinary: btoa(KEYS.own.text) });
+});
+
+test('`status` names a secret that was added after the last backup', async () => {
+  await configure([OWN]);
+  await backUp();
+  await configure([OWN, OTHER]);
+  expect((await cli('status')).text).toContain(`no backup has the key in ${OTHER}`);
+
+  await backUp();
+  expect((await cli('status')).text).not.toContain('no backup has the key in');
+});
+
+test('the keys are stored although the validators do not agree', async () => {
+  const other = stops.use(await startFakeEthereumNode({ blocks: (await buildToyChain([{}])).blocks }));
+  const validators = [
+    { name: 'bank-a', rpc },
+    { name: 'bank-b', rpc: other.url },
+  ];
+  const restore = { keySecrets: [OTHER], keyFile: 'nodekey' };
+  await writeFile(join(cwd, 'nodekey'), KEYS.own.text);
+  await configure([], {
+    nodes: [
+      { name: 'chain', protocol: 'ethereum', client: 'geth', monitor: { rpc }, validators, agreement: 2, restore },
+    ],
+  });
+
+  expect((await cli('backup', '--json')).json()).toMatchObject({ error: { name: 'ConsensusStalled' } });
+
+  await restoreKey('bank-a', '--to', 'own');
+  await restoreKey('besu/other', '--hex', '--to', 'other');
+  expect([await read('own'), await read('other')]).toEqual([KEYS.own.text, KEYS.other.text.slice(2)]);
 });
 
 test('`restore key` says what is missing, and writes nothing', async () => {

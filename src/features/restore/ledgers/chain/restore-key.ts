@@ -1,10 +1,15 @@
 import { Readable } from 'node:stream';
 import * as z from 'zod';
 import { NodeId, type StoredNodeFile } from '../../../../core/chain/identity.ts';
-import { getSecretName, isKeySecretRecord } from '../../../../core/chain/key-secrets.ts';
-import { findNodeKeys } from '../../../../protocols/ethereum/nodes/node-key.ts';
+import {
+  BINARY_MARK,
+  getSecretName,
+  isKeySecretRecord,
+  type SecretVersion,
+} from '../../../../core/chain/key-secrets.ts';
+import { findNodeKeys, type NodeKey } from '../../../../protocols/ethereum/nodes/node-key.ts';
 import { listFolderNames } from '../../../../vault/access/listing.ts';
-import { NODE_FILES, readIdentityRecords } from '../../../../vault/chain/identity.ts';
+import { NODE_FILES, NODE_IDS, readIdentityRecords } from '../../../../vault/chain/identity.ts';
 import { groupStoredKeys } from '../../../../vault/chain/key-secrets.ts';
 import { decryptNodeFile } from '../../../backup/chain/own-node.ts';
 import type { VaultContext } from '../../../shared/context.ts';
@@ -15,7 +20,7 @@ import { findValidConfig } from '../../../shared/vaults.ts';
 import { writeSecretFile } from '../../shared/secret-files.ts';
 
 export interface RestoreKeyRequest {
-  /** The name or ARN of its secret, or the validator's name or id. Default: the only key. */
+  /** The name or ARN of its secret, the validator's name or id, or its field in a secret. Default: the only key. */
   readonly key?: string | undefined;
   /** The chain. Default: any. */
   readonly node?: string;
@@ -40,6 +45,8 @@ export const RestoredKeyJson = z.strictObject({
   validator: z.string().optional(),
   /** The node id that the key gives. */
   id: z.string().optional(),
+  /** Present if what was written has several keys: the name by which each can be restored alone. */
+  keys: z.array(z.string()).optional(),
   /** The absolute path of the new file, or the ARN of the new secret. */
   to: z.string(),
   /** Whether a client can read what was written as its key file. */
@@ -49,54 +56,128 @@ export type RestoredKey = Json<typeof RestoredKeyJson>;
 
 type Versions = readonly StoredNodeFile[];
 
+type StoredValue = Pick<SecretVersion, 'value' | 'isBinary'>;
+
+interface NamedKey extends NodeKey {
+  /** Its validator's name or id, if one was known. */
+  readonly validator: string | undefined;
+}
+
+/** A decrypted record. */
+interface OpenedRecord extends StoredValue {
+  readonly record: StoredNodeFile;
+  readonly keys: readonly NamedKey[];
+}
+
+interface StoredKeys {
+  readonly groups: readonly Versions[];
+  /** The names that the backups have recorded for node ids. */
+  readonly names: ReadonlyMap<string, string>;
+}
+
 /** Writes one stored key of a validator to a new file or a new secret. Nothing that exists is changed. */
 export async function restoreKey(ctx: VaultContext, request: RestoreKeyRequest): Promise<RestoredKey> {
   const write = chooseWriter(ctx, request);
-  const versions = chooseKey(await readStoredKeys(ctx, request.node), request.key);
-  const record = chooseVersion(ctx, versions, request);
-  const id = record.id ?? record.hasKeyOf;
+  const opened = await openNamedRecord(ctx, await readStoredKeys(ctx, request.node), request);
+  const { record, keys } = opened;
 
-  const stored = await decryptKey(ctx, record, request.identity);
-  const value = request.hex === true ? toKeyFile(stored, id) : stored;
+  const key = keys.length === 1 ? keys[0] : keys.find((each) => hasName(each, request.key));
+  const written = request.hex === true ? { value: toKeyFile(opened, key) } : opened;
 
-  return {
+  const result: RestoredKey = {
     node: record.node,
     source: record.path,
     version: record.version,
     storedAt: record.storedAt,
-    ...(record.owner !== '' && { validator: record.owner }),
-    ...(id !== undefined && { id }),
-    to: await write(value),
-    isKeyFile: /^(0x)?[0-9a-f]{64}$/i.test(value.toString().trim()),
+    ...(key?.validator !== undefined && { validator: key.validator }),
+    ...(key !== undefined && { id: key.id }),
+    to: await write(written),
+    isKeyFile: /^(0x)?[0-9a-f]{64}$/i.test(Buffer.from(written.value).toString().trim()),
   };
+  return request.hex !== true && keys.length > 1 ? { ...result, keys: keys.map(getKeyName) } : result;
+}
+
+const hasName = ({ validator, field, id }: NamedKey, name: string | undefined): boolean =>
+  name !== undefined && [validator, field, id].includes(name);
+
+const getKeyName = ({ validator, field, id }: NamedKey): string =>
+  validator === undefined || validator === id ? (field ?? id) : validator;
+
+/** A name that no record has may be inside a secret, as that of a field. */
+async function openNamedRecord(
+  ctx: VaultContext,
+  stored: StoredKeys,
+  request: RestoreKeyRequest,
+): Promise<OpenedRecord> {
+  const { key: name } = request;
+  const open = (versions: Versions) => openRecord(ctx, chooseVersion(ctx, versions, request), stored, request.identity);
+
+  const isInRecord = name === undefined || stored.groups.flat().some((record) => listNames(record).includes(name));
+  if (!isInRecord) {
+    const found = await findInSecrets(ctx, stored, request);
+    if (found !== undefined) return found;
+  }
+
+  return open(chooseKey(stored.groups, name));
+}
+
+/** The newest version of a secret that has a key of this name. Undefined unless all such secrets have the same key. */
+async function findInSecrets(
+  ctx: VaultContext,
+  stored: StoredKeys,
+  { key: name, keyVersion, identity }: RestoreKeyRequest,
+): Promise<OpenedRecord | undefined> {
+  const byId = new Map<string, OpenedRecord>();
+
+  for (const versions of stored.groups) {
+    const record = keyVersion === undefined ? findUsual(versions) : findVersion(versions, keyVersion);
+    if (record === undefined || !isKeySecretRecord(record)) continue;
+
+    const opened = await openRecord(ctx, record, stored, identity);
+    for (const key of opened.keys) if (hasName(key, name)) byId.set(key.id, opened);
+  }
+
+  if (byId.size <= 1) return [...byId.values()][0];
+  throw new UsageError(
+    `${byId.size} different keys have this name`,
+    `Name one by its id: ${Array.from(byId, ([id, { record }]) => `${id} in ${record.path}`).join('; ')}.`,
+  );
 }
 
 /** The writer resolves to the file's path or the secret's ARN. */
-function chooseWriter(ctx: VaultContext, { to, toSecret }: RestoreKeyRequest): (value: Buffer) => Promise<string> {
+function chooseWriter(
+  ctx: VaultContext,
+  { to, toSecret }: RestoreKeyRequest,
+): (stored: StoredValue) => Promise<string> {
   if (to !== undefined && toSecret === undefined) {
     const file = ctx.resolvePath(to);
-    return (value) => writeSecretFile(file, Readable.from([value]), ctx.signal).then(() => file);
+    return ({ value }) => writeSecretFile(file, Readable.from([value]), ctx.signal).then(() => file);
   }
   if (toSecret !== undefined && to === undefined) {
     const region = findValidConfig(ctx)?.config.aws?.region;
-    return async (value) =>
-      (await import('../../../../aws/secrets/key-secrets.ts')).createSecret(toSecret, value, region);
+    return async (stored) =>
+      (await import('../../../../aws/secrets/key-secrets.ts')).createSecret(toSecret, stored, region);
   }
 
   throw new UsageError('the key needs exactly one destination', 'Give either --to FILE or --to-secret NAME.');
 }
 
-async function readStoredKeys(ctx: VaultContext, node: string | undefined): Promise<Versions[]> {
+async function readStoredKeys(ctx: VaultContext, node: string | undefined): Promise<StoredKeys> {
   const vault = await ctx.openVault();
   const publicKeys = await ctx.readTrustedKeys();
   if (publicKeys.length === 0)
     throw new UsageError('a key is only taken from a record with a trusted signature', 'Add --public-key FILE.');
 
   const chains = node === undefined ? await listFolderNames(vault, NODE_FILES.folder.slice(0, -1)) : [node];
-  const keys: Versions[] = [];
-  for (const chain of chains)
-    keys.push(...groupStoredKeys(await readIdentityRecords(vault, NODE_FILES, chain, publicKeys)));
-  if (keys.length > 0) return keys;
+  const groups: Versions[] = [];
+  const names = new Map<string, string>();
+  for (const chain of chains) {
+    groups.push(...groupStoredKeys(await readIdentityRecords(vault, NODE_FILES, chain, publicKeys)));
+
+    const ids = (await readIdentityRecords(vault, NODE_IDS, chain, publicKeys)).at(-1)?.ids ?? {};
+    for (const [name, id] of Object.entries(ids)) if (!names.has(id) || name !== 'the monitor') names.set(id, name);
+  }
+  if (groups.length > 0) return { groups, names };
 
   throw new UsageError(
     `${vault.url} has no key of a validator${node === undefined ? '' : ` of ${node}`} with a trusted signature`,
@@ -126,15 +207,19 @@ function chooseKey(keys: readonly Versions[], name: string | undefined): Version
 const findUsual = (versions: Versions): StoredNodeFile | undefined =>
   versions.findLast(({ owner }) => owner !== '') ?? versions.at(-1);
 
+const findVersion = (versions: Versions, wanted: string): StoredNodeFile | undefined =>
+  versions.findLast(({ version }) => String(version) === wanted);
+
 function getIdentity(versions: Versions): string | undefined {
   const { id, hasKeyOf, path } = findUsual(versions) ?? {};
   return id ?? hasKeyOf ?? path;
 }
 
 function describeKey(versions: Versions): string {
-  const { node, path, owner = '' } = findUsual(versions) ?? {};
-  const isNamed = owner !== '' && !NodeId.safeParse(owner).success;
-  return isNamed ? `${path} (${owner} of ${node})` : `${path} (${node})`;
+  const { node, path, mac } = findUsual(versions) ?? {};
+  const owners = versions.filter((each) => each.mac === mac).map(({ owner }) => owner);
+  const names = owners.filter((owner) => owner !== '' && !NodeId.safeParse(owner).success);
+  return names.length > 0 ? `${path} (${[...new Set(names)].join(' and ')} of ${node})` : `${path} (${node})`;
 }
 
 /** A secret that was created anew may have a placeholder or a fresh key, so the newest version is not always the one. */
@@ -143,8 +228,7 @@ function chooseVersion(
   versions: Versions,
   { keyVersion }: RestoreKeyRequest,
 ): StoredNodeFile {
-  const chosen =
-    keyVersion === undefined ? findUsual(versions) : versions.findLast(({ version }) => String(version) === keyVersion);
+  const chosen = keyVersion === undefined ? findUsual(versions) : findVersion(versions, keyVersion);
   if (chosen === undefined) {
     const known = versions.map(({ version, storedAt }) => `${version} (${storedAt})`).join(', ');
     throw new UsageError(`this key has no version ${keyVersion}`, `Give one of these: ${known}.`);
@@ -159,19 +243,40 @@ function chooseVersion(
   return chosen;
 }
 
-async function decryptKey(ctx: VaultContext, record: StoredNodeFile, identity: string | undefined): Promise<Buffer> {
+async function openRecord(
+  ctx: VaultContext,
+  record: StoredNodeFile,
+  { groups, names }: StoredKeys,
+  identity: string | undefined,
+): Promise<OpenedRecord> {
   const isForRecipients = record.encoding === 'age';
   const lacksIdentity = identity === 'kms' && isKeySecretRecord(record);
   const decrypt = lacksIdentity ? undefined : await openDecryption(ctx, isForRecipients ? identity : 'kms');
   if (decrypt === undefined)
     throw new UsageError('the key is encrypted', 'Add --identity FILE, with the private key of one of the recipients.');
 
-  return Buffer.from((await decryptNodeFile(record, decrypt))[''] ?? '', 'base64');
+  const contents = await decryptNodeFile(record, decrypt);
+  const value = Buffer.from(contents[''] ?? '', 'base64');
+
+  // A secret has a record for each of its validators.
+  const owners = new Map<string, string>();
+  for (const { id, hasKeyOf, owner } of [...groups.flat().filter(({ mac }) => mac === record.mac), record])
+    if (owner !== '') owners.set(id ?? hasKeyOf ?? '', owner);
+
+  const knownIds = [...owners.keys(), ...names.keys(), ...(record.hasKeyOf === undefined ? [] : [record.hasKeyOf])];
+  const found = new Map(findNodeKeys(value, knownIds).map((key) => [key.id, key]));
+  const keys = Array.from(found.values(), (key) => ({ ...key, validator: owners.get(key.id) ?? names.get(key.id) }));
+
+  return { record, value, isBinary: BINARY_MARK in contents, keys };
 }
 
-function toKeyFile(value: Buffer, id: string | undefined): Buffer {
-  const key = findNodeKeys(value, id === undefined ? [] : [id]).find((each) => each.id === id);
+function toKeyFile({ record, keys }: OpenedRecord, key: NodeKey | undefined): Buffer {
   if (key !== undefined) return Buffer.from(key.hex);
 
-  throw new UsageError('the stored value holds no key in a known form', 'Leave out --hex to get it as it is.');
+  if (keys.length === 0)
+    throw new UsageError('the stored value holds no key in a known form', 'Leave out --hex to get it as it is.');
+  throw new UsageError(
+    `${record.path} holds ${keys.length} keys, and a key file has only one`,
+    `Name the key instead of its secret: ${keys.map(getKeyName).join(', ')}.`,
+  );
 }

@@ -1,0 +1,14 @@
+import * as z from 'zod';
+import { ChainRun } from '../../src/core/chain/chain.ts';
+import { KeySecretSettings } from '../../src/core/chain/key-secrets.ts';
+import { defineStep, LOCKING_VAULT_ENV } from '../../src/core/step.ts';
+
+/** Stores the validators' keys after a run that has failed, as `seal-chain` does in one that succeeds. */
+export const storeKeys = defineStep({
+  name: 'store-keys',
+  env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'CHAINS'],
+  settings: KeySecretSettings,
+  input: z.strictObject({ run: ChainRun }),
+  output: z.strictObject({}),
+  errors: [],
+});
