@@ -161,14 +161,14 @@ const HEADER = ` Every key is explained in ${MANUAL_FOLDER}/config.md. Paths are
 export function formatConfig(
   network: string,
   vault: object,
-  { protocol, nodes }: Pick<Discovery, 'protocol' | 'nodes'>,
+  { protocol, nodes, hasNodeFiles }: Pick<Discovery, 'protocol' | 'nodes' | 'hasNodeFiles'>,
   testFolder?: string,
 ): string {
   const isChain = protocol === 'ethereum';
   const config = {
     network,
     vault,
-    encryption: isChain ? 'none' : { recipients: [RECIPIENT_PLACEHOLDER] },
+    encryption: isChain && hasNodeFiles !== true ? 'none' : { recipients: [RECIPIENT_PLACEHOLDER] },
     signing: { keyFile: './signing-key.pem' },
     nodes,
     ...(!isChain && { retention: { keepLast: 12, daily: 14, weekly: 2 } }),
