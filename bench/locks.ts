@@ -1,4 +1,5 @@
-import { createLockClock, createLockRenewer } from '../src/aws/s3/locks.ts';
+import { createLockClock } from '../src/aws/s3/bucket-lock.ts';
+import { createLockRenewer } from '../src/aws/s3/locks.ts';
 import { createObjectLockResolver } from '../src/aws/s3/object-lock.ts';
 import { createS3Vault } from '../src/aws/s3/vault.ts';
 import { DEFAULT_LOCK } from '../src/core/storage/object-lock.ts';

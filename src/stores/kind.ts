@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { ConvertFileTime } from '../core/ports.ts';
-import type { RenewLocks } from '../core/storage/object-lock.ts';
+import type { DefaultLocking, Renewal, RenewalRequest } from '../core/storage/object-lock.ts';
 import type { TestedUpload } from '../core/storage/test-part.ts';
 import { parseExactTime } from '../core/time/parse-time.ts';
 import type { Vault, VaultJanitor } from '../core/vault.ts';
@@ -28,6 +28,9 @@ export interface StoreSources {
   readonly path: (path: string) => string;
   readonly readSecret: (secret: Secret) => Promise<string>;
   readonly convertFileTime?: ConvertFileTime | undefined;
+  /** Set for a vault that this machine keeps, and not for a member's copy or a deployment's bucket. */
+  readonly locksByDefault?: boolean;
+  readonly warn?: (message: string) => void;
 }
 
 /** What `openStore` in a kind's `open.ts` returns. Opening makes no request, and reads no secret. */
@@ -48,8 +51,10 @@ export interface Store {
   readDateHeader?(): Promise<string | undefined>;
   /** Whether deleted backups stay as versions that never expire. False if that cannot be seen. */
   hasEndlessVersions?(): Promise<boolean>;
-  /** Present if the settings ask for it. */
-  readonly renewLocks?: RenewLocks;
+  /** Present if locks may be renewed. Resolves to undefined if the bucket's setting rules out the default locks. */
+  readonly renewLocks?: (request: RenewalRequest) => Promise<Renewal | undefined>;
+  /** Present if the bucket's setting decides about locks. It knows of a refusal only after a write of this store. */
+  readonly inspectDefaultLocks?: () => Promise<DefaultLocking>;
 }
 
 export type StoreOpener<Settings> = (settings: Settings, sources: StoreSources) => Store;

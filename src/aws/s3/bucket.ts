@@ -27,6 +27,8 @@ export interface S3VaultOptions {
   readonly findBucketKey?: () => Promise<string | undefined>;
   /** The lock for a new object; undefined for none. */
   readonly lockFor?: (key: string) => ObjectLock | undefined | Promise<ObjectLock | undefined>;
+  /** If set, a write that the server refuses with its lock is repeated without one, and then this is called. */
+  readonly onLockRefused?: () => void;
   /** Size in bytes of part `index` (from 0) of a large object; S3 wants 5 MiB at least and 10,000 parts at most. */
   readonly partSize?: (index: number) => number;
   /** Whether the client's credentials may expire at any moment, and cannot be renewed. */

@@ -1,13 +1,18 @@
-import { HeadObjectCommand } from '@aws-sdk/client-s3';
+import { HeadObjectCommand, type PutObjectRequest } from '@aws-sdk/client-s3';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
 import { getEncryptionParams, translateUploadError } from './encryption.ts';
-import { callS3IgnoringError, getAttemptCount, getHttpStatus } from './errors.ts';
+import { callS3IgnoringError, getAttemptCount, getHttpStatus, isDeniedOrUnsupported } from './errors.ts';
 
 /** The metadata key that identifies which write created an object, even if two writes have the same content. */
 const WRITE_ID_METADATA = 'ledgerhold-write';
 
+type NewObjectParams = Pick<
+  PutObjectRequest,
+  'Bucket' | 'Key' | 'Metadata' | 'ObjectLockMode' | 'ObjectLockRetainUntilDate'
+>;
+
 /** Parameters for creating an object, with this write's id in its metadata. */
-export async function getNewObjectParams(bucket: S3Bucket, key: string, writeId: string) {
+export async function getNewObjectParams(bucket: S3Bucket, key: string, writeId: string): Promise<NewObjectParams> {
   const lock = await bucket.lockFor?.(key);
   return {
     ...getObjectParams(bucket, key),
@@ -15,6 +20,32 @@ export async function getNewObjectParams(bucket: S3Bucket, key: string, writeId:
     Metadata: { [WRITE_ID_METADATA]: writeId },
     ...(lock === undefined ? {} : { ObjectLockMode: lock.mode, ObjectLockRetainUntilDate: lock.retainUntil }),
   };
+}
+
+/** Sends the request that starts an object. If the server refuses a lock that is optional, sends it without the lock. */
+export async function sendNewObject<Answer>(
+  { onLockRefused }: S3Bucket,
+  params: NewObjectParams,
+  send: (params: NewObjectParams) => Promise<Answer>,
+): Promise<Answer> {
+  const { ObjectLockMode, ObjectLockRetainUntilDate: _, ...unlocked } = params;
+  if (onLockRefused === undefined || ObjectLockMode === undefined) return send(params);
+
+  try {
+    return await send(params);
+  } catch (error) {
+    if (!isDeniedOrUnsupported(error)) throw error;
+  }
+
+  try {
+    const answer = await send(unlocked);
+    onLockRefused();
+    return answer;
+  } catch (error) {
+    // The server has accepted the request if it finds the key taken.
+    if (getHttpStatus(error) === 412) onLockRefused();
+    throw error;
+  }
 }
 
 /**

@@ -186,9 +186,9 @@ export function isS3OrNetworkError(error: unknown): error is SdkError {
 }
 
 function getRemedyForStatus(
-  { account, at, lockFor }: S3Bucket,
+  { account, at, lockFor, onLockRefused }: S3Bucket,
   status: number | undefined,
-  actions = `s3:GetObject, s3:PutObject, ${lockFor === undefined ? '' : 's3:PutObjectRetention, '}s3:ListBucket`,
+  actions = `s3:GetObject, s3:PutObject, ${lockFor === undefined || onLockRefused !== undefined ? '' : 's3:PutObjectRetention, '}s3:ListBucket`,
 ): string {
   if (status === 403) {
     const owner = account === undefined ? '' : `, and see that account ${account} owns it`;

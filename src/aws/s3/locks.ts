@@ -1,96 +1,43 @@
-import {
-  GetObjectLockConfigurationCommand,
-  type GetObjectLockConfigurationCommandOutput,
-  PutObjectRetentionCommand,
-} from '@aws-sdk/client-s3';
+import { PutObjectRetentionCommand } from '@aws-sdk/client-s3';
 import type { LockPolicy, RenewLocks } from '../../core/storage/object-lock.ts';
 import { formatCount } from '../../core/text/format-count.ts';
-import { type KeyHistory, type ObjectVersion, VaultUnavailable, VaultUnfit } from '../../core/vault.ts';
+import { type KeyHistory, type ObjectVersion, VaultUnavailable } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getLockDays, isLockWatched, isRenewalDue, mayStayUnlocked } from '../../vault/layout/lock-periods.ts';
+import {
+  getLockDays,
+  isLockWatched,
+  isRenewalDue,
+  isWrittenSince,
+  mayStayUnlocked,
+} from '../../vault/layout/lock-periods.ts';
 import { parseKey } from '../../vault/layout/parse-key.ts';
 import { getAwaitingCopyPrefix, isAwaitingCopy } from '../../vault/policy/awaiting-copy.ts';
 import { type Marker, parseMarker } from '../../vault/records/markers.ts';
 import { createS3BucketContext, getObjectParams, type S3Bucket, type S3VaultOptions } from './bucket.ts';
-import { getHttpStatus, hasErrorName, translateS3Error } from './errors.ts';
+import { hasErrorName, translateS3Error } from './errors.ts';
 import { createObjectLockResolver } from './object-lock.ts';
 import { listHistories, readLock } from './versions.ts';
-
-/** A monotonic clock may stand still while the machine sleeps. */
-const STORE_CLOCK_MAX_AGE_MS = 600_000;
-
-/**
- * Creates a clock that follows the bucket's server, because nobody can shorten a lock that was dated by a wrong clock.
- * The same request shows whether the bucket has Object Lock: if not, the clock rejects with `VaultUnfit`.
- */
-export function createLockClock(options: S3VaultOptions, endpoint: string | undefined): () => Promise<Date> {
-  const bucket = createS3BucketContext(options);
-  let offset: Promise<number> | undefined;
-  let askedAt = 0;
-  return async () => {
-    if (offset === undefined || performance.now() - askedAt > STORE_CLOCK_MAX_AGE_MS) {
-      askedAt = performance.now();
-      offset = readTimeOfLockingBucket(bucket, endpoint).then((time) => time - performance.now());
-      offset.catch(() => (offset = undefined));
-    }
-    return new Date((await offset) + performance.now());
-  };
-}
-
-async function readTimeOfLockingBucket(bucket: S3Bucket, endpoint: string | undefined): Promise<number> {
-  const command = new GetObjectLockConfigurationCommand(bucket.at);
-  let date: string | undefined;
-  command.middlewareStack.add(
-    (next) => async (args) => {
-      const result = await next(args);
-      ({ date } = (result.response as { headers: Record<string, string | undefined> }).headers);
-      return result;
-    },
-    // Runs before an error's response is thrown.
-    { step: 'deserialize', priority: 'low' },
-  );
-  const hasLocks = await bucket.client.send(command).then(
-    (answer: GetObjectLockConfigurationCommandOutput) =>
-      answer.ObjectLockConfiguration?.ObjectLockEnabled === 'Enabled',
-    (error: unknown) => {
-      if (hasErrorName(error, 'ObjectLockConfigurationNotFoundError') || getHttpStatus(error) === 501) return false;
-      // If the setting may not be read, the server itself refuses a lock that it cannot keep.
-      if (hasErrorName(error, 'AccessDenied')) return true;
-      throw translateS3Error(bucket, error);
-    },
-  );
-  if (!hasLocks) {
-    const at = `--bucket ${bucket.bucket}${endpoint === undefined ? '' : ` --endpoint-url ${endpoint}`}`;
-    throw new VaultUnfit(
-      `the bucket of ${bucket.url} has no Object Lock, but its \`objectLock\` in the config needs it`,
-      `Run \`aws s3api put-bucket-versioning ${at} --versioning-configuration Status=Enabled\`, then \`aws s3api put-object-lock-configuration ${at} --object-lock-configuration ObjectLockEnabled=Enabled\`. Some servers allow it only for a new bucket: \`aws s3api create-bucket ${at} --object-lock-enabled-for-bucket\`.`,
-    );
-  }
-  const time = Date.parse(date ?? '');
-  if (!Number.isNaN(time)) return time;
-  throw new VaultUnfit(
-    `the server of ${bucket.url} does not say its time, from which a lock is counted`,
-    'Let the server, or the proxy before it, send the header Date.',
-  );
-}
 
 /** Renewals run beside backups, and leave them most of the connections. */
 const RENEWAL_CONCURRENCY = 16;
 const BATCH_SIZE = 500;
 const CLOCK_ERROR_MS = 60_000;
 
+/** What a renewal does with a file: extend its lock, lock it if it has none, or only report that it has none. */
+type Task = 'extend' | 'add' | 'watch';
 type Outcome = 'renewed' | 'waiting' | 'unlocked' | 'unchanged';
 
 /** Reads the lock of each file that is due or watched, and extends it if it is due. */
 export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, now: () => Promise<Date>): RenewLocks {
   const bucket = createS3BucketContext(options);
   const lockFor = createObjectLockResolver(policy, now);
-  const inspect = async (version: ObjectVersion, isDue: boolean, last: Date | undefined): Promise<Outcome> => {
+  const inspect = async (version: ObjectVersion, task: Task, last: Date | undefined): Promise<Outcome> => {
     const { key, id } = version;
     const stored = await readLock(bucket, key, id);
     if (stored === 'none' && mayStayUnlocked(version, last)) return 'unchanged';
 
     const active = typeof stored === 'object' && stored.until > (await now()) ? stored : undefined;
+    const isDue = task === 'extend' || (task === 'add' && stored === 'none');
     const lock = isDue ? await lockFor(key) : undefined;
     if (lock === undefined) return stored !== undefined && active === undefined ? 'unlocked' : 'unchanged';
     if (active !== undefined && active.until.getTime() >= lock.retainUntil.getTime() - CLOCK_ERROR_MS)
@@ -112,14 +59,14 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
       throw translateS3Error(bucket, error, 's3:PutObjectRetention, s3:GetObjectRetention');
     }
   };
-  return async ({ last, signal, startAfter, deadline }) => {
+  return async ({ last, signal, startAfter, deadline, mayLackLocks = false }) => {
     const at = await now();
     const failures: VaultUnavailable[] = [];
     const found = { renewed: 0, isWaiting: false, unlocked: [] as string[] };
-    const renew = async ([version, isDue]: readonly [ObjectVersion, boolean]) => {
+    const renew = async ([version, task]: readonly [ObjectVersion, Task]) => {
       signal?.throwIfAborted();
       try {
-        const outcome = await inspect(version, isDue, last);
+        const outcome = await inspect(version, task, last);
         if (outcome === 'renewed') found.renewed += 1;
         if (outcome === 'waiting') found.isWaiting = true;
         if (outcome === 'unlocked') found.unlocked.push(version.key);
@@ -129,7 +76,7 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
       }
     };
     const awaitsCopy = createAwaitingCopyTest(bucket, startAfter !== undefined);
-    const batch: [ObjectVersion, boolean][] = [];
+    const batch: [ObjectVersion, Task][] = [];
     let stoppedAfter: string | undefined;
     for await (const history of listHistories(bucket, '', startAfter)) {
       signal?.throwIfAborted();
@@ -139,8 +86,11 @@ export function createLockRenewer(options: S3VaultOptions, policy: LockPolicy, n
 
       // It stays due, in case the backup is kept after all.
       if (await awaitsCopy(history.key)) found.isWaiting ||= isDue;
-      else if (version !== undefined && days !== undefined && (isDue || isLockWatched(version.key)))
-        batch.push([version, isDue]);
+      else if (version !== undefined && days !== undefined) {
+        if (isDue) batch.push([version, 'extend']);
+        else if (mayLackLocks && isWrittenSince(version, last)) batch.push([version, 'add']);
+        else if (isLockWatched(version.key)) batch.push([version, 'watch']);
+      }
 
       if (batch.length === BATCH_SIZE) await mapConcurrent(batch.splice(0), renew, RENEWAL_CONCURRENCY);
       // One file must not hold up the others, but a store that refuses all is not asked for each.

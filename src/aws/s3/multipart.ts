@@ -3,7 +3,7 @@ import { KeyTaken } from '../../core/vault.ts';
 import { hashPart } from '../../io/crypto/hash-stream.ts';
 import { uploadParts } from '../../vault/transfer/upload-parts.ts';
 import { getObjectParams, type S3Bucket } from './bucket.ts';
-import { getNewObjectParams } from './commit.ts';
+import { getNewObjectParams, sendNewObject } from './commit.ts';
 import { translateUploadError } from './encryption.ts';
 import { statObject } from './read.ts';
 
@@ -80,12 +80,10 @@ export async function beginUpload(
   writeId: string,
   signal: AbortSignal,
 ): Promise<Upload> {
-  const request = {
-    ...(await getNewObjectParams(bucket, key, writeId)),
-    ChecksumAlgorithm: 'CRC32',
-    ChecksumType: 'FULL_OBJECT',
-  } as const;
-  const response = bucket.client.send(new CreateMultipartUploadCommand(request), { abortSignal: signal });
+  const checksum = { ChecksumAlgorithm: 'CRC32', ChecksumType: 'FULL_OBJECT' } as const;
+  const response = sendNewObject(bucket, await getNewObjectParams(bucket, key, writeId), (object) =>
+    bucket.client.send(new CreateMultipartUploadCommand({ ...object, ...checksum }), { abortSignal: signal }),
+  );
   const { UploadId } = await response.catch((error: unknown) => {
     signal.throwIfAborted();
     throw translateUploadError(bucket, error);

@@ -3,7 +3,7 @@ import { CompleteMultipartUploadCommand, PutObjectCommand, UploadPartCommand } f
 import { KeyTaken, type WrittenObject } from '../../core/vault.ts';
 import { hashStream } from '../../io/crypto/hash-stream.ts';
 import type { S3Bucket } from './bucket.ts';
-import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
+import { getNewObjectParams, sendNewObject, tryCommitConditionalWrite } from './commit.ts';
 import { withContentSha256 } from './content-sha256.ts';
 import { awaitS3AndTranslateErrors } from './errors.ts';
 import {
@@ -23,15 +23,16 @@ export async function putObjectOnce(
   digest = computeSha256(body),
 ): Promise<boolean> {
   const writeId = randomUUID();
-  const request = {
-    ...(await getNewObjectParams(bucket, key, writeId)),
+  const params = await getNewObjectParams(bucket, key, writeId);
+  const content = {
     Body: body,
     IfNoneMatch: '*',
     // S3 verifies the same SHA-256 that the manifest records.
     ChecksumSHA256: digest.toString('base64'),
   };
-  const send = () => bucket.client.send(withContentSha256(new PutObjectCommand(request), digest.toString('hex')));
-  return tryCommitConditionalWrite(bucket, key, writeId, send);
+  const put = (object: typeof params) =>
+    bucket.client.send(withContentSha256(new PutObjectCommand({ ...object, ...content }), digest.toString('hex')));
+  return tryCommitConditionalWrite(bucket, key, writeId, () => sendNewObject(bucket, params, put));
 }
 
 /** Writes an object once, in bounded memory: in one request if it is small, else in parts. */

@@ -1,5 +1,6 @@
 import type { ReportPolicy } from '../../core/reports/report.ts';
 import { getPruningWindows } from '../../core/retention/node-settings.ts';
+import { toLockPolicy } from '../../core/storage/object-lock.ts';
 import { listChainCompanionNodes } from '../chain/payloads.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
@@ -43,10 +44,12 @@ function hasLongRetention({ retention = {}, nodes }: Config): boolean {
   return hasOwn || (within ?? monthly ?? yearly ?? history) !== undefined;
 }
 
-/** `aws.objectLock` counts only with `renew`, for the same reason. */
-function getLocks(config: Config): Pick<ReportPolicy, 'locks'> {
-  const { aws } = config;
-  const settings = aws === undefined ? config.vault.s3?.objectLock : aws.objectLock;
-  if (settings === undefined || (aws !== undefined && settings.renew !== true)) return {};
-  return { locks: { days: Math.min(settings.records, settings.artifacts), renew: settings.renew === true } };
+/** `aws.objectLock` counts only if its locks are renewed, for the same reason. */
+function getLocks({ aws, vault }: Config): Pick<ReportPolicy, 'locks'> {
+  const settings = aws === undefined ? (vault.s3?.objectLock ?? 'none') : aws.objectLock;
+  if (settings === 'none') return {};
+
+  const { recordDays, artifactDays, renew = false } = toLockPolicy(settings, aws ? 'deployed' : 'self-hosted');
+  if (aws !== undefined && !renew) return {};
+  return { locks: { days: Math.min(recordDays, artifactDays), renew } };
 }

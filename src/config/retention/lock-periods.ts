@@ -1,5 +1,5 @@
 import { keepsAll, PERIODS, type RetentionPolicy } from '../../core/sets/retention-policy.ts';
-import { DEFAULT_LOCK, type LockSettings } from '../../core/storage/object-lock.ts';
+import { type LockSettings, toLockPolicy } from '../../core/storage/object-lock.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import { isSecondVaultCopiedOnAws } from '../from-aws.ts';
@@ -19,17 +19,16 @@ function countKeptDays(node: AnyNode, policy: RetentionPolicy): number {
   return Math.max(seconds / DAY_SECONDS, ...PERIODS.map(({ rule, days }) => (policy[rule] ?? 0) * days));
 }
 
-const DEFAULT_DAYS = { records: DEFAULT_LOCK.recordDays, artifacts: DEFAULT_LOCK.artifactDays };
-
 /** Finds the vaults whose locks are not renewed, and end long before their backups expire. */
 export function findShortLocks(config: Config, { isDeploying = false } = {}): { message: string; remedy: string }[] {
   const { aws, secondVault, nodes } = config;
-  const check = (section: string, settings: LockSettings | undefined, ownPolicy?: RetentionPolicy) => {
-    const { records, artifacts } = settings ?? DEFAULT_DAYS;
+  const check = (section: string, settings: LockSettings | 'none' | undefined, ownPolicy?: RetentionPolicy) => {
+    if (settings === undefined || settings === 'none' || toLockPolicy(settings, 'self-hosted').renew === true)
+      return [];
+
+    const { records, artifacts } = settings;
     const exposed = nodes.filter((node) => {
       const policy = isChainNode(node) ? undefined : (ownPolicy ?? node.retention ?? config.retention);
-      // A deployment that sets neither period has chosen nothing, and must still synthesize with `--strict`.
-      if (settings?.renew === true || (policy === undefined && settings === undefined)) return false;
       return isFarLonger(countKeptDays(node, policy ?? {}), isChainNode(node) ? records : Math.min(records, artifacts));
     });
     const names = exposed.map(({ name }) => name).join(', ');
@@ -40,11 +39,9 @@ export function findShortLocks(config: Config, { isDeploying = false } = {}): { 
     const policies = [undefined, isSecondVaultCopiedOnAws(config) ? secondVault?.retention : undefined];
     return policies.flatMap((policy) => check('aws', aws?.objectLock, policy)).slice(0, 1);
   }
-  const first = config.vault.s3?.objectLock;
-  const second = secondVault?.s3?.objectLock;
   return [
-    ...(first === undefined ? [] : check('vault.s3', first)),
+    ...check('vault.s3', config.vault.s3?.objectLock),
     // A second bucket without a policy keeps all backups.
-    ...(second === undefined ? [] : check('secondVault.s3', second, secondVault?.retention ?? {})),
+    ...check('secondVault.s3', secondVault?.s3?.objectLock, secondVault?.retention ?? {}),
   ];
 }

@@ -16,7 +16,13 @@ export const LockPolicy = z.strictObject({
 });
 export type LockPolicy = z.infer<typeof LockPolicy>;
 
-export const DEFAULT_LOCK: LockPolicy = { mode: 'GOVERNANCE', recordDays: 365, artifactDays: 14 };
+export const DEFAULT_LOCK: LockPolicy = {
+  mode: 'GOVERNANCE',
+  recordDays: 365,
+  artifactDays: 14,
+  coversRecovery: true,
+  renew: true,
+};
 
 /** The config's `objectLock`, in days. */
 export interface LockSettings {
@@ -26,14 +32,24 @@ export interface LockSettings {
   readonly renew?: boolean | undefined;
 }
 
-/** A deployment covers the records of a recovery only with `renew`, so that an upgrade alone locks nothing more. */
-export const toLockPolicy = (settings: LockSettings, place: 'deployed' | 'self-hosted'): LockPolicy => ({
-  mode: settings.mode === 'compliance' ? 'COMPLIANCE' : 'GOVERNANCE',
-  recordDays: settings.records,
-  artifactDays: settings.artifacts,
-  ...((settings.renew === true || place === 'self-hosted') && { coversRecovery: true }),
-  ...(settings.renew === true && { renew: true }),
-});
+/**
+ * The policy for the config's `objectLock`, or the default. Nobody can lift a compliance lock, so only `renew: true`
+ * extends one, or lets a deployment set one on the records of a recovery.
+ */
+export function toLockPolicy(settings: LockSettings | undefined, place: 'deployed' | 'self-hosted'): LockPolicy {
+  if (settings === undefined) return DEFAULT_LOCK;
+
+  const mode = settings.mode === 'compliance' ? 'COMPLIANCE' : 'GOVERNANCE';
+  const policy: LockPolicy = { mode, recordDays: settings.records, artifactDays: settings.artifacts };
+  if (settings.renew ?? mode === 'GOVERNANCE') return { ...policy, coversRecovery: true, renew: true };
+  return place === 'self-hosted' ? { ...policy, coversRecovery: true } : policy;
+}
+
+/**
+ * Whether a vault without `objectLock` gets our locks: only if `on`. `off` and `default retention` are the bucket's
+ * setting, `denied` means that it may not be read, and `refused` that the server takes no lock from this login.
+ */
+export type DefaultLocking = 'on' | 'off' | 'default retention' | 'denied' | 'refused';
 
 /** How often a vault is searched for locks that are due: daily, or eight times in the shorter period. */
 export const getRenewalIntervalMs = ({ recordDays, artifactDays }: LockPolicy): number =>
@@ -51,6 +67,8 @@ export interface RenewalRequest {
   readonly startAfter?: string | undefined;
   /** It stops at this time, by the store's clock. */
   readonly deadline?: Date;
+  /** Writes may have gone without their locks, so a new file that has none gets one. */
+  readonly mayLackLocks?: boolean;
 }
 
 export interface Renewal {

@@ -1,4 +1,5 @@
-import type { VaultLocation } from '../../config/schema.ts';
+import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
+import type { Config, VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences, readSecret } from '../../config/secrets.ts';
 import { LedgerholdError, tryOrUndefined } from '../../core/errors.ts';
 import { parseExactTime } from '../../core/time/parse-time.ts';
@@ -18,6 +19,8 @@ export interface VaultSources
   extends Pick<LoadedConfig, 'path'>,
     Partial<Pick<LoadedConfig, 'secrets' | 'convertFileTime' | 'filledView' | 'config'>> {
   readonly report?: ((event: { readonly type: 'warning'; readonly message: string }) => void) | undefined;
+  /** Without a config: the address is that of a vault that this machine keeps. */
+  readonly isOwnVault?: boolean;
 }
 
 export const toStoreSources = ({ path, secrets, convertFileTime }: VaultSources): StoreSources => ({
@@ -27,12 +30,22 @@ export const toStoreSources = ({ path, secrets, convertFileTime }: VaultSources)
     secrets === undefined ? Promise.reject(new Error('credentials need a config')) : readSecret(secret, secrets),
 });
 
+/** Whether this is one of the config's vaults, and no deployment's roles write and lock it. */
+export function isSelfHosted(location: VaultLocation, config: Config): boolean {
+  if (location === config.vault) return config.aws === undefined;
+  return location === config.secondVault && !isSecondVaultCopiedOnAws(config);
+}
+
 /** Loads the code of a bucket only if it is needed. Makes no request. */
 export async function openStore(location: VaultLocation, sources: VaultSources): Promise<Store> {
   if (location.folder !== undefined) return openFolderStore(location.folder, toStoreSources(sources));
   const { name, settings } = getVaultKind(location);
   const module: { openStore: StoreOpener<unknown> } = await import(`../../stores/${name}/open.ts`);
-  return module.openStore(settings, toStoreSources(sources));
+  return module.openStore(settings, {
+    ...toStoreSources(sources),
+    locksByDefault: sources.config === undefined ? sources.isOwnVault === true : isSelfHosted(location, sources.config),
+    warn: (message) => sources.report?.({ type: 'warning', message }),
+  });
 }
 
 /** Opens a vault. Makes no calls, so it does not show if the vault can be reached. */
@@ -64,7 +77,7 @@ export async function openWritableVault(location: VaultLocation, sources: VaultS
 /** Like `openWritableVault`, but also during a fill: for the fill itself, and for records that no copy has. */
 export async function openVaultToFill(location: VaultLocation, sources: VaultSources): Promise<Vault> {
   assertNotReadOnly(location);
-  const { vault, probe } = await openStore(location, sources);
+  const { vault, probe } = await openStore(location, { ...sources, isOwnVault: true });
   if (location.folder === undefined || (await vault.stat(FORMAT_KEY)) === undefined) await probe(false);
   if (location.folder !== undefined) await recordFolderMount(location.folder, sources.path);
   return vault;

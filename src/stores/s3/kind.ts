@@ -16,17 +16,22 @@ export const Days = toWholeDays(Seconds);
 /** Also in months and years, as in a retention policy. */
 export const LongDays = toWholeDays(z.union([Period, Seconds]));
 
-export const ObjectLockSettings = z
-  .strictObject({
-    mode: z.enum(['governance', 'compliance']).default('governance'),
-    records: LongDays.default(365).describe(
-      'Manifests, receipts, keys, tombstones, restore tests, such as 365 days or 7 years. A year is 366 days, a month 31',
-    ),
-    artifacts: LongDays.default(14).describe('Dumps, identities and references, such as 14 days'),
-    renew: z.boolean().optional().describe('Extends each lock at half of its period, while retention keeps the file'),
-  })
-  .optional()
-  .describe('How long nobody can remove or change files. With compliance, not even the account’s root user can');
+const LockPeriods = z.strictObject({
+  mode: z.enum(['governance', 'compliance']).default('governance'),
+  records: LongDays.default(365).describe(
+    'Manifests, receipts, keys, tombstones, restore tests, such as 365 days or 7 years. A year is 366 days, a month 31',
+  ),
+  artifacts: LongDays.default(14).describe('Dumps, identities and references, such as 14 days'),
+  renew: z
+    .boolean()
+    .optional()
+    .describe('Extends each lock at half of its period, while retention keeps the file. Default: in governance mode'),
+});
+
+const LOCK_PURPOSE =
+  'How long nobody can remove or change files. With compliance, not even the account’s root user can';
+
+export const ObjectLockSettings = LockPeriods.optional().describe(LOCK_PURPOSE);
 
 export const EncryptionSetting = ServerSideEncryption.optional().describe(
   'For a policy that demands server-side encryption in each upload: AES256, aws:kms for the bucket’s key, or { kmsKey }. Default: no such header',
@@ -57,7 +62,12 @@ export const S3Settings = z.strictObject({
     .strictObject({ accessKeyId: Secret, secretAccessKey: Secret })
     .optional()
     .describe('Default: those that the AWS SDK finds'),
-  objectLock: ObjectLockSettings,
+  objectLock: z
+    .union([z.literal('none'), LockPeriods])
+    .optional()
+    .describe(
+      `${LOCK_PURPOSE}. Default for a vault: governance mode, if the bucket has Object Lock and no default retention`,
+    ),
   serverSideEncryption: EncryptionSetting,
   asOf: AsOf,
 });

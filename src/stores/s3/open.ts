@@ -1,6 +1,7 @@
 import { type BucketAddress, createS3ClientAndVaultOptions } from '../../aws/open.ts';
 import { createS3BucketContext, type S3VaultOptions } from '../../aws/s3/bucket.ts';
 import { findBucketKey } from '../../aws/s3/bucket-key.ts';
+import { createLockClock } from '../../aws/s3/bucket-lock.ts';
 import { testCompatibilityIfNotAws } from '../../aws/s3/compatibility.ts';
 import { withCrc64Fallback } from '../../aws/s3/crc64.ts';
 import {
@@ -11,7 +12,8 @@ import {
   mayExpireSoon,
   waitForRenewals,
 } from '../../aws/s3/credentials.ts';
-import { createLockClock, createLockRenewer } from '../../aws/s3/locks.ts';
+import { createDefaultLocks } from '../../aws/s3/default-locks.ts';
+import { createLockRenewer } from '../../aws/s3/locks.ts';
 import { createObjectLockResolver } from '../../aws/s3/object-lock.ts';
 import { readDateHeader } from '../../aws/s3/server-time.ts';
 import { testPartUpload } from '../../aws/s3/test-upload.ts';
@@ -21,7 +23,7 @@ import { normalizeServerUrl } from '../../core/parsing/normalize-url.ts';
 import { toLockPolicy } from '../../core/storage/object-lock.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoizeSuccesses } from '../../io/async/memoize.ts';
-import type { StoreOpener, StoreSources } from '../kind.ts';
+import type { Store, StoreOpener, StoreSources } from '../kind.ts';
 import type { S3Settings } from './kind.ts';
 
 export const openStore: StoreOpener<S3Settings> = (settings, sources) => {
@@ -36,9 +38,7 @@ export const openStore: StoreOpener<S3Settings> = (settings, sources) => {
     findBucketKey: memoizeSuccesses<void, string | undefined>(() => findBucketKey(connected)),
   };
   const unlocked = server === undefined ? plain : withCrc64Fallback(plain);
-  const lock = settings.objectLock && toLockPolicy(settings.objectLock, 'self-hosted');
-  const now = createLockClock(unlocked, settings.endpoint);
-  const options = lock === undefined ? unlocked : { ...unlocked, lockFor: createObjectLockResolver(lock, now) };
+  const { options, assertCanLock, ...locks } = addLocks(unlocked, settings, sources);
   return {
     vault: {
       ...createS3Vault(options),
@@ -48,14 +48,34 @@ export const openStore: StoreOpener<S3Settings> = (settings, sources) => {
     },
     janitor: createS3Janitor(options),
     probe: async (retest) => {
-      if (lock !== undefined) await now();
+      await assertCanLock?.();
       return testCompatibilityIfNotAws(options, retest);
     },
     testUpload: (fileBytes) => testPartUpload(options, fileBytes),
     readDateHeader: () => readDateHeader(options),
-    ...(lock?.renew && { renewLocks: createLockRenewer(options, lock, now) }),
+    ...locks,
   };
 };
+
+interface Locking extends Pick<Store, 'renewLocks' | 'inspectDefaultLocks'> {
+  readonly options: S3VaultOptions;
+  /** Rejects with `VaultUnfit` if the bucket cannot keep the locks that the config demands. */
+  readonly assertCanLock?: () => Promise<unknown>;
+}
+
+function addLocks(unlocked: S3VaultOptions, { objectLock, endpoint }: S3Settings, sources: StoreSources): Locking {
+  if (objectLock === undefined && sources.locksByDefault === true) {
+    const { renew, inspect, ...writing } = createDefaultLocks(unlocked, (message) => sources.warn?.(message));
+    return { options: { ...unlocked, ...writing }, renewLocks: renew, inspectDefaultLocks: inspect };
+  }
+  if (objectLock === undefined || objectLock === 'none') return { options: unlocked };
+
+  const policy = toLockPolicy(objectLock, 'self-hosted');
+  const now = createLockClock(unlocked, endpoint);
+  const options = { ...unlocked, lockFor: createObjectLockResolver(policy, now) };
+  if (policy.renew !== true) return { options, assertCanLock: now };
+  return { options, assertCanLock: now, renewLocks: createLockRenewer(options, policy, now) };
+}
 
 type CredentialsWatch = Pick<S3VaultOptions, 'mayCredentialsExpire'> & Pick<Vault, 'describeExpiringCredentials'>;
 

@@ -43,9 +43,13 @@ export function isRenewalDue(object: DatedObject, days: number, last: Date | und
   return countHalves(now) > countHalves(last);
 }
 
-/** A Lightning replica, and a person's command for a deployment, write without a lock. AWS dates in whole seconds. */
-const awaitsFirstLock = ({ key, modifiedAt }: DatedObject, lastRenewal: Date): boolean =>
-  findFolder(key)?.kind !== 'backups' && modifiedAt.getTime() >= lastRenewal.getTime() - 1000;
+/** AWS dates in whole seconds. */
+export const isWrittenSince = ({ modifiedAt }: DatedObject, lastRenewal: Date | undefined): boolean =>
+  lastRenewal === undefined || modifiedAt.getTime() >= lastRenewal.getTime() - 1000;
+
+/** A Lightning replica, and a person's command for a deployment, may write without a lock. */
+const awaitsFirstLock = (object: DatedObject, lastRenewal: Date): boolean =>
+  findFolder(object.key)?.kind !== 'backups' && isWrittenSince(object, lastRenewal);
 
 /**
  * Whether a renewal leaves an object alone that has never had a lock. Releases up to 0.8.0 locked nothing of a node,

@@ -18,20 +18,23 @@ const parse = (settings: object) =>
       ...settings,
     }),
   );
-const second = (more: object) => ({ s3: { bucket: 'second', objectLock: {} }, ...more });
+const UNRENEWED = { mode: 'compliance' };
+const second = (more: object) => ({ s3: { bucket: 'second', objectLock: UNRENEWED }, ...more });
 
 test.each([
-  [{ vault: bucket({}), retention: { monthly: 13 } }, ['vault.s3']],
-  [{ vault: bucket({}), retention: { within: '1 year' } }, ['vault.s3']],
-  [{ vault: bucket({}), retention: { keepLast: 5000 } }, ['vault.s3']],
-  [{ vault: bucket({}) }, ['vault.s3']],
-  [{ vault: bucket({}), retention: { daily: 7, weekly: 4 } }, []],
-  [{ vault: bucket({ artifacts: '1 year' }), retention: { monthly: 13 } }, []],
+  [{ vault: bucket(UNRENEWED), retention: { monthly: 13 } }, ['vault.s3']],
+  [{ vault: bucket(UNRENEWED), retention: { within: '1 year' } }, ['vault.s3']],
+  [{ vault: bucket(UNRENEWED), retention: { keepLast: 5000 } }, ['vault.s3']],
+  [{ vault: bucket(UNRENEWED) }, ['vault.s3']],
+  [{ vault: bucket(UNRENEWED), retention: { daily: 7, weekly: 4 } }, []],
+  [{ vault: bucket({ ...UNRENEWED, artifacts: '1 year' }), retention: { monthly: 13 } }, []],
   [{ vault: bucket({ renew: true }), retention: { monthly: 13 } }, []],
   [{ retention: { monthly: 13 } }, []],
   [{ secondVault: second({}), retention: { daily: 7 } }, ['secondVault.s3']],
   [{ secondVault: second({ retention: { daily: 7 } }), retention: { yearly: 7 } }, []],
-  [{ aws: aws(), retention: { yearly: 7 } }, ['aws']],
+  [{ vault: bucket({}), retention: { monthly: 13 } }, []],
+  [{ aws: aws(), retention: { yearly: 7 } }, []],
+  [{ aws: aws({ renew: false }), retention: { yearly: 7 } }, ['aws']],
   [{ aws: aws({ renew: true }), retention: { yearly: 7 } }, []],
   [{ aws: aws({ mode: 'compliance' }), retention: { daily: 7 } }, []],
   [{ aws: aws() }, []],
@@ -41,7 +44,7 @@ test.each([
 });
 
 test('synthesis warns of it', () => {
-  const problems = findAwsProblems(parse({ retention: { yearly: 7 } }), { isDeploying: true });
+  const problems = findAwsProblems(parse({ aws: aws(UNRENEWED), retention: { yearly: 7 } }), { isDeploying: true });
   expect(problems).toContainEqual(expect.objectContaining({ id: 'short-locks', severity: 'warn' }));
 });
 
@@ -49,5 +52,5 @@ test('by default, records are locked for a year and dumps for two weeks, in gove
   const expected = { mode: 'governance', records: 365, artifacts: 14 };
   expect(parse({ vault: bucket({}) }).vault.s3?.objectLock).toMatchObject(expected);
   expect(parse({ aws: aws({}) }).aws?.objectLock).toMatchObject(expected);
-  expect(DEFAULT_LOCK).toEqual({ mode: 'GOVERNANCE', recordDays: 365, artifactDays: 14 });
+  expect(DEFAULT_LOCK).toMatchObject({ mode: 'GOVERNANCE', recordDays: 365, artifactDays: 14 });
 });

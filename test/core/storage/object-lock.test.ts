@@ -46,17 +46,29 @@ describe('the Object Lock period for each kind of file', () => {
 });
 
 test.each(['configs/a.json', 'holds/a/1.json', 'rollbacks/a/1.json', 'ledgers/splice/a/b', 'lightning/a/1.entry'])(
-  '%s is locked only with `s3.objectLock` or `renew`',
+  '%s is locked, except by a deployment that renews no locks',
   (key) => {
-    const settings = { mode: 'governance', records: 365, artifacts: 14 } as const;
+    const settings = { mode: 'compliance', records: 365, artifacts: 14 } as const;
     const policies = [
       toLockPolicy(settings, 'deployed'),
       toLockPolicy({ ...settings, renew: true }, 'deployed'),
+      toLockPolicy({ ...settings, mode: 'governance' }, 'deployed'),
+      toLockPolicy(undefined, 'deployed'),
       toLockPolicy(settings, 'self-hosted'),
     ];
-    expect(policies.map((policy) => getLockDays(key, policy))).toEqual([undefined, 365, 365]);
+    expect(policies.map((policy) => getLockDays(key, policy))).toEqual([undefined, 365, 365, 365, 365]);
   },
 );
+
+test.each([
+  ['governance', undefined, true],
+  ['governance', false, undefined],
+  ['compliance', undefined, undefined],
+  ['compliance', true, true],
+] as const)('in %s mode with `renew` %s, renewal is %s', (mode, renew, expected) => {
+  for (const place of ['deployed', 'self-hosted'] as const)
+    expect(toLockPolicy({ mode, records: 365, artifacts: 14, renew }, place).renew).toBe(expected);
+});
 
 test.each([1, 14, 365])('a lock of %i days is renewed once in each half period, and never ends', (days) => {
   const periodMs = days * 86_400_000;

@@ -6,7 +6,7 @@ import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
 import { listActions, listStatements } from '../../support/second-vault-stacks.ts';
 
-function synthesize(objectLock: object): Template[] {
+function synthesize(objectLock?: object): Template[] {
   const app = new App({ context: { [UNBUNDLED]: true } });
   const document = {
     network: 'acme',
@@ -23,15 +23,18 @@ const listConfigActions = (templates: readonly Template[]) =>
     .flatMap((template) => listStatements(template, 'AWS::IAM::Policy', /ConfigStore/))
     .flatMap(({ Action, Resource }) => (String(Resource).includes('/configs/') ? Action : []));
 
-test('with `renew`, each account renews its own locks, within the period, and notifies of a failure', () => {
-  const templates = synthesize({ records: '400 days', renew: true });
+test.each([
+  [undefined, 366],
+  [{ mode: 'compliance', records: '400 days', renew: true }, 401],
+])('with %j, each account renews its own locks, within the period, and notifies of a failure', (objectLock, days) => {
+  const templates = synthesize(objectLock);
   expect(templates).toHaveLength(2);
   for (const template of templates) {
     const statements = listStatements(template, 'AWS::IAM::Policy', /RenewLocksRenew/);
     expect(statements).toContainEqual(
       expect.objectContaining({
         Action: 's3:PutObjectRetention',
-        Condition: { NumericLessThanEquals: { 's3:object-lock-remaining-retention-days': 401 } },
+        Condition: { NumericLessThanEquals: { 's3:object-lock-remaining-retention-days': days } },
       }),
     );
     expect(listActions(statements).filter((action) => /Delete|Bypass|GetObject$/.test(action))).toEqual([]);
@@ -41,8 +44,8 @@ test('with `renew`, each account renews its own locks, within the period, and no
   expect(listConfigActions(templates)).toContain('s3:PutObjectRetention');
 });
 
-test('without it, nothing more is locked', () => {
-  const templates = synthesize({});
+test('in compliance mode without `renew`, nothing more is locked', () => {
+  const templates = synthesize({ mode: 'compliance' });
   expect(JSON.stringify(templates.map((template) => template.toJSON()))).not.toMatch(/RenewLocks|coversRecovery/);
   expect(listConfigActions(templates).toSorted()).toEqual(['s3:AbortMultipartUpload', 's3:GetObject', 's3:PutObject']);
 });

@@ -253,6 +253,6 @@ test('a user’s own CDK app gets the same Object Lock, retention and notificati
       .map(({ Type }) => Type)
       .toSorted();
   expect(props).toMatchObject({ retention: { keepLast: 3 }, listeners: { emails: ['a@example.com'] }, group: 1 });
-  expect(props.lock).toEqual({ mode: 'GOVERNANCE', recordDays: 30, artifactDays: 7 });
+  expect(props.lock).toMatchObject({ mode: 'GOVERNANCE', recordDays: 30, artifactDays: 7, renew: true });
   expect(ours && types(Template.fromStack(ours))).toEqual(types(Template.fromStack(stack)));
 });

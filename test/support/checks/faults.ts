@@ -291,7 +291,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'lock-period': {
     cause: async (site) => {
       const { endpoint } = await moveToBucket(site);
-      const s3 = `bucket: backups, region: eu-central-1, endpoint: '${endpoint}', objectLock: {}`;
+      const s3 = `bucket: backups, region: eu-central-1, endpoint: '${endpoint}', objectLock: { renew: false }`;
       await site.configure({ vault: `{ s3: { ${s3} } }`, retention: '{ monthly: 13 }' });
     },
     message: /kept far longer/,

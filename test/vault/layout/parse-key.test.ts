@@ -55,8 +55,8 @@ const name = fc.oneof(fc.constantFrom(...WORDS), fc.stringMatching(/^[a-z0-9]{1,
 const withEveryWord = { examples: WORDS.map((word): [string, string, string] => [word, word, word]) };
 
 const decideAbout = (key: string): unknown[] => [
+  getLockDays(key, { ...DEFAULT_LOCK, coversRecovery: undefined }),
   getLockDays(key, DEFAULT_LOCK),
-  getLockDays(key, { ...DEFAULT_LOCK, coversRecovery: true }),
   isLockWatched(key),
   isPermanentKey(key),
   isRecordKey(key),

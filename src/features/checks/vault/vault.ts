@@ -18,6 +18,7 @@ import { readBytesAddedByNewestSet } from '../../../vault/sets/newest.ts';
 import { isReadOnly, openStore } from '../../shared/vaults.ts';
 import { toEndlessVersionsFinding } from '../aws/bucket.ts';
 import type { Check, CheckContext } from '../check.ts';
+import { checkDefaultLocks } from './locks.ts';
 import { checkStoreClock } from './store-clock.ts';
 import { checkTransfers } from './store-transfers.ts';
 
@@ -54,11 +55,14 @@ export const vaultCheck: Check = {
     // A deployment uploads with its own roles.
     const transfers = await checkTransfers(ctx, store, mayUpload(ctx, config.vault) && config.aws === undefined);
     const risks = [...clock, ...transfers, ...versions, ...checkOutlivesNamespace(ctx)];
-    if (format === undefined) return [toEmptyVaultFinding(vault.url, isProbed), ...risks];
+    if (format === undefined)
+      return [toEmptyVaultFinding(vault.url, isProbed), ...risks, ...(await checkDefaultLocks(store))];
 
     // Tests write-once by writing the same bytes again: a conditional store refuses, and any other loses nothing.
     const bytes = (await readFormatBytes(vault)) ?? new Uint8Array();
-    return (await vault.putOnce(FORMAT_KEY, bytes))
+    // The store learns from this write whether it may set the default locks.
+    const written = store.inspectDefaultLocks === undefined || isReadOnly(config.vault) ? vault : store.vault;
+    return (await written.putOnce(FORMAT_KEY, bytes))
       ? [
           toFailFinding(
             'VAULT_OVERWRITES',
@@ -69,6 +73,7 @@ export const vaultCheck: Check = {
       : [
           toOkFinding(`${vault.url} is a writable Ledgerhold vault, and refuses to overwrite files`),
           ...risks,
+          ...(await checkDefaultLocks(store)),
           ...(await checkAuditRecords(ctx)),
         ];
   },
@@ -127,7 +132,8 @@ export const secondStoreCheck: Check = {
     const isProbed = await store.probe(true);
     const writable = isProbed ? [toOkFinding(`${store.vault.url} can be written to, and refuses to overwrite`)] : [];
     const clock = await checkStoreClock(ctx, store);
-    return [...writable, ...clock, ...(await checkTransfers(ctx, store, mayUpload(ctx, secondVault)))];
+    const transfers = await checkTransfers(ctx, store, mayUpload(ctx, secondVault));
+    return [...writable, ...clock, ...transfers, ...(await checkDefaultLocks(store))];
   },
 };
 

@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, runBestEffort } from '../../../core/errors.ts';
 import { describeUnlocked, getRenewalIntervalMs } from '../../../core/storage/object-lock.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import {
@@ -33,7 +33,7 @@ export function createLockRenewal(ctx: ServeContext): (signal: AbortSignal) => P
       const after = await renewLocks(ctx, vault, before?.renewedAt, signal);
       const current = Object.entries(states).filter(([id]) => vaults.some((each) => each.id === id));
       states = { ...Object.fromEntries(current), [vault.id]: after };
-      await store.write(states).catch(ignoreError(LedgerholdError));
+      await runBestEffort(() => store.write(states));
       hasNews ||= before?.failure?.message !== after.failure?.message || before?.unlocked !== after.unlocked;
     }
     return hasNews;
@@ -50,10 +50,12 @@ async function renewLocks(
   const { vault, renewLocks: renew } = await openStore(location, ctx);
   try {
     const done = await renew?.({ last: renewedAt === undefined ? undefined : new Date(renewedAt), signal });
-    if (done !== undefined && done.renewed > 0)
+    if (done === undefined) return { triedAt, isOff: true };
+
+    if (done.renewed > 0)
       logProgress(ctx, `${vault.url}: the locks of ${formatCount(done.renewed, 'file')} were extended`);
-    const unlocked = done?.unlocked?.length ? describeUnlocked(done.unlocked.toSorted()) : undefined;
-    return { triedAt, renewedAt: done?.isWaiting ? renewedAt : done?.at.toISOString(), unlocked };
+    const unlocked = done.unlocked?.length ? describeUnlocked(done.unlocked.toSorted()) : undefined;
+    return { triedAt, renewedAt: done.isWaiting ? renewedAt : done.at.toISOString(), unlocked };
   } catch (error) {
     if (signal.aborted || !(error instanceof LedgerholdError)) throw error;
     const { message, remedy } = error;

@@ -1,15 +1,18 @@
 import { isChainNode } from '../../../config/order.ts';
 import type { Assessment, Recovery } from '../../../core/checks/findings.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { mapNodes } from '../../../vault/access/concurrency.ts';
 import { readBackupLock } from '../../../vault/files/locks.ts';
 import { HISTORY, readSealedManifest, SETS } from '../../../vault/logs/manifest-log.ts';
 import type { Context } from '../../shared/context.ts';
 
-/** Adds what the store says about the lock of each backup that a restore would take, if the config locks the vault. */
+/** Adds what the store says about the lock of each backup that a restore would take, unless the vault is meant to have none. */
 export async function addLocks(ctx: Context, assessment: Assessment): Promise<Assessment> {
   const { config, clock } = ctx;
-  if (config.aws === undefined && config.vault.s3?.objectLock === undefined) return assessment;
+  const { s3 } = config.vault;
+  if (s3 === undefined || s3.objectLock === 'none') return assessment;
+
+  const isDemanded = config.aws !== undefined || s3.objectLock !== undefined;
   const vault = await ctx.openVault();
   const addLock = async (recovery: Recovery): Promise<Recovery> => {
     const { node, backup } = recovery;
@@ -20,10 +23,14 @@ export async function addLocks(ctx: Context, assessment: Assessment): Promise<As
       ? readSealedManifest(vault, HISTORY, node, seq)
       : readSealedManifest(vault, SETS, node, seq));
     const lock = manifest && (await readBackupLock(vault, manifest.value, clock.now()));
-    if (lock === undefined) return recovery;
+    if (lock === undefined || (lock === 'none' && !isDemanded)) return recovery;
     return { ...recovery, lock: lock === 'none' ? {} : { mode: lock.mode, until: lock.until.toISOString() } };
   };
-  // The checks report a vault that cannot be read.
-  const tryAddLock = async (each: Recovery) => (await addLock(each).catch(ignoreError(LedgerholdError))) ?? each;
+  const tryAddLock = (each: Recovery) =>
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- no lock is claimed, and the checks report the vault
+    readOrElse(
+      () => addLock(each),
+      () => each,
+    );
   return { ...assessment, recovery: await mapNodes(assessment.recovery, tryAddLock) };
 }
