@@ -83,7 +83,8 @@ type Site = Awaited<ReturnType<typeof openFakeSite>>;
 
   test('the store refuses to delete any version of a backup, in both vaults', async () => {
     await using site = await openFakeSite();
-    const [first, second] = [await server.createBucket('first'), await server.createBucket('second')];
+    const first = await server.createBucket('first');
+    const second = await server.createBucket('second');
     await site.configure({ vault: JSON.stringify({ s3: first }), secondVault: JSON.stringify({ s3: second }) });
     await site.backUpUsers();
     expect(await listPeriods('first')).toEqual([14, 365]);
