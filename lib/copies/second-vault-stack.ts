@@ -155,8 +155,8 @@ export class SecondVaultStack extends NetworkStack {
     const { identitySecret } = secondVault?.drills ?? {};
     if (drills)
       new CopyDrills(this, vault, { ...drills, watch, topics, part, identitySecret, copiesOf: { account, region } });
-    const lock = config.aws?.objectLock && toLockPolicy(config.aws.objectLock, 'deployed');
-    if (lock?.renew === true) new RenewLocks(this, { ...vault, network, lock, topics, part });
+    const lock = toLockPolicy(config.aws?.objectLock, 'deployed');
+    if (lock.renew === true) new RenewLocks(this, { ...vault, network, lock, topics, part });
     const policy = selectCopyRetention(config);
     if (policy === undefined) return;
 

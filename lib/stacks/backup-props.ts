@@ -54,7 +54,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
   const keep = getSnapshotRetention(config);
   const retention = config.retention ?? (keep === undefined ? {} : { ...keep, onlyWithSnapshots: true as const });
   const listeners = getAlarmListeners(config);
-  const lock = config.aws?.objectLock && toLockPolicy(config.aws.objectLock, 'deployed');
+  const lock = toLockPolicy(config.aws?.objectLock, 'deployed');
   const groups = groupNodesIntoStacks(config);
   const snapshots = groups.some(({ captures }) => hasRdsSnapshotSources(captures));
   const secondVault = getSecondVaultLocation(config);
@@ -111,7 +111,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       sharedServers: listSharedServers(config, Object.keys(nodes.captures)),
     };
     const remarks = [...(problemsByGroup.get(index) ?? []).map(toRemark), ...(index === 0 ? networkRemarks : [])];
-    return { ...shared, ...(lock && { lock }), ...nodes, remarks, ...(index === 0 && networkProps) };
+    return { ...shared, lock, ...nodes, remarks, ...(index === 0 && networkProps) };
   });
   if (first === undefined) throw new RangeError('a network has at least one group of nodes, be it empty');
   return [first, ...others];

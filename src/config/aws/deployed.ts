@@ -5,6 +5,7 @@ import { listCaptureSecretArns } from '../../core/aws/capture-sources.ts';
 import { listNodesWithTokenSecret } from '../../core/aws/token-secrets.ts';
 import type { Deployed } from '../../core/cost/cost.ts';
 import { sum } from '../../core/cost/month.ts';
+import { toLockPolicy } from '../../core/storage/object-lock.ts';
 import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../from-aws.ts';
 import { isChainNode } from '../order.ts';
 import type { Config } from '../schema.ts';
@@ -48,7 +49,7 @@ export function countDeployedResources(config: Config): Deployed {
     })),
     ...Array.from({ length: chains }, () => CHAIN),
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
-    ...(config.aws?.objectLock?.renew === true ? [LOCKS, ...(hasSecond ? [LOCKS] : [])] : []),
+    ...(toLockPolicy(config.aws?.objectLock, 'deployed').renew === true ? [LOCKS, ...(hasSecond ? [LOCKS] : [])] : []),
     ...listTestStacks(config),
     ...(hasSecond && config.secondVault?.retention ? [{ nodes: [], has: new Set(['RETENTION_FAILED'] as const) }] : []),
   ];
