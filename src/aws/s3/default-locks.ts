@@ -9,6 +9,7 @@ import { VaultUnavailable } from '../../core/vault.ts';
 import { getLockDays } from '../../vault/layout/lock-periods.ts';
 import { createS3BucketContext, type ObjectLock, type S3VaultOptions } from './bucket.ts';
 import { BUCKET_LOCK_MAX_AGE_MS, createBucketLockReader } from './bucket-lock.ts';
+import { getHttpStatus } from './errors.ts';
 import { createLockRenewer } from './locks.ts';
 import { createObjectLockResolver } from './object-lock.ts';
 
@@ -70,7 +71,13 @@ export function createDefaultLocks(options: S3VaultOptions, warn: (message: stri
     const { setting, now } = read.value;
     const isUnreadable = setting === 'denied' || now === undefined;
     if (setting === 'off' || setting === 'default retention' || (isUnreadable && !hasLocked)) return undefined;
-    return createLockRenewer(options, DEFAULT_LOCK, readTime)({ ...request, mayLackLocks: true });
+
+    const renewing = createLockRenewer(options, DEFAULT_LOCK, readTime)({ ...request, mayLackLocks: true });
+    return renewing.catch((error: unknown) => {
+      // No permission would help on a server that cannot list versions.
+      if (error instanceof VaultUnavailable && getHttpStatus(error.cause ?? {}) === 501) return undefined;
+      throw error;
+    });
   };
 
   const inspect = async (): Promise<DefaultLocking> => {
