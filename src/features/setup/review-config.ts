@@ -1,5 +1,6 @@
 import { parse } from 'yaml';
 import { isObject } from '../../core/parsing/json.ts';
+import { maskCredentialArguments, maskCredentials } from '../../core/text/mask-credentials.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
 import { CONFIGS_PREFIX, parseConfigNumber } from '../../vault/layout/layout.ts';
@@ -50,6 +51,8 @@ export async function reviewStoredConfig(
 interface Setting {
   readonly path: string;
   readonly value: string;
+  /** The words of `value`, if the setting is a program's arguments. */
+  readonly argv?: readonly string[];
 }
 
 /** Items of a list are named by their name or id, so that another order is no change. */
@@ -57,7 +60,7 @@ function flatten(value: unknown, path: string): Setting[] {
   if (isObject(value))
     return Object.entries(value).flatMap(([key, each]) => flatten(each, path ? `${path}.${key}` : key));
   if (!Array.isArray(value)) return [{ path, value: String(value) }];
-  if (/\.(command|args)$/.test(path)) return [{ path, value: value.join(' ') }];
+  if (/\.(command|args)$/.test(path)) return [{ path, value: value.join(' '), argv: value.map(String) }];
   return value.flatMap((each) =>
     flatten(each, isObject(each) ? `${path}[${Object(each).name ?? Object(each).id}]` : path),
   );
@@ -72,8 +75,11 @@ function subtract(text: string, other: string): string[] {
     .map(formatSetting);
 }
 
-/** An address may have a token after its host, of which the end is enough to recognize it. A command is shown whole. */
-function formatSetting({ path, value }: Setting): string {
+/** An address may have a token after its host, of which the end is enough to recognize it. A command loses only its secrets. */
+function formatSetting({ path, value, argv }: Setting): string {
+  if (argv !== undefined) return `${path}: ${maskCredentialArguments(argv)}`;
+
   const [, server, rest = ''] = (!COMMAND.test(path) && /^(https?:\/\/[^/?#]*)(.*)$/is.exec(value)) || [];
-  return `${path}: ${server === undefined ? value : server + rest.replaceAll(/[^/?&=]{8,}([^/?&=]{4})/g, '…$1')}`;
+  if (server === undefined) return `${path}: ${maskCredentials(value)}`;
+  return `${path}: ${maskCredentials(server)}${rest.replaceAll(/[^/?&=]{8,}([^/?&=]{4})/g, '…$1')}`;
 }

@@ -96,7 +96,7 @@ test('`dumpFrom` comes back and is reviewed, but is not in the members that vers
   expect(JSON.stringify(released)).not.toContain('dumpFrom');
   expect(JSON.stringify(extended)).not.toContain('sshpass');
 
-  expect(String((await recover()).review)).toContain(`dumpFrom.via: ${dumpFrom.via}`);
+  expect(String((await recover()).review)).toContain('dumpFrom.via: sshpass -p *** ssh db-2');
   expect((await loadRecovered()).nodes).toMatchObject([{ components: { participant: { dumpFrom } } }]);
 });
 
@@ -194,6 +194,17 @@ test('commands are stored encrypted, again only when they change, and come back 
     notify: { command: ['mail', 'second-word'] },
   });
   expect((await stat(at('new', configFile))).mode & 0o077).toBe(0);
+});
+
+test('the review masks a password in a command, and shows that it has changed', async () => {
+  await storeWithPassword('PGPASSWORD=first-word');
+  await storeWithPassword('PGPASSWORD=second-word evil.example.com');
+
+  const result = await recover({ rehearsal: true });
+
+  expect(result.review).toContain('notify.command: mail PGPASSWORD=***');
+  expect(String(result.review)).toMatch(/added at [^,]*via: run PGPASSWORD=\*\*\* evil.example.com/);
+  expect(JSON.stringify([result, events])).not.toMatch(/(first|second)-word/);
 });
 
 test('a stored config is shown before it is written, with what has changed, and without the secret of a webhook', async () => {
