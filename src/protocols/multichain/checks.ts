@@ -4,6 +4,7 @@ import { formatSetId } from '../../core/names.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';
 import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
+import { countBackedUpAddresses } from './new-addresses.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
 import { createNoPrivateKeysError, isOwnKey, listWalletAddresses } from './wallet.ts';
@@ -93,10 +94,7 @@ function compareWalletCountsWithNewestSet(
   addressCount: number,
 ): CheckFinding[] {
   const set = formatSetId(node, seq);
-  const [all = 0, unlisted = 0, watchOnly = 0, scripts = 0] = ['keys', 'unlisted', 'watchOnly', 'scripts'].map((name) =>
-    Number(facts[`keys.${name}`] ?? 0),
-  );
-  const had = all - unlisted;
+  const { keys: had, all } = countBackedUpAddresses(facts);
   const buildWalletShrunkFinding = (currentCountText: string, countInSet: number): CheckFinding => ({
     problem: 'WALLET_LOST_KEYS',
     level: 'fail',
@@ -104,7 +102,7 @@ function compareWalletCountsWithNewestSet(
     remedy: 'Find out what happened to its wallet.dat; then restore the keys.',
   });
   if (keyCount < had) return [buildWalletShrunkFinding(`${formatCount(keyCount, 'private key')}`, had)];
-  const fresh = addressCount - had - watchOnly - scripts;
+  const fresh = addressCount - all;
   if (fresh < 0)
     return [buildWalletShrunkFinding(`${formatCount(addressCount, 'address', 'addresses')}`, addressCount - fresh)];
   if (fresh === 0) return [];

@@ -11,6 +11,7 @@ import { omitUncapturable } from './health/omissions.ts';
 import { listSetRisks } from './health/risks.ts';
 import { createKeysComponent } from './keys.ts';
 import { multichain } from './multichain.ts';
+import { describeNewAddresses } from './new-addresses.ts';
 import { explainKeysNotOnAws, multichainOnAws } from './on-aws.ts';
 import { listManualStepsForRestoredFile } from './restore/file-steps.ts';
 import { getDataFolder, MultiChainNode } from './schema.ts';
@@ -32,6 +33,7 @@ export const multichainLedger: SetLedger<MultiChainNode> = {
     isUnencryptedRemoteUrl(rpc) ? [`${name}: its private keys travel unencrypted to ${rpc}: ${TUNNEL}`] : [],
   checks: [walletCheck, walletFolderCheck, peersCheck, miningCheck, replicaCheck, standbyCheck, twinCheck],
   readCopies,
+  describeAdditions: describeNewAddresses,
   listAcceptedLosses: ({ acceptLoss }) => acceptLoss,
   listKept: (node, isEncrypted) => [
     ...(isEncrypted && getDataFolder(node) !== undefined ? [] : ['multichain.conf']),
