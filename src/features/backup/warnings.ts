@@ -1,8 +1,7 @@
-import { statfs } from 'node:fs/promises';
 import { runsOnAws, writesUnencrypted } from '../../config/from-aws.ts';
 import type { SetNode } from '../../config/nodes.ts';
 import { isSetNode } from '../../config/order.ts';
-import type { Config, VaultLocation } from '../../config/schema.ts';
+import type { Config } from '../../config/schema.ts';
 import { getLayout } from '../../config/sections/layout.ts';
 import { getQuiesceStatus, getTopologyWarnings } from '../../config/sections/topology.ts';
 import { listTimeZoneWarnings } from '../../core/time/zone-abbreviations.ts';
@@ -13,9 +12,9 @@ import { listLayoutWarnings } from '../../protocols/canton/orderer/layout.ts';
 import { hasPeersByDefault } from '../../protocols/canton/orderer/outlook.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
 import { formatVolumeLocation } from '../../protocols/schema/volumes.ts';
-import { getBucketSettings } from '../../stores/kinds.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { getDatabaseVolumes, listNodeVolumes } from '../shared/inventory/node-snapshots.ts';
+import { areVaultsOnThisMachine } from '../shared/inventory/vault-place.ts';
 import type { PreparedNode } from '../shared/nodes.ts';
 import { listSigningKeyWarnings } from '../shared/signing-keys.ts';
 
@@ -41,10 +40,7 @@ export async function listNodeConfigRisks(
   const { node } = prepared;
   const volumes = [...getDatabaseVolumes(node).keys()];
   const isLocalHost = (host: string) => isThisMachine(host, addresses);
-  const isVaultOnThisMachine = (location: VaultLocation) => isLocalVault(location, ctx, isLocalHost);
-  const { secondVault } = ctx.config;
-  const secondElsewhere = secondVault !== undefined && !(await isVaultOnThisMachine(secondVault));
-  const sharesHost = isLocalNode(prepared, isLocalHost) && (await isVaultOnThisMachine(vault)) && !secondElsewhere;
+  const sharesHost = isLocalNode(prepared, isLocalHost) && (await areVaultsOnThisMachine(ctx, addresses));
   const at = vault.folder ?? 'the vault';
   const sameHost = `${at} is on the node’s own host: both can be lost together. Move it, or keep a secondVault on another host.`;
   return [
@@ -94,21 +90,3 @@ function isLocalNode({ node, databases }: PreparedNode, isLocalHost: (host: stri
 
 /** Programs that connect to another machine. */
 const REMOTE_COMMANDS = ['kubectl', 'ssh', 'oc'];
-
-async function isLocalVault(
-  location: VaultLocation,
-  { path }: LoadedConfig,
-  isLocalHost: (host: string) => boolean,
-): Promise<boolean> {
-  if (location.folder !== undefined) return !(await isNetworkMount(path(location.folder)));
-  return isLocalHost(URL.parse(getBucketSettings(location)?.endpoint ?? '')?.hostname ?? '');
-}
-
-/** Magic numbers of Linux (`statfs(2)`): NFS, SMB (three of them), Ceph. */
-const NETWORK_FILE_SYSTEMS = new Set([0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x00c36400]);
-
-/** Whether a folder is on a network file system. False if unknown, which at worst causes a needless warning. */
-async function isNetworkMount(folder: string): Promise<boolean> {
-  const found = await statfs(folder).catch(() => undefined);
-  return found !== undefined && NETWORK_FILE_SYSTEMS.has(found.type);
-}

@@ -4,6 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import { Document, isMap, visit } from 'yaml';
 import * as z from 'zod';
 import { parseConfig } from '../../config/parse.ts';
+import type { VaultLocation } from '../../config/schema.ts';
 import { ignoreError, LedgerholdError } from '../../core/errors.ts';
 import { NetworkName } from '../../core/names.ts';
 import { MAX_JSON_FILE_BYTES } from '../../core/parsing/input-limits.ts';
@@ -52,7 +53,7 @@ export type WorkingConfig = Json<typeof WorkingConfigJson>;
 export interface WorkingConfigRequest extends DiscoveryRequest {
   readonly configFile: string;
   readonly network?: string;
-  /** A path or URL. Default: a folder beside the config. */
+  /** A path or URL. Default: the answer at a terminal, or else a folder beside the config. */
   readonly vault?: string;
 }
 
@@ -71,15 +72,12 @@ export async function createWorkingConfig(
     throw new UsageError('--network is not a valid name', 'Write up to 40 lower-case letters, digits and hyphens.');
   const prefix = await chooseFilePrefix(file);
   const discovery = prefixFiles(await discover(ctx, request), prefix);
-  const vault =
-    request.vault === undefined
-      ? { folder: await chooseUnoccupiedVaultFolder(file, prefix) }
-      : parseVaultLocation(request.vault, ctx.resolvePath('.'));
+  const { vault, isNamed } = await chooseVault(ctx, request.vault, file, prefix);
   const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
   if (vaultFolder !== undefined && !relative(vaultFolder, file).startsWith('..'))
     throw new UsageError('the config and its keys would be inside the vault', 'Give --vault a folder of its own.');
   const { vault: opened, probe } = await openStore(vault, { path });
-  if (request.vault !== undefined) await probe(false);
+  if (isNamed) await probe(false);
   if ((await opened.stat(FORMAT_KEY)) !== undefined) {
     const remedy = 'To go on with them, run `ledgerhold init --vault URL --public-key FILE`. Or name an empty vault.';
     throw new FileExists(`the vault ${opened.url} has backups already`, remedy);
@@ -122,9 +120,27 @@ export async function createWorkingConfig(
   };
 }
 
+/** The vault of `--vault`, or else of the answer at a terminal, or else a folder beside the config. */
+async function chooseVault(
+  ctx: DiscoveryContext,
+  given: string | undefined,
+  file: string,
+  prefix: string,
+): Promise<{ readonly vault: VaultLocation; readonly isNamed: boolean }> {
+  const parse = (address: string) => ({ vault: parseVaultLocation(address, ctx.resolvePath('.')), isNamed: true });
+  if (given !== undefined) return parse(given);
+
+  const folder = await chooseUnoccupiedVaultFolder(file, prefix);
+  const question = `Where to store the backups: s3://BUCKET?region=REGION, or a folder on another machine; Enter for ${folder}, which is lost with this machine: `;
+  const answer = unquote((await ctx.ask?.(question)) ?? '');
+  return answer === '' ? { vault: { folder }, isNamed: false } : parse(answer);
+}
+
+const unquote = (typed: string): string => typed.trim().replace(/^["'`‘“](.*)["'`’”]$/s, '$1');
+
 function discover(ctx: DiscoveryContext, request: DiscoveryRequest): Promise<Discovery> {
   const cleaned = request.addresses
-    .map((each) => each.trim().replace(/^["'`‘“](.*)["'`’”]$/s, '$1'))
+    .map(unquote)
     .map((each) => each.replace(/^(?:jdbc:)?(\w+:)/i, (_, scheme: string) => scheme.toLowerCase()));
   const getKey = (each: string) => (each.startsWith('http') && normalizeServerUrl(each)) || each;
   const addresses = [...new Map(cleaned.map((each) => [getKey(each), each])).values()];

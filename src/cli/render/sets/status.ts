@@ -54,7 +54,7 @@ export function formatNodeSections(result: NetworkStatus, isVerbose: boolean, re
   ];
 }
 
-/** The members, the retired nodes and the audits. */
+/** The members, the retired nodes, the vaults' place and the audits. */
 export function formatNetworkSections(result: NetworkStatus, isVerbose: boolean, render: RenderAdvice): string[][] {
   const { now, assessment } = result;
   const current = result.members.filter(({ status }) => isVerbose || status.member.state !== 'left');
@@ -66,6 +66,7 @@ export function formatNetworkSections(result: NetworkStatus, isVerbose: boolean,
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member, render)),
     upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
     assessment.retired === undefined ? [] : [`Retired: ${assessment.retired.join(', ')}.`],
+    result.isOnOneMachine === true ? [ON_ONE_MACHINE] : [],
     formatAudits(assessment, now, isVerbose),
   ];
 }
@@ -83,6 +84,8 @@ function formatAudits({ audits = [] }: NetworkStatus['assessment'], now: Date, i
     `the ${vault === 'first' ? 'vault' : 'second vault'} ${formatTimeAgo(completedAt, now)}`;
   return [`Last audit: ${audits.map(describe).join(', ')}.`];
 }
+
+const ON_ONE_MACHINE = 'Note: no copy of the backups would survive this machine. Add a `secondVault` elsewhere.';
 
 const MORE = 'Add --verbose for details. `ledgerhold doctor` also tests logins and keys.';
 

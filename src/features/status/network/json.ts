@@ -92,6 +92,8 @@ const ChainStatusJson = z.object({
 export const StatusJson = z.object({
   network: z.string(),
   vault: z.string(),
+  /** No copy of some node's backups would survive the loss of this machine. */
+  onOneMachine: z.boolean().optional(),
   nodes: z.array(NodeStatusJson),
   chains: z.array(ChainStatusJson),
   members: z.array(z.union([MemberStatusJson, UnreadableMemberJson])),
@@ -122,6 +124,7 @@ const isStatusWarning = ({ id, code, alarm }: Assessment['findings'][number]): b
 export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => ({
   network: result.network,
   vault: result.vault,
+  onOneMachine: result.isOnOneMachine,
   nodes: result.nodes.map(toNodeStatusJson),
   chains: result.chains.map(toChainStatusJson),
   members: [

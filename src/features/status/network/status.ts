@@ -7,6 +7,7 @@ import { createAssessor } from '../../checks/assess.ts';
 import { createVaultReads } from '../../checks/vault-reads.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
 import type { Context } from '../../shared/context.ts';
+import { areVaultsOnThisMachine, isNetworkMount } from '../../shared/inventory/vault-place.ts';
 import { type ChainStatus, readChainStatus } from './chain-status.ts';
 import { createCachedExternalStateReader } from './external-state.ts';
 import { addLocks } from './locks.ts';
@@ -18,6 +19,8 @@ export interface NetworkStatus {
   /** The vault's URL. */
   readonly vault: string;
   readonly hasSecondVault: boolean;
+  /** No copy of some node's backups would survive the loss of this machine. */
+  readonly isOnOneMachine?: boolean;
   /** The time that all ages refer to. */
   readonly now: Date;
   readonly nodes: readonly NodeStatus[];
@@ -58,6 +61,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       network: config.network,
       vault: vault.url,
       hasSecondVault: config.secondVault !== undefined,
+      isOnOneMachine: await isOnOneMachine(ctx, statuses),
       now,
       nodes,
       chains,
@@ -67,6 +71,20 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       assessment,
     };
   };
+}
+
+async function isOnOneMachine(ctx: Context, members: readonly MemberStatus[]): Promise<boolean> {
+  const { config } = ctx;
+  if (config.aws !== undefined || !(await areVaultsOnThisMachine(ctx))) return false;
+  // Members receive only chains.
+  if (!config.nodes.every(isChainNode)) return true;
+
+  for (const { member } of members) {
+    const { state, destination } = member;
+    if (state !== 'active' || destination === null) continue;
+    if (destination.kind !== 'folder' || (await isNetworkMount(destination.path))) return false;
+  }
+  return true;
 }
 
 function computeOverallBackupStatus(backups: readonly (NodeStatus | ChainStatus)[]): NetworkStatus['status'] {
