@@ -12,6 +12,7 @@ function fail(why) {
 }
 
 function found() {
+  if (kind === 'volumesnapshots' || kind === 'volumesnapshotcontents') return { items: [] };
   if (kind === 'persistentvolumeclaim' && name === 'cometbft-data') {
     const spec = { accessModes: ['ReadWriteOnce'], storageClassName: 'premium', volumeMode: 'Filesystem', volumeName: 'pv-1' };
     return { apiVersion: 'v1', kind: 'PersistentVolumeClaim', spec, status: { phase: 'Bound', capacity: { storage: '480Gi' } } };
@@ -40,6 +41,8 @@ if (verb === 'create') {
   process.stdout.write(JSON.stringify(created));
 } else if (verb === 'get') {
   process.stdout.write(JSON.stringify(found()));
+} else if (verb === 'patch') {
+  process.stdout.write('{}');
 } else if (verb === 'delete') {
   rmSync(fileOf(name));
   process.stdout.write(`${kind} "${name}" deleted\n`);

@@ -6,7 +6,7 @@
   (dict "apiGroups" (list "") "resources" (list "pods") "verbs" (list "list"))
   (dict "apiGroups" $snapshots "resources" (list "volumesnapshots") "verbs" (list "get" "list" "create" "delete")) }}
 {{- $inCluster := list
-  (dict "apiGroups" $snapshots "resources" (list "volumesnapshotcontents") "verbs" (list "get" "list"))
+  (dict "apiGroups" $snapshots "resources" (list "volumesnapshotcontents") "verbs" (list "get" "list" "patch" "delete"))
   (dict "apiGroups" $snapshots "resources" (list "volumesnapshotclasses") "verbs" (list "list")) }}
 {{- $args := .Values.restore.args | default list }}
 {{- if and .Values.rbac.restore (or (has "run" $args) (has "--replace-claims" $args)) }}

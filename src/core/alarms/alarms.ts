@@ -224,6 +224,11 @@ export const ALARMS = {
       each: 'locks',
     },
   },
+  SNAPSHOTS_NOT_RETAINED: {
+    level: 'notify',
+    means: 'volume snapshots could not be set to `Retain`, so deleting their namespace would delete these backups',
+    serve: true,
+  },
   CONFIG_NOT_STORED: {
     level: 'notify',
     means: 'the deployed config could not be stored in the vault',
@@ -421,7 +426,7 @@ export const ALARMS = {
   NODE_WENT_BACK: {
     level: 'page',
     means:
-      'a node’s position has fallen or its database was replaced, and no restore is recorded: the node has lost data that an older backup has',
+      'a node’s position has fallen, or its database was emptied or replaced, and no restore is recorded: the node has lost data that an older backup has',
     serve: true,
     aws: { ...newestSetRule, metric: createGaugeMetric('Rollbacks') },
   },

@@ -36,7 +36,7 @@ export function buildKubernetesVolumeRestoreCommands(volume: LostVolume): Comman
     },
     {
       run: `${kubectl} get volumesnapshot ${quoteShellArg(snapshot)}`,
-      why: 'check that the snapshot exists and is READYTOUSE. If it is not, go no further: choose another backup',
+      why: 'check that the snapshot exists and is READYTOUSE. If not, go no further. If it is gone, `restore run` brings back a retained one',
     },
     {
       run: `${kubectl} patch pv "$(${kubectl} get ${pvc} -o jsonpath='{.spec.volumeName}')" -p ${keep}`,

@@ -90,6 +90,19 @@ export const VOLUME_FACT = 'volumeSnapshot';
 /** The note that names the volume's claim in Kubernetes. */
 export const CLAIM_FACT = 'volumeClaim';
 
+/** The note that says why snapshots could not be set to `deletionPolicy: Retain`. */
+export const NOT_RETAINED_FACT = 'notRetained';
+
+export const RETAIN_REMEDY =
+  'Allow `list`, `patch` and `delete` for `volumesnapshotcontents`, as the chart’s `rbac.snapshots` does.';
+
+/** Describes the snapshots of a backup that would be deleted with their namespace. */
+export function listUnretainedSnapshots(facts: Manifest['facts']): string[] {
+  const notes = Object.entries(facts).filter(([key]) => key.endsWith(`.${NOT_RETAINED_FACT}`));
+  const reasons = new Set(notes.map(([, reason]) => reason));
+  return [...reasons].map((reason) => `deleting the namespace would delete its volume snapshots: ${reason}`);
+}
+
 /** Returns the id of a component's volume snapshot, or undefined if it was captured in another way. */
 export const getVolumeSnapshotId = ({ facts }: Pick<Manifest, 'facts'>, component: string): string | undefined =>
   facts[`${component}.${VOLUME_FACT}`];

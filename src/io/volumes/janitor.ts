@@ -1,20 +1,27 @@
 import * as z from 'zod';
 import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
+import {
+  ATTEMPT,
+  isOwnContent,
+  listContents,
+  listOwnContents,
+  NODE_LABEL,
+  removeSnapshot,
+  retainContent,
+} from './contents.ts';
 import type { Cluster, Kubectl } from './kubectl.ts';
-import { ATTEMPT, NODE_LABEL } from './snapshot.ts';
 
-const SnapshotList = z.object({
-  items: z.array(
-    z.object({
-      metadata: z.object({
-        name: z.string(),
-        deletionTimestamp: z.string().optional(),
-        annotations: z.record(z.string(), z.string()).optional(),
-      }),
-      status: z.object({ readyToUse: z.boolean().optional() }).optional(),
-    }),
-  ),
+const ListedSnapshot = z.object({
+  metadata: z.object({
+    name: z.string(),
+    deletionTimestamp: z.string().optional(),
+    annotations: z.record(z.string(), z.string()).default({}),
+  }),
+  status: z
+    .object({ readyToUse: z.boolean().optional(), boundVolumeSnapshotContentName: z.string().optional() })
+    .optional(),
 });
+type ListedSnapshot = z.infer<typeof ListedSnapshot>;
 
 /** Lists and removes the network's volume snapshots in these clusters. Its methods reject with `KubectlFailed`. */
 export function createVolumeJanitor(
@@ -31,26 +38,54 @@ export function createVolumeJanitor(
     },
     remove: async ({ id, context }) => {
       const [namespace = '', name = ''] = id.split('/');
-      await getKubectl({ namespace, context }).remove('volumesnapshot', name);
+      await removeSnapshot(getKubectl({ namespace, context }), namespace, name);
       return undefined;
     },
   };
 }
 
+/** Sets the contents of a node's finished snapshots to `Retain`, if their own backups have not. */
+export async function retainEarlierSnapshots(kubectl: Kubectl, network: string, node: string): Promise<void> {
+  const snapshots = await listSnapshotObjects(kubectl, node);
+  const contents = await listContents(kubectl);
+  const exposed = contents.filter((each) => each.spec.deletionPolicy === 'Delete' && !isOwnContent(each));
+  const names = new Set(exposed.map(({ metadata }) => metadata.name));
+
+  for (const { metadata, status } of snapshots) {
+    const content = status?.boundVolumeSnapshotContentName ?? '';
+    if (metadata.annotations[ATTEMPT.network] === network && status?.readyToUse === true && names.has(content))
+      await retainContent(kubectl, content, node, metadata.annotations);
+  }
+}
+
+async function listSnapshotObjects(kubectl: Kubectl, node: string): Promise<ListedSnapshot[]> {
+  const list = z.object({ items: z.array(ListedSnapshot) });
+  const { items } = await kubectl.runJson(['get', 'volumesnapshots', `--selector=${NODE_LABEL}=${node}`], list);
+  return items.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+}
+
+/** A snapshot whose object is gone is found by the content that we have retained. */
 async function listNodeVolumeSnapshots(
   { namespace, context }: Cluster,
   kubectl: Kubectl,
   network: string,
   node: string,
-) {
-  const { items } = await kubectl.runJson(['get', 'volumesnapshots', `--selector=${NODE_LABEL}=${node}`], SnapshotList);
-  return items.flatMap(({ metadata, status }): ManagedVolumeSnapshot[] => {
-    const { name, annotations = {}, deletionTimestamp } = metadata;
+): Promise<ManagedVolumeSnapshot[]> {
+  const found = new Map<string, ManagedVolumeSnapshot>();
+  const add = (name: string, annotations: Readonly<Record<string, string>>, isReady: boolean): void => {
     const slot = annotations[ATTEMPT.slot];
     const fence = Number(annotations[ATTEMPT.fence]);
     const isOurs = annotations[ATTEMPT.network] === network && slot !== undefined && Number.isInteger(fence);
-    if (!isOurs || deletionTimestamp !== undefined) return [];
-    const isReady = status?.readyToUse === true;
-    return [{ kind: 'volume', id: `${namespace}/${name}`, context, isReady, slot, fence }];
-  });
+    if (isOurs && !found.has(name))
+      found.set(name, { kind: 'volume', id: `${namespace}/${name}`, context, isReady, slot, fence });
+  };
+
+  for (const { metadata, status } of await listSnapshotObjects(kubectl, node))
+    add(metadata.name, metadata.annotations, status?.readyToUse === true);
+
+  for (const { metadata, spec, status } of await listOwnContents(kubectl, namespace, node)) {
+    const isReady = spec.deletionPolicy === 'Retain' && status?.readyToUse !== false;
+    add(spec.volumeSnapshotRef.name ?? '', metadata.annotations, isReady);
+  }
+  return [...found.values()];
 }

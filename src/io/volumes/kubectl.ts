@@ -47,6 +47,9 @@ export function createKubectl(
 const isForbidden = (error: unknown): boolean =>
   error instanceof KubectlFailed && error.message.includes('(Forbidden)');
 
+export const isNotFound = (error: unknown): boolean =>
+  error instanceof KubectlFailed && error.message.includes('(NotFound)');
+
 /** `auth can-i` prints this, and exits with 1. */
 const isDenial = (output: string): boolean => /^no\b/.test(output);
 

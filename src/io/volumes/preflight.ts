@@ -1,10 +1,12 @@
 import * as z from 'zod';
 import { type CheckFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { RETAIN_REMEDY } from '../../core/sets/volumes.ts';
 import { CannotSnapshot } from './errors.ts';
 import { ignoreForbidden, type Kubectl } from './kubectl.ts';
 import { fetchVolumeClaim, findClaimOperator, type SnapshotRequest } from './snapshot.ts';
 
 const RIGHTS = ['create volumesnapshots', 'get volumesnapshots', 'get volumesnapshotcontents'];
+const RETAIN_RIGHT = 'patch volumesnapshotcontents.snapshot.storage.k8s.io';
 
 const Classes = z.object({
   items: z.array(
@@ -96,11 +98,8 @@ export async function assertClaimCanBeSnapshotted(
   const risks: CheckFinding[] = [];
   const warn = (text: string, remedy: string) =>
     risks.push(toWarnFinding('VOLUME_SNAPSHOTS_AT_RISK', `${namespace}/${claim}: ${text}`, remedy));
-  if (used?.deletionPolicy === 'Delete')
-    warn(
-      'deleting its namespace would delete its snapshots too',
-      'Set `snapshotClass` to a class with `deletionPolicy: Retain`, or remove `volume` from the config to get dumps.',
-    );
+  if (used?.deletionPolicy === 'Delete' && !(await kubectl.isAllowed(RETAIN_RIGHT)))
+    warn('deleting its namespace would delete its snapshots, because this account may not retain them', RETAIN_REMEDY);
   const operator = findClaimOperator(metadata);
   if (operator !== undefined)
     warn(`it belongs to ${operator}, so a restore cannot replace it`, 'Remove `volume` from the config to get dumps.');

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { ClaimNotReplaced } from './errors.ts';
 import type { Kubectl } from './kubectl.ts';
 import { listPods } from './preflight.ts';
-import { bindRetainedSnapshot, listSnapshotHandles } from './retained.ts';
+import { bindRetainedSnapshot, listRetainedContents } from './retained.ts';
 import { ClaimMetadata, findClaimOperator, type RestoringClaim, Snapshot } from './snapshot.ts';
 
 /** The time of the plan that has made a claim, so that a repeated restore keeps it. */
@@ -47,9 +47,9 @@ export async function prepareClaimReplacement(
       `Have that operator restore the server from the volume snapshot ${spec.dataSource.name}, and then run \`ledgerhold restore apply\` without --replace-claims.`,
     );
   const snapshot = await find('volumesnapshot', spec.dataSource.name, Snapshot);
-  const isRetained =
-    snapshot === undefined &&
-    (await listSnapshotHandles(kubectl)).has(metadata.annotations['ledgerhold/snapshot-handle']);
+  const handle = metadata.annotations['ledgerhold/snapshot-handle'];
+  const retained = snapshot === undefined ? (await listRetainedContents(kubectl)).get(handle) : undefined;
+  const isRetained = retained !== undefined;
   for (const right of isRetained ? [...RIGHTS, 'create volumesnapshotcontents.snapshot.storage.k8s.io'] : RIGHTS) {
     if (await kubectl.isAllowed(right)) continue;
     throw refuse(`this account may not ${right}`, 'Grant that right. In the chart, set `rbac.restore: true`.');
@@ -65,7 +65,7 @@ export async function prepareClaimReplacement(
       if (pod) throw refuse(`it is used by the pod ${pod.name}`, 'Scale its owner to 0, then run this again.');
     },
     async replace(signal) {
-      if (isRetained) await bindRetainedSnapshot(wanted, kubectl, signal);
+      if (isRetained) await bindRetainedSnapshot(wanted, retained, kubectl, signal);
       const old = current?.spec.volumeName;
       const keep = JSON.stringify({ spec: { persistentVolumeReclaimPolicy: 'Retain' } });
       if (old !== undefined) await kubectl.runJson(['patch', 'persistentvolume', old, `--patch=${keep}`], z.object({}));

@@ -1,54 +1,72 @@
 import * as z from 'zod';
-import { ignoreForbidden, type Kubectl } from './kubectl.ts';
+import {
+  isOwnContent,
+  listContents,
+  RETAINED_LABEL,
+  type SnapshotContent,
+  selectAttemptAnnotations,
+} from './contents.ts';
+import { isNotFound, type Kubectl } from './kubectl.ts';
 import { type RestoringClaim, waitUntilSnapshotReady } from './snapshot.ts';
 
 const API_VERSION = 'snapshot.storage.k8s.io/v1';
 const BIND_SECONDS = 120;
 
-const Contents = z.object({
-  items: z.array(
-    z.object({
-      spec: z.object({ deletionPolicy: z.string() }),
-      status: z.object({ snapshotHandle: z.string().optional() }).optional(),
-    }),
-  ),
-});
-
-/** The storage's ids of the cluster's snapshots that outlive their namespace. None without the right to list them. */
-export async function listSnapshotHandles(kubectl: Kubectl): Promise<Set<string>> {
-  // A role that was written for 0.4.0 may only get them.
-  const contents = await kubectl.runJson(['get', 'volumesnapshotcontents'], Contents).catch(ignoreForbidden);
-  const items = contents?.items ?? [];
-  return new Set(
-    items.flatMap(({ spec, status }) => (spec.deletionPolicy === 'Retain' ? (status?.snapshotHandle ?? []) : [])),
-  );
+/** The contents that outlive their namespace, by the storage's id. None without the right to list them. */
+export async function listRetainedContents(kubectl: Kubectl): Promise<Map<string, SnapshotContent>> {
+  const byHandle = new Map<string, SnapshotContent>();
+  for (const content of await listContents(kubectl)) {
+    const handle = content.status?.snapshotHandle;
+    if (handle !== undefined && content.spec.deletionPolicy === 'Retain') byHandle.set(handle, content);
+  }
+  return byHandle;
 }
 
-/** Makes the claim's VolumeSnapshot again. It needs a content of its own: the old one stays bound to the deleted object. */
+/**
+ * Makes the claim's VolumeSnapshot again, and its namespace if that is gone. It needs a content of its own, because
+ * `retained` stays bound to the deleted object.
+ */
 export async function bindRetainedSnapshot(
   claim: RestoringClaim,
+  retained: SnapshotContent,
   kubectl: Kubectl,
   signal: AbortSignal,
 ): Promise<void> {
   const { namespace, annotations } = claim.metadata;
   const { name } = claim.spec.dataSource;
-  const create = (kind: string, metadata: object, spec: object) =>
-    kubectl.runJson(['create', '--filename=-'], z.object({ metadata: z.object({ name: z.string() }) }), {
-      apiVersion: API_VERSION,
-      kind,
-      metadata,
-      spec,
-    });
-  const content = await create(
-    'VolumeSnapshotContent',
-    { generateName: `${name}-` },
-    {
+  const create = (object: object) =>
+    kubectl.runJson(['create', '--filename=-'], z.object({ metadata: z.object({ name: z.string() }) }), object);
+
+  const content = await create({
+    apiVersion: API_VERSION,
+    kind: 'VolumeSnapshotContent',
+    metadata: { generateName: `${name}-`, ...copyMarks(retained) },
+    spec: {
       driver: annotations['ledgerhold/driver'],
       deletionPolicy: 'Retain',
       source: { snapshotHandle: annotations['ledgerhold/snapshot-handle'] },
       volumeSnapshotRef: { name, namespace },
     },
-  );
-  await create('VolumeSnapshot', { name, namespace }, { source: { volumeSnapshotContentName: content.metadata.name } });
+  });
+
+  const snapshot = {
+    apiVersion: API_VERSION,
+    kind: 'VolumeSnapshot',
+    metadata: { name, namespace },
+    spec: { source: { volumeSnapshotContentName: content.metadata.name } },
+  };
+  await create(snapshot).catch(async (error: unknown) => {
+    if (!isNotFound(error)) throw error;
+    await create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+    await create(snapshot);
+  });
   await waitUntilSnapshotReady(name, BIND_SECONDS, kubectl, signal);
+}
+
+/** Retention frees the new content together with the old one, if that is ours. */
+function copyMarks(content: SnapshotContent): object {
+  if (!isOwnContent(content)) return {};
+
+  const { labels, annotations } = content.metadata;
+  return { labels: { [RETAINED_LABEL]: labels[RETAINED_LABEL] }, annotations: selectAttemptAnnotations(annotations) };
 }

@@ -1,14 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { CLAIM_FACT, type PendingSnapshot, VOLUME_FACT, type VolumeAttempt } from '../../core/sets/volumes.ts';
+import { tryRead } from '../../core/errors.ts';
+import {
+  CLAIM_FACT,
+  NOT_RETAINED_FACT,
+  type PendingSnapshot,
+  VOLUME_FACT,
+  type VolumeAttempt,
+} from '../../core/sets/volumes.ts';
+import { ATTEMPT, NODE_LABEL, removeSnapshot, retainContent } from './contents.ts';
 import { VolumeNotCut, VolumeNotReady } from './errors.ts';
+import { retainEarlierSnapshots } from './janitor.ts';
 import type { Kubectl } from './kubectl.ts';
 
 const API = 'snapshot.storage.k8s.io';
-
-/** The label and annotations on every snapshot, which identify the attempt that took it. */
-export const NODE_LABEL = 'ledgerhold/node';
-export const ATTEMPT = { network: 'ledgerhold/network', slot: 'ledgerhold/slot', fence: 'ledgerhold/fence' } as const;
 
 export const ClaimMetadata = z.object({
   annotations: z.record(z.string(), z.string()).optional(),
@@ -108,6 +113,11 @@ export async function beginVolumeSnapshot(
   signal: AbortSignal,
 ): Promise<ClusterSnapshot> {
   const volume = await fetchVolumeClaim(claim, kubectl);
+  const annotations = {
+    [ATTEMPT.network]: attempt.network,
+    [ATTEMPT.slot]: attempt.slot,
+    [ATTEMPT.fence]: String(attempt.fence),
+  };
   const { metadata } = await kubectl.runJson(['create', '--filename=-'], Created, {
     apiVersion: `${API}/v1`,
     kind: 'VolumeSnapshot',
@@ -115,19 +125,34 @@ export async function beginVolumeSnapshot(
       generateName: `ledgerhold-${attempt.node}-`,
       namespace,
       labels: { [NODE_LABEL]: attempt.node },
-      annotations: {
-        [ATTEMPT.network]: attempt.network,
-        [ATTEMPT.slot]: attempt.slot,
-        [ATTEMPT.fence]: String(attempt.fence),
-      },
+      annotations,
     },
     spec: { volumeSnapshotClassName: snapshotClass, source: { persistentVolumeClaimName: claim } },
   });
   const { name } = metadata;
+
+  let isRetained = false;
+  /** Resolves to the receipt's notes. A backup without `Retain` is better than none, so a failure is only noted. */
+  const retain = async (content: string, deletionPolicy: string): Promise<Record<string, string>> => {
+    const { failure } = await tryRead(async () => {
+      if (deletionPolicy === 'Delete') {
+        await retainContent(kubectl, content, attempt.node, annotations);
+        isRetained = true;
+      }
+      if (isRetained) await retainEarlierSnapshots(kubectl, attempt.network, attempt.node);
+    });
+
+    // `Delete` or `Retain`: whether deleting the Kubernetes object deletes the stored snapshot.
+    const notes = { deletionPolicy: isRetained ? 'Retain' : deletionPolicy };
+    return failure === undefined ? notes : { ...notes, [NOT_RETAINED_FACT]: failure.message };
+  };
+
   return {
     id: `${namespace}/${name}`,
     content: VOLUME_CLAIM,
-    remove: () => kubectl.remove('volumesnapshot', name),
+    // After an abort, only a deletion still runs. Retention later finds the content, and frees it.
+    remove: () =>
+      isRetained && !signal.aborted ? removeSnapshot(kubectl, namespace, name) : kubectl.remove('volumesnapshot', name),
     waitUntilTaken: async (seconds) => {
       await pollSnapshotStatus(
         ({ creationTime }) => creationTime,
@@ -146,8 +171,7 @@ export async function beginVolumeSnapshot(
           [VOLUME_FACT]: `${namespace}/${name}`,
           [CLAIM_FACT]: `${namespace}/${claim}`,
           snapshotHandle: content.status.snapshotHandle,
-          // `Delete` or `Retain`: whether deleting the Kubernetes object deletes the stored snapshot.
-          deletionPolicy: content.spec.deletionPolicy,
+          ...(await retain(bound, content.spec.deletionPolicy)),
         },
       };
     },

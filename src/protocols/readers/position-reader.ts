@@ -10,7 +10,7 @@ export const WrongDatabase = defineCaptureFailure('WrongDatabase', 'violation');
 export const ForeignDatabase = defineCaptureFailure('ForeignDatabase', 'violation');
 
 const NAME_REMEDY =
-  'Name the database that the node really uses: its own settings say which one that is. If that database has lost its data, restore the node.';
+  'If the database has lost its data, run `ledgerhold restore run`. Otherwise name the database that the node really uses: its own settings say which one that is.';
 const SUCCESSOR_REMEDY =
   'If it belongs to a successor synchronizer that has not started, add it to the config after the upgrade.';
 

@@ -31,6 +31,7 @@ import { getLossSeconds, type Inspector, NOT_SEEN_FROM_AWS, type VaultCheck } fr
 import { keySecretsCheck } from './key-secrets.ts';
 import { toCopyFindings } from './ledger-copies.ts';
 import { readLossClock } from './loss-clock.ts';
+import { findLostDatabase } from './lost-database.ts';
 import type { CheckedNode, Rejection } from './ports.ts';
 import { probeFailureCheck } from './probe.ts';
 import { overdueReadsCheck } from './read-back.ts';
@@ -43,6 +44,7 @@ import { scheduleCheck } from './schedule.ts';
 import { schemaCheck } from './schema.ts';
 import { getOldestTime } from './sets.ts';
 import { listStandstills, STANDSTILL_REMEDY, standstillCheck } from './standstill.ts';
+import { findUnretainedSnapshots } from './unretained-snapshots.ts';
 
 const formatBackupRemedy = (node: string): string =>
   `Run \`ledgerhold backup --node ${node}\`, and check that its schedule runs.`;
@@ -257,36 +259,42 @@ const lastRunCheck: VaultCheck = {
   id: 'last-run',
   title: 'last run',
   needs: 'vault',
-  run: async (node, inspector) => {
-    const { sealedAt } = (await inspector.readBackups(node)).newest ?? {};
-    const { isOnAws = false } = (await inspector.readSchedule(node)) ?? {};
-    const attempt = await inspector.readAttempt(node);
-    const lease = attempt && (await findLastFailure(attempt, { ...inspector, sealedAt, isOnAws }));
-    if (lease?.error === undefined) return [];
-    const {
-      name,
-      message,
-      remedy = `Run \`ledgerhold backup --node ${node.name}\`. If the cause remains, its error says how to correct it.`,
-    } = lease.error;
-    // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
-    const finding = toWarnFinding(
-      'BACKUP_FAILED',
-      `${node.name}: the backup for ${lease.slot} failed: ${describeStoredFailure({ name, message })}`,
-      remedy,
-    );
-    if (name === 'Interrupted') return [finding];
-    return [
-      {
-        ...finding,
-        alarm: getAlarmForRunError(name),
-        occurrence: formatAlarmReason(lease.slot, name),
-        cause: { error: name },
-        endsWithBackup: isPassingError(name),
-        lastGoodAt: sealedAt ?? new Date(0),
-      },
-    ];
-  },
+  run: async (node, inspector) => [
+    ...(await findFailedRun(node, inspector)),
+    ...(await findUnretainedSnapshots(node, inspector)),
+  ],
 };
+
+async function findFailedRun(node: CheckedNode, inspector: Inspector): Promise<CheckFinding[]> {
+  const { sealedAt } = (await inspector.readBackups(node)).newest ?? {};
+  const { isOnAws = false } = (await inspector.readSchedule(node)) ?? {};
+  const attempt = await inspector.readAttempt(node);
+  const lease = attempt && (await findLastFailure(attempt, { ...inspector, sealedAt, isOnAws }));
+  if (lease?.error === undefined) return [];
+  const {
+    name,
+    message,
+    remedy = `Run \`ledgerhold backup --node ${node.name}\`. If the cause remains, its error says how to correct it.`,
+  } = lease.error;
+  const lost = await findLostDatabase(inspector.vault, lease);
+  // Only a warning, because the cause may be mended by now. A run that a person stopped raises no alarm.
+  const finding = toWarnFinding(
+    'BACKUP_FAILED',
+    `${node.name}: the backup for ${lease.slot} failed: ${describeStoredFailure({ name, message })}`,
+    lost?.remedy ?? remedy,
+  );
+  if (name === 'Interrupted') return [finding];
+
+  const failure: CheckFinding = {
+    ...finding,
+    alarm: getAlarmForRunError(name),
+    occurrence: formatAlarmReason(lease.slot, name),
+    cause: { error: name },
+    endsWithBackup: isPassingError(name),
+    lastGoodAt: sealedAt ?? new Date(0),
+  };
+  return lost === undefined ? [failure] : [{ ...lost, cause: { error: name } }, failure];
+}
 
 /** The secret with the identities is updated after the set is sealed. */
 const PROMOTION_SECONDS = 900;

@@ -18,6 +18,7 @@ const { values, positionals } = parseArgs({
     filename: { ...text, short: 'f' },
     patch: { ...text, short: 'p' },
     selector: text,
+    type: text,
     wait: text,
     'ignore-not-found': { type: 'boolean' },
   },
@@ -151,6 +152,7 @@ const VERBS = {
     const snapshotHandle = `projects/p/snapshots/${name.slice('content-of-'.length)}`;
     answer({ spec: { driver: 'pd.csi.storage.gke.io', deletionPolicy: 'Delete' }, status: { snapshotHandle } });
   },
+  'patch volumesnapshotcontent': () => answer({}),
   'patch pv': retainVolume,
   'patch persistentvolume': retainVolume,
   'delete volumesnapshot': remove,

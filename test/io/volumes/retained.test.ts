@@ -4,7 +4,7 @@ import { KubectlFailed } from '../../../src/io/volumes/errors.ts';
 import type { Kubectl } from '../../../src/io/volumes/kubectl.ts';
 import { assertClaimCanBeSnapshotted } from '../../../src/io/volumes/preflight.ts';
 import { prepareClaimReplacement } from '../../../src/io/volumes/replace-claim.ts';
-import { listSnapshotHandles } from '../../../src/io/volumes/retained.ts';
+import { listRetainedContents } from '../../../src/io/volumes/retained.ts';
 import { findClaimOperator, type RestoringClaim } from '../../../src/io/volumes/snapshot.ts';
 
 const WANTED = {
@@ -34,7 +34,9 @@ function openCluster(objects: Record<string, object>) {
 }
 
 const listContents = (snapshotHandle: string) => ({
-  volumesnapshotcontents: { items: [{ spec: { deletionPolicy: 'Retain' }, status: { snapshotHandle } }] },
+  volumesnapshotcontents: {
+    items: [{ metadata: { name: 'old' }, spec: { deletionPolicy: 'Retain' }, status: { snapshotHandle } }],
+  },
 });
 
 test('a snapshot that has outlived its namespace is bound again before its claim is made', async () => {
@@ -93,17 +95,18 @@ test('an operator’s claim is backed up with a warning, and never replaced; a S
   expect(await prepareClaimReplacement(WANTED, 'plan', plain)).toBeDefined();
 });
 
-test('snapshots that would be deleted with their namespace get a warning', async () => {
-  expect(await listRisks(openWithOwner('apps/v1', 'Delete'))).toEqual([
-    expect.stringContaining('deleting its namespace'),
-  ]);
+test('snapshots get a warning only if this account may not retain them', async () => {
+  const kubectl = openWithOwner('apps/v1', 'Delete');
+  const isAllowed = async (right: string) => !right.startsWith('patch');
+  expect(await listRisks(kubectl)).toEqual([]);
+  expect(await listRisks({ ...kubectl, isAllowed })).toEqual([expect.stringContaining('deleting its namespace')]);
 });
 
 test('an account that may not list the contents finds none, but another failure is not hidden', async () => {
   const list = (why: string) =>
-    listSnapshotHandles({ runJson: () => Promise.reject(new KubectlFailed('kubectl get', why)) } as never);
+    listRetainedContents({ runJson: () => Promise.reject(new KubectlFailed('kubectl get', why)) } as never);
   const denial = 'Error from server (Forbidden): volumesnapshotcontents.snapshot.storage.k8s.io is forbidden: User';
-  expect(await list(denial)).toEqual(new Set());
+  expect(await list(denial)).toEqual(new Map());
   await expect(list('connection refused')).rejects.toThrow('connection refused');
 });
 

@@ -70,7 +70,7 @@ nodes:
     expect(await cli('verify', '--deep')).toMatchObject({ exit: 0, json: { code: 'PROVEN_DEEP' } });
     expect(await cli('show', 'latest')).toMatchObject({
       json: {
-        signed: { facts: { 'cometbft.volumeSnapshot': `sv-1/${snapshot}`, 'cometbft.deletionPolicy': 'Delete' } },
+        signed: { facts: { 'cometbft.volumeSnapshot': `sv-1/${snapshot}`, 'cometbft.deletionPolicy': 'Retain' } },
       },
     });
     expect(await cli('restore', '--only', 'cometbft', '--to', 'claim.json')).toMatchObject({ exit: 0 });

@@ -7,6 +7,7 @@ import { listUnusedDumpJobs } from '../../../core/sets/dump-jobs.ts';
 import { listNotStarted } from '../../../core/sets/generations.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
 import { describeRollback } from '../../../core/sets/rollback.ts';
+import { listUnretainedSnapshots, RETAIN_REMEDY } from '../../../core/sets/volumes.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { listUnreadDumps } from '../../../io/postgres/dumps/dump.ts';
 import { adviseNextBackup, describeRestartProblem } from '../../../protocols/canton/orderer/advice.ts';
@@ -180,6 +181,7 @@ const listSetRisks = (node: SetNode, { outcome, manifest }: BackupResult): reado
         ...listUnusedDumpJobs(manifest.value.facts),
         ...listUnusedStandbys(manifest.value.facts),
         ...listNotStoppedWarnings(manifest.value.facts),
+        ...listUnretainedSnapshots(manifest.value.facts).map((text) => `${text}. ${RETAIN_REMEDY}`),
       ]
     : [];
 

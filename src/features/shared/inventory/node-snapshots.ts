@@ -9,7 +9,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { memoize } from '../../../io/async/memoize.ts';
 import { createVolumeJanitor } from '../../../io/volumes/janitor.ts';
 import { type Cluster, createKubectl } from '../../../io/volumes/kubectl.ts';
-import { listSnapshotHandles } from '../../../io/volumes/retained.ts';
+import { listRetainedContents } from '../../../io/volumes/retained.ts';
 import { listNonDatabaseComponents, protocols } from '../../../protocols/registry.ts';
 import type { Volume } from '../../../protocols/schema/volumes.ts';
 import type { BaseContext } from '../context.ts';
@@ -79,7 +79,7 @@ export async function openVolumeJanitor(
       for (const region of regions) found.push(...(await getRegionJanitor(region).list(owner)));
       const places = new Set(volumes.map((each) => ('ebs' in each ? each.region : each.namespace)));
       const listHandles = memoize((cluster: Cluster) =>
-        listSnapshotHandles(createKubectl(cluster, environment, signal)),
+        listRetainedContents(createKubectl(cluster, environment, signal)),
       );
       const findRetained = async (id: string, handle: string) => {
         const cluster = [...clusters.values()].find(({ namespace }) => namespace === getLocation(id));
