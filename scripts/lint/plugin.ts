@@ -1,6 +1,7 @@
 import { dirname, join, relative } from 'node:path';
 import type { RuleTester } from 'oxlint/plugins-dev';
 import { checkImport } from './layers.ts';
+import { noDroppedFailure } from './no-dropped-failure.ts';
 import { noMessageSearch } from './no-message-search.ts';
 
 type Rule = Parameters<RuleTester['run']>[1];
@@ -183,6 +184,7 @@ export default {
   rules: {
     layers,
     'no-backup-listings': noBackupListings,
+    'no-dropped-failure': noDroppedFailure,
     'no-folding': noFolding,
     'no-message-search': noMessageSearch,
     'no-regex-in-match-object': noRegexInMatchObject,

@@ -1,0 +1,79 @@
+import type { RuleTester } from 'oxlint/plugins-dev';
+
+type Rule = Parameters<RuleTester['run']>[1];
+
+/** The classes that say that a read has failed, and not that something is absent. */
+const FAILURE_CLASS = /^(?:LedgerholdError|CaptureFailed|\w+Unavailable)$/;
+
+/** An expression below one of these only decides which way the code takes. */
+const TESTS = ['BinaryExpression', 'UnaryExpression', 'IfStatement'];
+
+const SHOW_IT = 'Throw the failure, or show it in the result as "not checked".';
+
+/** A failed read must not pass for an answer. `src/core/errors.ts` has the helpers that this rule watches. */
+export const noDroppedFailure: Rule = {
+  create(context) {
+    const { sourceCode } = context;
+    type Node = Parameters<typeof sourceCode.getScope>[0];
+
+    const listReads = (declaration: Node, name: string): Node[] => {
+      const variable = sourceCode.getDeclaredVariables(declaration).find((each) => each.name === name);
+      return (variable?.references ?? []).filter((each) => each.isRead()).map(({ identifier }) => identifier);
+    };
+
+    const isOnlyTested = (node: Node): boolean => {
+      const { parent } = node;
+      if (parent?.type === 'ConditionalExpression') return parent.test === node;
+      if (parent?.type === 'LogicalExpression') {
+        return (parent.operator === '&&' && parent.left === node) || isOnlyTested(parent);
+      }
+      return TESTS.includes(parent?.type ?? '');
+    };
+
+    /** A result that is passed on as a whole keeps its failure. */
+    const keepsFailure = (result: Node): boolean => {
+      const { parent } = result;
+      if (parent?.type === 'AwaitExpression') return keepsFailure(parent);
+      if (parent?.type === 'ExpressionStatement') return false;
+      if (parent?.type === 'MemberExpression')
+        return sourceCode.getText(parent.property) === 'failure' && !isOnlyTested(parent);
+      if (parent?.type !== 'VariableDeclarator') return !isOnlyTested(result);
+
+      if (parent.id.type === 'Identifier') return listReads(parent, parent.id.name).some(keepsFailure);
+      return listReads(parent, 'failure').some((read) => !isOnlyTested(read));
+    };
+
+    const ignoresParameter = (handler: Node | undefined): boolean => {
+      if (handler?.type !== 'ArrowFunctionExpression') return false;
+      return sourceCode.getDeclaredVariables(handler).every(({ references }) => references.length === 0);
+    };
+
+    const isComparedWithFailureClass = ({ parent }: Node): boolean =>
+      parent?.type === 'BinaryExpression' &&
+      parent.operator === 'instanceof' &&
+      FAILURE_CLASS.test(sourceCode.getText(parent.right));
+
+    /** The same as `ignoreError`, written by hand. */
+    const checkHandler = (handler: Node, parameter: Node | null | undefined): void => {
+      if (parameter?.type !== 'Identifier') return;
+      const reads = listReads(handler, parameter.name);
+      const isDropped = reads.every((read) => isOnlyTested(read) || read.parent?.type === 'ThrowStatement');
+      if (isDropped && reads.some(isComparedWithFailureClass)) context.report({ node: parameter, message: SHOW_IT });
+    };
+
+    return {
+      CatchClause: (node) => checkHandler(node, node.param),
+      CallExpression(node) {
+        const callee = sourceCode.getText(node.callee);
+        const [first, second] = node.arguments;
+
+        if (callee === 'ignoreError' && node.arguments.some((each) => FAILURE_CLASS.test(sourceCode.getText(each))))
+          context.report({ node, message: `Ignore only an error that says that something is absent. ${SHOW_IT}` });
+        if (callee === 'readOrElse' && ignoresParameter(second)) context.report({ node, message: SHOW_IT });
+        if (callee === 'tryRead' && !keepsFailure(node)) context.report({ node, message: SHOW_IT });
+        if (callee.endsWith('.catch') && first?.type === 'ArrowFunctionExpression')
+          checkHandler(first, first.params[0]);
+      },
+    };
+  },
+};
