@@ -41,6 +41,7 @@ export class FakeDatabaseServer<Content> {
   });
   queryCapacity = async () => ({ cores: 1, freeConnections: 1 });
   queryFreeSpace = async () => this.freeBytes;
+  queryLogGrowth = async () => 0;
   querySize = async () => 100;
   countChangedRows = async () => this.changedRows;
   tryLock = async () => !this.isLocked;

@@ -9,13 +9,17 @@ import {
 const wanted = (
   component: string,
   room: number,
-  sizes: { dump: number; noted?: number; now?: number },
+  sizes: { dump: number; noted?: number; now?: number; log?: number },
 ): PendingRestore =>
   ({
     destination: {
       component: { component, artifact: { plain: { size: sizes.dump } } },
       target: { kind: 'database', server: 'db:5432', database: component },
-      server: { queryFreeSpace: async () => room, querySize: async () => sizes.now },
+      server: {
+        queryFreeSpace: async () => room,
+        querySize: async () => sizes.now,
+        queryLogGrowth: async () => sizes.log ?? 0,
+      },
     },
     beside: `${component}_n1-1`,
     receipt: { versions: {}, notes: sizes.noted === undefined ? {} : { bytes: String(sizes.noted) } },
@@ -26,8 +30,8 @@ describe('free space on a server', () => {
     wanted('app', room, { dump: 60e6, noted: 70e6 }),
     wanted('participant', room, { dump: 40e6, noted: 50e6 }),
   ];
-  const found = async (all: readonly PendingRestore[]) => {
-    const each = await Promise.all(all.map((one) => checkDiskSpace(one, all)));
+  const found = async (all: readonly PendingRestore[], acceptsLowDisk = false) => {
+    const each = await Promise.all(all.map((one) => checkDiskSpace(one, all, acceptsLowDisk)));
     return each.map(({ missing, doubts }) => [missing, doubts].map((lack) => lack.map(({ why }) => why)));
   };
 
@@ -38,17 +42,32 @@ describe('free space on a server', () => {
     ]);
   });
 
-  test('a restore warns once per server if free space is below the databases’ total size', async () => {
-    const why = "the server's disk has 119 MB free, and app and participant need up to 120 MB";
+  test('a restore is refused once per server if the databases and their log do not fit', async () => {
+    const why = "the server's disk has 119 MB free, and app and participant need about 120 MB";
     expect(await found(both(119e6))).toEqual([
+      [[why], []],
+      [[], []],
+    ]);
+    const [logged] = await found([wanted('app', 75e6, { dump: 60e6, noted: 70e6, log: 10e6 })]);
+    expect(logged).toEqual([["the server's disk has 75.0 MB free, and app needs about 80.0 MB"], []]);
+  });
+
+  test('a database that was mostly dead rows is restored with a warning', async () => {
+    const [dead] = await found([wanted('app', 40e6, { dump: 20e3, noted: 60e6 })]);
+    expect(dead).toEqual([[], ["the server's disk has 40.0 MB free, and app needs up to 60.0 MB"]]);
+  });
+
+  test('whoever knows that it fits is only warned', async () => {
+    const why = "the server's disk has 119 MB free, and app and participant need up to 120 MB";
+    expect(await found(both(119e6), true)).toEqual([
       [[], [why]],
       [[], []],
     ]);
   });
 
   test('a restore reports too little free space if not even the table data fits', async () => {
-    const why = "the server's disk has 49.0 MB free, and app and participant need at least 50.0 MB";
-    expect(await found(both(49e6))).toEqual([
+    const why = "the server's disk has 49.0 MB free, and app and participant need about 50.0 MB";
+    expect(await found(both(49e6), true)).toEqual([
       [[why], []],
       [[], []],
     ]);
@@ -60,8 +79,8 @@ describe('free space on a server', () => {
   });
 
   test('if a backup recorded no database size, the restore’s disk space check uses the live database’s size', async () => {
-    const [doubt] = await found([wanted('app', 60e6, { dump: 60e6, now: 80e6 })]);
-    expect(doubt).toEqual([[], ["the server's disk has 60.0 MB free, and app needs up to 80.0 MB"]]);
+    const [short] = await found([wanted('app', 60e6, { dump: 60e6, now: 80e6 })]);
+    expect(short).toEqual([["the server's disk has 60.0 MB free, and app needs about 80.0 MB"], []]);
   });
 });
 

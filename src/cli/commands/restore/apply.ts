@@ -14,6 +14,7 @@ import type { ApplyRequest } from '../../../features/restore/contracts/target.ts
 import { isOwnPlan } from '../../../features/restore/ledgers/ledgers.ts';
 import { fetchLastPlan } from '../../../features/restore/run/plans.ts';
 import { LOCKED_OUT } from '../../../features/restore/shared/errors.ts';
+import { LOW_DISK } from '../../../features/restore/shared/room.ts';
 import { createVaultContext, type VaultAccess, type VaultContext } from '../../../features/shared/context.ts';
 import { createBaseContext } from '../../base-context.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -53,6 +54,7 @@ export function defineApply(command: Command, act: HandlerFactory): void {
       new Option('--accept <hazard...>', 'restore despite these hazards').choices([
         ...CHAIN_HAZARDS,
         LOCKED_OUT,
+        LOW_DISK,
         OTHER_DATABASES,
       ]),
     )
@@ -86,6 +88,7 @@ export async function runApply(
     fenced: toFenceConfirmation(flags),
     chain: { datadir: to, binary, genesis, accept: chainHazards.length > 0 ? chainHazards : undefined },
     acceptsLockout: accept?.includes(LOCKED_OUT),
+    acceptsLowDisk: accept?.includes(LOW_DISK),
     acceptsOtherDatabases: accept?.includes(OTHER_DATABASES),
     maySetAside: createSetAsideQuestion(cli.ask, flags.setAside),
     openProgress: (components: readonly string[]) => openRestoreProgress(cli, components),

@@ -43,6 +43,7 @@ export async function prepareSetJob(ctx: Context, plan: RestorePlan, request: Ap
     jobs: request.jobs,
     maySetAside: request.maySetAside,
     acceptsLockout: request.acceptsLockout,
+    acceptsLowDisk: request.acceptsLowDisk,
     onWarning: (message) => ctx.report({ type: 'warning', message }),
     signal: ctx.signal,
     assertNoFork: () => assertNoFork(ctx, plan, { vault, publicKeys }),

@@ -24,6 +24,8 @@ export interface ApplyRequest {
   readonly maySetAside?: AskSetAside | undefined;
   /** Replaces the databases even if the node's role would lack permissions in them. */
   readonly acceptsLockout?: boolean | undefined;
+  /** Restores even if the server's disk has less space than the estimate. */
+  readonly acceptsLowDisk?: boolean | undefined;
   /** An undo swaps names in RDS even if the server has databases that are not the node's. */
   readonly acceptsOtherDatabases?: boolean | undefined;
   /** An age identity file, or `kms`. */

@@ -16,6 +16,7 @@ import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { rememberSetAside } from '../shared/fresh-identity.ts';
 import { openArtifactStart } from '../shared/open-artifact.ts';
 import { assertNotTooOld, verifyPlannedSet } from '../shared/planned-set.ts';
+import { LOW_DISK, ROOM_CONDITION } from '../shared/room.ts';
 import { StepFailed } from '../shared/run-errors.ts';
 import { assertSameDatabase } from '../shared/server-address.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
@@ -25,6 +26,7 @@ export interface ActionOptions
   extends Pick<ApplyRequest, 'identity' | 'jobs' | 'classes' | 'openProgress' | 'maySetAside'> {
   /** The hazards that the user has accepted. */
   readonly accept?: readonly string[] | undefined;
+  readonly done?: readonly string[] | undefined;
   readonly timeoutSeconds: number;
   readonly reloadContext: () => Promise<Context>;
 }
@@ -34,6 +36,7 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
   const { identity, jobs, classes, openProgress, timeoutSeconds } = options;
   const maySetAside = rememberSetAside(options.maySetAside, notes);
   const acceptsLockout = options.accept?.includes(LOCKED_OUT);
+  const acceptsLowDisk = options.accept?.includes(LOW_DISK) === true || options.done?.includes(ROOM_CONDITION) === true;
   const request = {
     identity,
     jobs,
@@ -41,6 +44,7 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
     fenced,
     maySetAside,
     acceptsLockout,
+    acceptsLowDisk,
     ...(openProgress && { openProgress }),
   };
   const prepareJob = (plan: RestorePlan, planFile: string) => prepareSetJob(ctx, plan, { ...request, plan, planFile });

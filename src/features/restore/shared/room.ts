@@ -4,6 +4,9 @@ import { formatBytes } from '../../../core/text/format-bytes.ts';
 /** The id with which a person overrules the estimate: a restored database has none of the old one's dead rows. */
 export const ROOM_CONDITION = 'room';
 
+/** What `--accept` names for the same, also in `restore apply`. */
+export const LOW_DISK = 'low-disk';
+
 export const NoRoomToRestore = defineError(
   'NoRoomToRestore',
   'refused',

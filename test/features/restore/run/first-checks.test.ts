@@ -24,7 +24,6 @@ const failAs = (name: string) => async () => {
 };
 const target = { server: '127.0.0.1:1', database: 'p' };
 const server = {
-  queryLogGrowth: async () => 11,
   listDatabases: async () => [],
   listMissingLocales: async () => [],
   queryOwnership: async () => ({ asOwner: seen.asOwner, owner: 'other', user: 'u' }),
@@ -77,7 +76,7 @@ await replace('kinds/dump/load/destinations', {
 await replace('kinds/dump/load/other-node', { assertNoForeignDatabases: failAs('ForeignDatabase') });
 await replace('kinds/dump/load/readiness', {
   listPendingRestores: () => [{ destination: { plan: { vault: folder.openVault().url }, server, target } }],
-  measureRoom: async () => ({ free: seen.free, usual: 100 }),
+  measureRoom: async () => ({ free: seen.free, needed: 111, most: 100 }),
   requireRestoreReadiness: failAs('NotReadyToRestore'),
 });
 await replace('kinds/pgbackrest/needs', {

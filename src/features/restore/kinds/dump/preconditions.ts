@@ -12,7 +12,7 @@ import { openPlanVault } from '../../../shared/vaults.ts';
 import { PERMISSIONS_CHECK, type PlannedSet, type RunCondition, type RunState } from '../../contracts/recovery.ts';
 import { LOCKED_OUT, NotReadyToRestore } from '../../shared/errors.ts';
 import { loadSetOfPlan } from '../../shared/planned-set.ts';
-import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
+import { LOW_DISK, NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { resolvePlanSources } from '../../shared/sources.ts';
@@ -32,7 +32,8 @@ export const requireRoomAndRights = (sets: readonly PlannedSet[], accept: readon
     try {
       for (const { plan } of sets) for await (const each of openAnsweringServers(run.ctx, plan)) opened.push(each);
       const pending = (await mapConcurrent(opened, (each) => listPending(run.ctx, each))).flat();
-      if (run.done?.includes(ROOM_CONDITION) !== true) await assertRoom(run.ctx, pending);
+      const acceptsLowDisk = run.done?.includes(ROOM_CONDITION) === true || accept.includes(LOW_DISK);
+      await assertRoom(run.ctx, pending, acceptsLowDisk);
       if (run.done?.includes(PERMISSIONS_CHECK) !== true) for (const each of pending) await assertLocales(each);
       for (const each of pending) await assertRights(run, each, accept.includes(LOCKED_OUT));
       const isAllChecked =
@@ -71,20 +72,19 @@ async function listPending(ctx: Context, { plan, all }: Destinations): Promise<P
 }
 
 /** The nodes of a network may share a server. */
-async function assertRoom(ctx: Context, pending: readonly PendingRestore[]): Promise<void> {
+async function assertRoom(ctx: Context, pending: readonly PendingRestore[], acceptsLowDisk: boolean): Promise<void> {
   for (const [address, onServer] of Map.groupBy(pending, ({ destination }) => destination.target.server)) {
     const server = onServer[0]?.destination.server;
-    const room = await measureRoom(onServer);
-    if (server === undefined || room === undefined) continue;
-    const needed = room.usual + (await server.queryLogGrowth(room.usual));
-    if (room.free >= needed) continue;
+    const room = await measureRoom(onServer, acceptsLowDisk);
+    if (server === undefined || room === undefined || room.free >= room.needed) continue;
+
     const unfinished = (await server.listDatabases()).flatMap(({ name, comment }) => {
       const mark = parseRestoreMark(comment);
       const isOfNode = onServer.some(({ destination }) => mark?.set.startsWith(`${destination.plan.node}/`));
       return isOfNode && mark?.state === 'restoring' && onServer.every(({ beside }) => beside !== name) ? name : [];
     });
     const remove = unfinished.length === 0 ? undefined : formatRemoveCommand(ctx, unfinished);
-    throw new NoRoomToRestore(`the server at ${address}`, { free: room.free, needed }, remove);
+    throw new NoRoomToRestore(`the server at ${address}`, room, remove);
   }
 }
 
@@ -108,5 +108,11 @@ async function assertRights(
   await assertOwnership(pending.destination);
   const decrypt = await openDecryption(ctx, identity);
   const vault = await openPlanVault(ctx, plan);
-  await requireRestoreReadiness([pending], { vault, acceptsLockout, ...(decrypt && { decrypt }) });
+  // The room is checked for all databases of a server together.
+  await requireRestoreReadiness([pending], {
+    vault,
+    acceptsLockout,
+    acceptsLowDisk: true,
+    ...(decrypt && { decrypt }),
+  });
 }

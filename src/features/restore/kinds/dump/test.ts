@@ -61,6 +61,8 @@ function createDumpLoader(
       fencedBy: 'a restore test',
       // The roles of a temporary server are not those of the node's server.
       acceptsLockout: true,
+      // A full disk harms only the temporary server.
+      acceptsLowDisk: true,
       onStep: (step) => step.kind === 'restoring' && onProgress(step),
     });
 

@@ -17,6 +17,7 @@ import { IdentityNeeded } from '../../../../../vault/transfer/artifact.ts';
 import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
 import { NotReadyToRestore } from '../../../shared/errors.ts';
 import { openArtifactStart } from '../../../shared/open-artifact.ts';
+import { LOW_DISK } from '../../../shared/room.ts';
 import type { TargetDatabase } from './destination.ts';
 import { assertOwnersRestorable, type LockoutOptions, listPositionTables } from './lockout.ts';
 
@@ -69,6 +70,8 @@ interface ReadinessCheck extends Readiness {
 interface ReadinessOptions extends LockoutOptions {
   readonly vault: Vault;
   readonly decrypt?: ByteFilter;
+  /** The user knows that the databases are smaller than estimated. */
+  readonly acceptsLowDisk?: boolean | undefined;
 }
 
 /**
@@ -98,7 +101,7 @@ async function inspectReadiness(
   const { component, target, server } = destination;
   const { artifact } = component;
   const facts = await server.queryFacts();
-  const space = await checkDiskSpace(pending, allPendingRestores);
+  const space = await checkDiskSpace(pending, allPendingRestores, options.acceptsLowDisk);
   const bytes = await estimateRestoredDatabaseBytes(pending);
   const missing = [
     ...listMissingCreateDbPermission(facts),
@@ -157,35 +160,54 @@ export function listWarningsIfServerOlder(
 export async function checkDiskSpace(
   pending: PendingRestore,
   allPendingRestores: readonly PendingRestore[],
+  acceptsLowDisk = false,
 ): Promise<Pick<ReadinessCheck, 'missing' | 'doubts'>> {
   const onServer = allPendingRestores.filter(
     ({ destination }) => destination.target.server === pending.destination.target.server,
   );
-  const room = onServer[0] === pending ? await measureRoom(onServer) : undefined;
-  if (room === undefined) return { missing: [], doubts: [] };
-  const { free: space, least, usual } = room;
-  if (space >= usual) return { missing: [], doubts: [] };
+  const room = onServer[0] === pending ? await measureRoom(onServer, acceptsLowDisk) : undefined;
+  if (room === undefined || room.free >= Math.max(room.needed, room.most)) return { missing: [], doubts: [] };
+
+  const { free, needed, most } = room;
   const names = onServer.map(({ destination }) => destination.component.component).join(' and ');
-  const needs = space < least ? `at least ${formatBytes(least)}` : `up to ${formatBytes(usual)}`;
-  const why = `the server's disk has ${formatBytes(space)} free, and ${names} ${onServer.length === 1 ? 'needs' : 'need'} ${needs}`;
-  const shortage = [{ what: 'disk space', why, make: '-- free some space, or give the server a larger disk' }];
-  return space < least ? { missing: shortage, doubts: [] } : { missing: [], doubts: shortage };
+  const needs = free < needed ? `about ${formatBytes(needed)}` : `up to ${formatBytes(most)}`;
+  const why = `the server's disk has ${formatBytes(free)} free, and ${names} ${onServer.length === 1 ? 'needs' : 'need'} ${needs}`;
+  const advice = '-- free some space, or give the server a larger disk';
+  if (free >= needed) return { missing: [], doubts: [{ what: 'disk space', why, make: advice }] };
+
+  const make = acceptsLowDisk ? advice : `${advice}. If you know that it fits, add --accept ${LOW_DISK}`;
+  return { missing: [{ what: 'disk space', why, make }], doubts: [] };
 }
 
-/** In bytes, for databases of one server. Half-loaded copies count as free. Undefined if the disk cannot be seen. */
+/** Row headers and indexes seldom make a table more than ten times as large as its rows in a dump. */
+const MAX_GROWTH = 10;
+
+/** The catalogs of an empty database, and the first pages of its tables. */
+const EMPTY_DATABASE_BYTES = 16e6;
+
+/**
+ * The one rule for disk space, for the databases of one server: a restore is refused if `free` is less than `needed`.
+ * `most`: their size at the backup, with dead rows. All in bytes. Half-loaded copies count as free. Undefined if the
+ * disk cannot be seen.
+ */
 export async function measureRoom(
   onServer: readonly PendingRestore[],
-): Promise<Record<'free' | 'least' | 'usual', number> | undefined> {
-  const free = await onServer[0]?.destination.server.queryFreeSpace();
-  if (free === undefined) return undefined;
-  const room = { free, least: 0, usual: 0 };
+  acceptsLowDisk = false,
+): Promise<Record<'free' | 'needed' | 'most', number> | undefined> {
+  const server = onServer[0]?.destination.server;
+  const free = await server?.queryFreeSpace();
+  if (server === undefined || free === undefined) return undefined;
+
+  const room = { free, needed: 0, most: 0 };
   for (const one of onServer) {
     const bytes = await estimateRestoredDatabaseBytes(one);
-    // Lower bound: the original's size may include free space, and a dump's hex encoding at most doubles the data.
-    room.least += Math.min(bytes, one.destination.component.artifact.plain.size / 2);
-    room.usual += bytes;
-    if (one.replacesCopy) room.free += (await one.destination.server.querySize(one.beside)) ?? 0;
+    const dumped = one.destination.component.artifact.plain.size;
+    // A dump's hex encoding at most doubles the data, so less than half of it cannot be enough.
+    room.needed += Math.min(bytes, acceptsLowDisk ? dumped / 2 : EMPTY_DATABASE_BYTES + MAX_GROWTH * dumped);
+    room.most += bytes;
+    if (one.replacesCopy) room.free += (await server.querySize(one.beside)) ?? 0;
   }
+  if (!acceptsLowDisk) room.needed += await server.queryLogGrowth(room.needed);
   return room;
 }
 

@@ -54,6 +54,8 @@ export interface ApplyOptions
     LockoutOptions {
   /** Decrypts the set's artifacts. Absent if none is encrypted. */
   readonly decrypt?: ByteFilter;
+  /** The user knows that the databases are smaller than estimated. */
+  readonly acceptsLowDisk?: boolean | undefined;
   /** Who confirmed that the node is stopped; absent if nobody did. */
   readonly fencedBy?: string;
   readonly clock: Clock;
