@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { type LedgerholdError } from '../errors.ts';
 import type { StepKind } from '../sets/drill.ts';
 import { Command } from './plan.ts';
 
@@ -12,6 +13,8 @@ export interface StepCheck {
   readonly isPassing?: boolean | undefined;
   /** For a condition that lets the run continue although it could not be read: a dry run does not list it as passed. */
   readonly isUnchecked?: boolean | undefined;
+  /** Set by the loop: the check has failed in a way that says nothing about its subject, as with a refused login. */
+  readonly unread?: LedgerholdError | undefined;
 }
 
 export const DONE: StepCheck = { state: 'done' };
@@ -24,7 +27,10 @@ export interface Condition<Reader = unknown, Actor = Reader> {
   readonly id: string;
   /** Completes "Make sure that", such as "bank is down". */
   readonly title: string;
-  /** Changes nothing. An `external` error is an outage, which is waited out. Other errors end the run. */
+  /**
+   * Changes nothing, and rejects if it cannot read its facts. An `external` error or a refused login is waited out, or
+   * a person answers for it. Other errors end the run.
+   */
   readonly read: (reader: Reader) => Promise<StepCheck>;
   /** The one next step if it does not hold and cannot be restored, as a sentence. */
   readonly remedy: string;

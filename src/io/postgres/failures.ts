@@ -73,6 +73,18 @@ export function isDatabaseGone(error: unknown): boolean {
   return NO_SERVER.test(error.message) && !isServerFullError(error);
 }
 
+/** PostgreSQL's answers before it has admitted any client. One that is shutting down may still have some. */
+const NOT_OPEN_YET = /database system is (?:starting up|in recovery mode|not yet accepting connections)/;
+
+/** Corrupt data, or a missing file. */
+const DAMAGE_STATES = /^(?:XX|58P01)/;
+
+/** Whether a login has failed because the server is gone, is still starting, or is too damaged for any login. */
+export const admitsNoClient = (error: unknown): boolean =>
+  isDatabaseGone(error) || NOT_OPEN_YET.test(getErrorMessage(error)) || isDatabaseDamaged(error);
+
+export const isDatabaseDamaged = (error: unknown): boolean => DAMAGE_STATES.test(getSqlState(error) ?? '');
+
 /** For `catch`: gives undefined if the database is gone, and throws any other error. */
 export function ignoreGoneDatabase(error: unknown): undefined {
   if (!isDatabaseGone(error)) throw error;

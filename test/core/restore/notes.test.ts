@@ -76,6 +76,7 @@ const RELEASED: readonly Row[] = [
   pin('ran start-bank', 'failed', loop.COMMANDS_STATE, 'failed', 'start-bank'),
   pin('redo stop-bank', 'yes', loop.DUE_AGAIN, true, 'stop-bank'),
   pin('confirmed down-bank', '0123', loop.ANSWERED_DOUBT, '0123', 'down-bank'),
+  pin('unread stop-bank', '0123', loop.SHOWN_FAILURE, '0123', 'stop-bank'),
   pin('confirmed down-bank', '', loop.ANSWERED_DOUBT, '', 'down-bank'),
   pin(
     'checkpoint',
@@ -132,6 +133,7 @@ const RELEASED: readonly Row[] = [
   pin('unused copy db-3', 'yes', databases.UNUSED_COPY, true, 'db-3'),
   pin('renaming bank', 'yes', databases.RENAMING, true, 'bank'),
   pin('old databases read after the switch', 'yes', databases.READ_AFTER_SWITCH, true),
+  pin('restored-state-unread', 'yes', databases.RESTORED_STATE_UNREAD, true),
   pin('uncompared', '0', databases.UNCOMPARED_COUNT, 0),
   pin('restoredAt', AT, databases.RESTORED_AT, at),
   pin('position bank/app', '9007199254740993', databases.COMPARED_POSITION, 9_007_199_254_740_993n, 'bank/app'),

@@ -358,7 +358,7 @@ export class CantonWorld implements World {
   }
 
   connect(_address?: Address) {
-    if (!this.isServerUp) throw new DatabaseUnavailable('the server is down', 'Start PostgreSQL.');
+    if (!this.isServerUp) throw new DatabaseUnavailable('the server is down: ECONNREFUSED', 'Start PostgreSQL.');
     return {
       listDatabases: async () => [
         { ...this.database, name: 'participant' },
@@ -397,7 +397,8 @@ export class CantonWorld implements World {
   }
 
   #readSequencer(): Record<string, FactRow[]> {
-    if (this.sequencerAt === undefined) throw new DatabaseUnavailable('the sequencer’s server is down', 'Start it.');
+    if (this.sequencerAt === undefined)
+      throw new DatabaseUnavailable('the sequencer’s server is down: ECONNREFUSED', 'Start it.');
     return {
       common_node_id: [{ identifier: 'sync', namespace: HASH }],
       sequencer_synchronizer_configuration: [{ physical_synchronizer_id: SYNCHRONIZER }],

@@ -26,7 +26,7 @@ let current: RdsParticipant;
 mockSource('aws/deployment/probe', {
   openProbe: () => ({ openDatabase: (_: string, name: string) => current.openReader(name) }),
 });
-const unreachable = () => Promise.reject(new DatabaseUnavailable('no route to the database', 'Use the probe.'));
+const unreachable = () => Promise.reject(new DatabaseUnavailable('no route to host', 'Use the probe.'));
 mockSource('protocols/readers/database-reader', {
   createDirectReader: () => new Proxy({}, { get: () => unreachable }),
 });

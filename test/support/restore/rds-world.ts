@@ -123,7 +123,7 @@ export class RdsWorld extends CantonWorld {
 
   #reach({ host }: Address): Database {
     const instance = this.#instances.get(host.replace('.localhost', ''));
-    if (instance === undefined) throw new DatabaseUnavailable(`${host} is unknown`, 'Wait.');
+    if (instance === undefined) throw new DatabaseUnavailable(`getaddrinfo ENOTFOUND ${host}`, 'Wait.');
     return instance.data;
   }
 

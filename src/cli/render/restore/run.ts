@@ -105,11 +105,13 @@ export function formatRunResult(
 }
 
 function describeContinuation(
-  { id, state, isSkippable, probeFailure }: NonNullable<ReturnType<typeof toRecoveryRunJson>['step']>,
+  { id, state, isSkippable, probeFailure, readFailure }: NonNullable<ReturnType<typeof toRecoveryRunJson>['step']>,
   render: RenderAdvice,
 ): string {
   if (probeFailure !== undefined)
     return `The probe fails, so repair it, and run this again. ${render(probeFailure.remedy)} Only if you have made this check yourself, add --done ${id}`;
+  if (readFailure !== undefined)
+    return `This could not be checked. ${render(readFailure.remedy)} Only if it stays unreadable, and you have made this check yourself, add --done ${id}`;
   if (state === 'unknown')
     return `No check can tell when that is done. When it is, or if there is nothing to do, run this again with --done ${id}`;
   return `When that is done, run this again.${isSkippable ? ` To continue without this step, add --skip ${id}` : ''}`;

@@ -111,3 +111,6 @@ export const RESTARTED_AT = defineNoteFamily('restarted ', TIME);
 
 /** By node: when it was first seen without its database connections, after its last start. */
 export const GAP_BEGAN_AT = defineNoteFamily('gap ', TIME);
+
+/** The comparison could not read the restored positions or blocks, so their notes are missing. */
+export const RESTORED_STATE_UNREAD = defineNote('restored-state-unread', FLAG);

@@ -16,6 +16,9 @@ export const DUE_AGAIN = defineNoteFamily('redo ', FLAG);
 /** By condition: the digest of the doubt that a person has answered. Empty once that doubt is over. */
 export const ANSWERED_DOUBT = defineNoteFamily('confirmed ', TEXT);
 
+/** By step: the digest of the failure of its check that a run has shown. Only then may a person answer for that check. */
+export const SHOWN_FAILURE = defineNoteFamily('unread ', TEXT);
+
 const Ids = z.array(z.string()).default(() => []);
 
 /**

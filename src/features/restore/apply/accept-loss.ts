@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { listOpenLosses } from '../../../core/audit/audit.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError } from '../../../core/errors.ts';
 import { NetworkName } from '../../../core/names.ts';
 import { ColdObject } from '../../../core/vault.ts';
 import { acceptLosses, findLostKnownBackups } from '../../../vault/audit/losses.ts';
@@ -16,6 +16,7 @@ import { listWitnessedBackups, openAuditedVaults } from '../../shared/inventory/
 import type { Json } from '../../shared/json.ts';
 import { openVaultToFill } from '../../shared/vaults.ts';
 import { findOpenFill, openFillJournal } from '../records/fills.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import { acceptPartialCopies } from './accept-partial-copies.ts';
 
 export const AcceptedLossJson = z.object({
@@ -34,7 +35,8 @@ export async function acceptVaultLoss(ctx: Context, { dryRun = false }): Promise
     const last = await readAuditRecord(ports, ports.trust);
     // A second vault that does not answer must not keep the first one's alarm from ending.
     const isOptional = ports.role === 'second' && listOpenLosses(last?.audit).length === 0;
-    const found = await auditNow(ports, last).catch(isOptional ? ignoreError(LedgerholdError) : undefined);
+    const audit = () => auditNow(ports, last);
+    const found = await (isOptional ? readOrWarn(ctx, 'whether the second vault has lost backups', audit) : audit());
     vaults.push({ ...ports, audit: found?.audit });
   }
   const [{ vault, trust }] = all;

@@ -1,6 +1,5 @@
 import { ConfigMissing } from '../../../config/missing.ts';
 import { isExecutionArn } from '../../../core/aws/executions.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { listPlacedComponents } from '../../../core/restore/targets.ts';
@@ -19,6 +18,7 @@ import { assertNotRunning, findOpenRecovery } from '../records/open-recovery.ts'
 import { ApprovalMissing, assertApproved } from '../shared/approval.ts';
 import { RestoredDiffers } from '../shared/errors.ts';
 import { type AnyPlan, readPlan } from '../shared/plan-file.ts';
+import { readUnlessVaultLost } from '../shared/unread.ts';
 import { prepareSetJob } from './set-job.ts';
 
 /**
@@ -69,7 +69,7 @@ async function runRequest(ctx: VaultContext, request: ApplyRequest): Promise<App
 
 async function assertNoWorkflowRunning({ ctx, plan }: SetJob): Promise<void> {
   if (ctx.config.aws === undefined) return;
-  const { answer: open } = await queryWithFallback(() => findOpenRecovery(ctx, plan.node), undefined);
+  const open = await readUnlessVaultLost(ctx.openVault, () => findOpenRecovery(ctx, plan.node));
   if (open !== undefined && isExecutionArn(open.run.holder)) await assertNotRunning(ctx, open);
 }
 

@@ -1,5 +1,5 @@
 import { findDenial } from '../../../core/aws/denial.ts';
-import { defineError, ignoreError } from '../../../core/errors.ts';
+import { defineError, tryRead } from '../../../core/errors.ts';
 import { isAppService, type NodeControl } from '../../../core/restore/deployments.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
@@ -57,14 +57,16 @@ export const checkDeploymentUp = (ctx: Context, node: string): Promise<StepCheck
 export const checkAppsDown = (ctx: Context, node: string): Promise<StepCheck | undefined> =>
   checkServices(ctx, node, 'down', ({ name, isApp }) => isApp ?? isAppService(name));
 
-/** Whether the services that `counts` pass their health checks. Undefined if the deployment cannot tell. */
+/** Whether the services that `counts` pass their health checks. Undefined if they have none. */
 export async function checkServicesHealthy(
   ctx: Context,
   node: string,
   counts: (service: Service) => boolean,
 ): Promise<StepCheck | undefined> {
-  const all = await openDeployment(ctx, node)?.listServices().catch(ignoreError(DeploymentUnreadable));
-  const services = all?.filter(counts) ?? [];
+  const all = await tryRead(async () => openDeployment(ctx, node)?.listServices());
+  if (all.failure !== undefined) return cannotTell(all.failure.message);
+
+  const services = all.value?.filter(counts) ?? [];
   // Between two crashes, a service has no health status.
   const failing = services.filter(({ state, isHealthy }) => state !== 'up' || isHealthy === false);
   if (failing.length > 0)

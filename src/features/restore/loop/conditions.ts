@@ -1,12 +1,12 @@
-import { ANSWERED_DOUBT, type LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
+import { ANSWERED_DOUBT, type LoopCheckpoint, SHOWN_FAILURE } from '../../../core/restore/notes/loop.ts';
 import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
 import { byHand, DONE, type StepCheck } from '../../../core/restore/steps.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
 import { pause } from '../../../local/timers.ts';
 import type { Run, RunCondition, Step } from '../contracts/recovery.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
+import { assertLoginWorks } from '../shared/unread.ts';
 import type { Obstacle, TurnResult } from './result.ts';
-import { clearDeadline, readCheck, type Waiter, waitForStep } from './wait.ts';
+import { clearDeadline, digestDoubt, readCheck, type Waiter, waitForStep } from './wait.ts';
 
 /** What one runner knows about the conditions of its run. */
 export interface Watch extends Waiter {
@@ -14,6 +14,8 @@ export interface Watch extends Waiter {
   readonly record: RunRecord;
   readonly staySeconds: number;
   readonly checkpoint: LoopCheckpoint;
+  /** The conditions are those before the first change. */
+  readonly isUnbegun?: boolean;
 }
 
 /** A condition that fails a third time has a cause, such as a supervisor or a crash, that a person must remove. */
@@ -76,6 +78,14 @@ async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Tu
   const [seen, isOutage] = await readCheck(condition.read, run);
   if (seen.state === 'unknown') return askPerson(condition, seen, watch);
 
+  // A node that does not answer is down, which its steps mend. Any other outage leaves the condition open.
+  if (
+    seen.unread !== undefined ||
+    (isOutage && restoredBy.length === 0 && condition.leavesToPerson !== true && !isSkipped)
+  )
+    return waitForFacts(condition, seen, watch);
+
+  run.notes.delete(SHOWN_FAILURE, condition.answeredBy ?? id);
   // What a person has said of an earlier doubt does not cover the next.
   if (run.notes.get(ANSWERED_DOUBT, id)) run.notes.set(ANSWERED_DOUBT, id, '');
   if (seen.state === 'done') {
@@ -88,7 +98,7 @@ async function judgeCondition(condition: RunCondition, watch: Watch): Promise<Tu
   if (condition.leavesToPerson === true)
     return { kind: 'hand-over', direction: byHand(condition.remedy, seen.detail ?? condition.title) };
 
-  const mayEndByItself = (restoredBy.length === 0 && isOutage) || (seen.isPassing === true && watch.timeoutSeconds > 0);
+  const mayEndByItself = seen.isPassing === true && watch.timeoutSeconds > 0;
   return mayEndByItself ? waitOutOutage(condition, seen, watch) : goBackOrRefuse(condition, seen, watch);
 }
 
@@ -124,8 +134,7 @@ const toStep = ({ id, title }: RunCondition, action: 'person' | 'wait'): Step =>
 async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<TurnResult | undefined> {
   const { notes } = watch.run;
   const answered = notes.get(ANSWERED_DOUBT, condition.id);
-  // Notes are not encrypted, and a detail can quote a command.
-  const doubt = sha256(Buffer.from(seen.detail ?? '')).slice(0, 16);
+  const doubt = digestDoubt(seen);
   const isAnswered = answered === undefined ? findAnswer(condition, watch) === 'confirmed' : answered === doubt;
   if (
     isAnswered ||
@@ -140,10 +149,30 @@ async function askPerson(condition: RunCondition, seen: StepCheck, watch: Watch)
   return result;
 }
 
+/**
+ * A condition that could not be read neither holds nor fails. Only a person's word about this failure stands in for it:
+ * `--done` with the condition's own id, or the confirmation of a step whose check has failed in the same way.
+ */
+async function waitForFacts(condition: RunCondition, seen: StepCheck, watch: Watch): Promise<TurnResult | undefined> {
+  const { id, answeredBy = id } = condition;
+  const { notes } = watch.run;
+  const doubt = digestDoubt(seen);
+  const isStepConfirmed =
+    findAnswer(condition, watch) === 'confirmed' && notes.get(SHOWN_FAILURE, answeredBy) === doubt;
+  if (isStepConfirmed || watch.done?.includes(id) === true || notes.get(ANSWERED_DOUBT, id) === doubt) {
+    notes.set(ANSWERED_DOUBT, id, doubt);
+    return undefined;
+  }
+
+  if (watch.isUnbegun === true) assertLoginWorks(seen);
+  return waitOutOutage(condition, seen, watch);
+}
+
 async function waitOutOutage(condition: RunCondition, first: StepCheck, watch: Watch): Promise<TurnResult> {
   const check = async () => {
     const [seen, isOutage] = await readCheck(condition.read, watch.run);
-    return isOutage || seen.isPassing === true ? seen : DONE;
+    const isOpen = seen.unread !== undefined || (isOutage && (condition.restoredBy ?? []).length === 0);
+    return isOpen || seen.isPassing === true ? seen : DONE;
   };
   return waitForStep({ ...toStep(condition, 'wait'), check }, first, watch);
 }

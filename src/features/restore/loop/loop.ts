@@ -72,7 +72,7 @@ export async function runSteps(
     if (passed.includes(step) && !run.notes.has(DUE_AGAIN, step.id)) return endStep('earlier');
     if (step !== firstChange || !isLeft(step)) return runStep(step, turn);
     // Nothing has changed yet, so an outage is not worth a wait.
-    return (await findObstacle(preconditions, { ...turn, timeoutSeconds: 0 })) ?? runStep(step, turn);
+    return (await findObstacle(preconditions, { ...turn, timeoutSeconds: 0, isUnbegun: true })) ?? runStep(step, turn);
   };
 
   for (;;) {
@@ -166,6 +166,7 @@ async function runStep(step: Step, turn: Turn): Promise<TurnResult> {
   const acts = isOurAction(step, turn);
   const mustAct = acts && step.alwaysActs === true && earlier === undefined;
   const before = mustAct ? notDone() : await checkStep(step, run);
+  if (earlier === 'confirmed' && before.unread !== undefined) return endStep('earlier');
   // The run does not wait a second time for a step that it has continued without.
   const isUndone = before.state === 'not-done' && !isOptionalWait(step);
   if (earlier !== undefined && !isUndone) return endStep('earlier');

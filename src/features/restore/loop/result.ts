@@ -26,4 +26,8 @@ export type Obstacle = Exclude<TurnResult, { readonly kind: 'ended' }>;
 
 export const endStep = (how: StepEnd): TurnResult => ({ kind: 'ended', how });
 
-export const stopAt = (step: Step, seen: StepCheck): TurnResult => ({ kind: 'stop', pending: { ...seen, step } });
+/** A check that has kept failing cannot tell. */
+export function stopAt(step: Step, seen: StepCheck): TurnResult {
+  const state = seen.unread === undefined ? seen.state : 'unknown';
+  return { kind: 'stop', pending: { ...seen, state, step } };
+}

@@ -2,13 +2,14 @@ import { ConfigInvalid, parseConfig } from '../../../config/parse.ts';
 import type { Config } from '../../../config/schema.ts';
 import { MASK, removeSecrets } from '../../../config/yaml/without-secrets.ts';
 import { ChainManifest } from '../../../core/chain/chain.ts';
-import { queryWithFallback, tryOrUndefined } from '../../../core/errors.ts';
+import { ignoreError, tryOrUndefined } from '../../../core/errors.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import { Manifest } from '../../../core/sets/manifest.ts';
+import { ColdObject } from '../../../core/vault.ts';
 import { toTesseraNodeName } from '../../../protocols/ethereum/payloads.ts';
 import { readScheduleRecords } from '../../../vault/checks/schedules.ts';
 import { getChainManifestKey, getManifestKey } from '../../../vault/layout/layout.ts';
-import { readIfIntact } from '../../../vault/logs/documents.ts';
+import { NotADocument, readIfIntact } from '../../../vault/logs/documents.ts';
 import { resolveTrustedKeys, type Trust } from '../../../vault/logs/trust.ts';
 import { readStoredConfigs, type StoredConfig } from '../../../vault/records/configs.ts';
 import { readLatestLease } from '../../../vault/records/leases.ts';
@@ -73,7 +74,7 @@ async function findWhoOwesConfig(
   const [record] = await readScheduleRecords({ vault, network, trust }, node, clock.now());
   const isRecorded = record !== undefined && Date.parse(record.at) < Date.parse(sealedAt) + SCHEDULE_DELAY_MS;
   if (!isFresh && !isRecorded && backup.schedule === undefined) return undefined;
-  const { answer: lease } = await queryWithFallback(() => readLatestLease(vault, node, slot), undefined);
+  const lease = await readLatestLease(vault, node, slot).catch(ignoreError(NotADocument, ColdObject));
   if (local?.config.aws === undefined && lease?.value.holder.startsWith('arn:') !== true) return 'machine';
   const first =
     (await readIfIntact(vault, getManifestKey(node, 1), Manifest)) ??

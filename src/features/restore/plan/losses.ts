@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../core/errors.ts';
 import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
 import type { PassedOver } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -9,6 +8,7 @@ import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import type { Planning } from '../contracts/kind.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
@@ -65,5 +65,6 @@ async function askDatabase(
   const source = node.databases.get(part.component);
   if (source === undefined && part.config.components[part.component]?.positions === undefined) return 'unasked';
   const read = () => readCurrentPosition(part, node, openDatabase(ctx, node, part.component).readPositions);
-  return (await queryWithFallback(read, undefined)).answer?.status === 'known' ? 'alive' : 'lost';
+  const reading = await readOrWarn(ctx, `the position of ${part.id}`, read);
+  return reading?.status === 'known' ? 'alive' : 'lost';
 }

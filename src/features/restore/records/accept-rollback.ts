@@ -1,7 +1,6 @@
 import { hostname } from 'node:os';
 import * as z from 'zod';
 import { isSetNode } from '../../../config/order.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { PositionDrop } from '../../../core/sets/rollback.ts';
 import { findNewestSetSeq, readManifestIfIntact, type StoredManifest } from '../../../vault/logs/manifests.ts';
@@ -10,6 +9,7 @@ import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import { findReplacementSince } from '../survey/replaced-sources.ts';
 
 export const AcceptRollbackJson = z.object({
@@ -56,11 +56,8 @@ async function listReplacements(
   const drops: PositionDrop[] = [];
   for (const source of sources) {
     const query = () => findReplacementSince(ctx, newest.value, source);
-    const { answer, unasked } = await queryWithFallback(query, undefined);
-    if (answer !== undefined) drops.push(answer);
-
-    const message = `not checked: whether ${source.id} was replaced after the newest backup (${unasked})`;
-    if (unasked !== undefined) ctx.report({ type: 'warning', message });
+    const drop = await readOrWarn(ctx, `whether ${source.id} was replaced after the newest backup`, query);
+    if (drop !== undefined) drops.push(drop);
   }
   return drops;
 }

@@ -1,7 +1,7 @@
-import { ignoreError, LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
+import { ignoreError, readOrElse } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
 import { isSameVault, type Vault } from '../../../core/vault.ts';
-import { withTimeLimit } from '../../../io/async/time-limit.ts';
+import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import { createLeaseHolderId, markHolderFailed } from '../../../local/holder.ts';
 import { listKeys } from '../../../vault/access/listing.ts';
 import { appendFillRecord, FILL_PREFIX, type FillRecord, readOpenFill } from '../../../vault/catch-up/fill-log.ts';
@@ -20,6 +20,7 @@ import {
   parseVaultLocation,
 } from '../../shared/vaults.ts';
 import { viewCopyForRecovery } from '../shared/recover-copy.ts';
+import { readUnlessVaultLost } from '../shared/unread.ts';
 
 /** The unfinished fill of the first vault. A record without a trusted signature waits, and names no copy. */
 export async function findOpenFill(ctx: Context): Promise<FillRecord | undefined> {
@@ -28,7 +29,11 @@ export async function findOpenFill(ctx: Context): Promise<FillRecord | undefined
   const fill = await readOpenFill(vault);
   if (fill === undefined) return undefined;
 
-  const { answer: publicKeys } = await queryWithFallback(() => readConfigPublicKeys(ctx), []);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without keys the record is not trusted, and its fill waits
+  const publicKeys = await readOrElse(
+    () => readConfigPublicKeys(ctx),
+    () => [],
+  );
   const isTrusted = await isSignedByTrustedKey(vault, await resolveTrustedKeys(vault, publicKeys), fill);
   return isTrusted ? fill.value : { ...fill.value, state: 'refused', request: {} };
 }
@@ -37,8 +42,9 @@ const ANSWER_SECONDS = 10;
 
 /** Like `findOpenFill`, but undefined if the first vault does not answer: a recovery may not need it. */
 export async function tryFindOpenFill(ctx: Context): Promise<FillRecord | undefined> {
-  const find = () => withTimeLimit(ANSWER_SECONDS, ctx.signal, () => findOpenFill(ctx));
-  return (await queryWithFallback(find, undefined)).answer;
+  const openFirst = () => openVault(ctx.config.vault, ctx);
+  const find = () => readUnlessVaultLost(openFirst, () => findOpenFill(ctx));
+  return withTimeLimit(ANSWER_SECONDS, ctx.signal, find).catch(ignoreError(CheckTimedOut));
 }
 
 export interface FillJournal {
@@ -61,8 +67,11 @@ export function openFillJournal(ctx: Context, request: FillRecord['request'] = {
     if (aws !== undefined) return;
     const { from, isAutomatic = false, skipDamaged = false } = request;
     const stored = { ...(from && { from: from.map(toAbsolute) }), isAutomatic, skipDamaged };
-    // The signing key may be lost with the node.
-    const signer = await openSigner(ctx).catch(ignoreError(LedgerholdError));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the key may be lost with the node, and an unsigned record only waits
+    const signer = await readOrElse(
+      () => openSigner(ctx),
+      () => undefined,
+    );
     const fields = { state, holder, request: stored, at: toInstant(ctx.clock.now()) };
     await appendFillRecord(await openVaultToFill(location, ctx), fields, signer);
   };
@@ -88,7 +97,8 @@ export async function readThroughCopy(ctx: Context, copy: Vault): Promise<Contex
 /** For the commands that accompany a recovery: they must find its backup before the fill has brought it. */
 export async function readThroughOpenFill(ctx: Context): Promise<Context> {
   const isFirst = async () => isSameVault(await ctx.openVault(), await openVault(ctx.config.vault, ctx));
-  if (ctx.access.vault !== undefined && !(await queryWithFallback(isFirst, false)).answer) return ctx;
+  const openFirst = () => openVault(ctx.config.vault, ctx);
+  if (ctx.access.vault !== undefined && (await readUnlessVaultLost(openFirst, isFirst)) !== true) return ctx;
 
   const [address] = (await tryFindOpenFill(ctx))?.request.from ?? [];
   if (address === undefined) return ctx;

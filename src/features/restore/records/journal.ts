@@ -2,7 +2,7 @@ import { getChainCompanionNode } from '../../../config/chain/payloads.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { ExecutionAborted } from '../../../core/aws/executions.ts';
 import { toCanonicalBytes } from '../../../core/canonical.ts';
-import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
 import { NetworkName, toInstant } from '../../../core/names.ts';
 import { LOOP_CHECKPOINT } from '../../../core/restore/notes/loop.ts';
 import { openNotes } from '../../../core/restore/notes/notes.ts';
@@ -22,6 +22,7 @@ import type { Context } from '../../shared/context.ts';
 import { createStateStore } from '../../shared/state.ts';
 import { formatActorWithHostname } from '../shared/fence-statement.ts';
 import { RecoveryConflict, RecoveryRunning } from '../shared/run-errors.ts';
+import { readUnlessVaultLost } from '../shared/unread.ts';
 
 export type RunEntry = Pick<RestoreEntry, 'node' | 'plan' | 'at' | 'by'> & { readonly run: RunRecord };
 
@@ -99,7 +100,7 @@ export function openJournal(ctx: Context, { node, plan, run }: Pick<RunEntry, 'n
   const readOwnLastRun = async (): Promise<RunEntry | undefined> => {
     const read = () => readLastRun(ctx, node);
     // A process continues without the vault. The workflow does not, because no person would see its warnings.
-    const last = invocation === undefined ? (await queryWithFallback(read, undefined)).answer : await read();
+    const last = invocation === undefined ? await readUnlessVaultLost(ctx.openVault, read) : await read();
     if (last !== undefined && last.run.turn > run.turn && last.run.holder !== record.holder)
       throw new RecoveryRunning(node, last.by, last.at);
     // Stopping an execution does not stop its Lambda.

@@ -1,11 +1,11 @@
 import { isExecutionArn } from '../../../core/aws/executions.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
 import { findOutcome, isPausingBackups, PAUSE_STEP } from '../../../core/restore/run-record.ts';
 import { isHolderProcessCertainlyDead, isHolderVisible } from '../../../local/holder.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
 import { RecoveryRunning } from '../shared/run-errors.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import { isExecutionRunning, isOpenRun, listLastRuns, openJournal, type RunEntry } from './journal.ts';
 
 export const selectOpenRuns = (runs: readonly RunEntry[], nodes: readonly string[] | undefined): RunEntry[] =>
@@ -24,8 +24,8 @@ export async function assertNotRunning(ctx: Context, open: RunEntry, takeOver = 
   if (isExecutionArn(run.holder)) {
     if (takeOver) return;
     // If Step Functions cannot be asked, the record decides.
-    const { answer: isHeld } = await queryWithFallback(() => isHeldByWorkflow(ctx, open), run.state === 'running');
-    if (isHeld) throw new RecoveryRunning(node, by, at);
+    const isHeld = await readOrWarn(ctx, `whether ${run.holder} still runs`, () => isHeldByWorkflow(ctx, open));
+    if (isHeld ?? run.state === 'running') throw new RecoveryRunning(node, by, at);
     return;
   }
   if (run.state !== 'running' || isHolderProcessCertainlyDead(run.holder)) return;

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { readOrElse, tryRead } from '../../../core/errors.ts';
 import { openNotes } from '../../../core/restore/notes/notes.ts';
 import { type CheckedStep, cannotTell, DONE } from '../../../core/restore/steps.ts';
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
@@ -6,6 +6,7 @@ import { createDatabaseAccess } from '../../shared/logins/database-access.ts';
 import { checkStep } from '../loop/wait.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
 import { listLastRuns } from '../records/journal.ts';
+import { isUnread } from '../shared/unread.ts';
 import { loadPlan, openVaultOfPlan } from './plans.ts';
 
 /**
@@ -33,7 +34,8 @@ export async function checkRecoverySteps(
     const checked: CheckedStep[] = [];
     // From the end: a recorded or own act that is done stands for the steps before it, which later ones have undone.
     for (const step of steps.toReversed()) {
-      const { answer } = await queryWithFallback(() => checkStep(step, state), cannotTell());
+      const read = await tryRead(() => checkStep(step, state));
+      const answer = read.failure === undefined ? read.value : cannotTell(read.failure.message);
       const isRecorded = record?.steps.some(({ id, how }) => id === step.id && how !== 'skipped') === true;
       const seen = answer.state === 'unknown' && (isRecorded || passed.includes(step.id)) ? DONE : answer;
       checked.unshift({ id: step.id, title: step.title, state: seen.state, detail: seen.detail });
@@ -42,5 +44,9 @@ export async function checkRecoverySteps(
     }
     return checked;
   };
-  return (await queryWithFallback(check, [])).answer;
+  return readOrElse(check, (failure) => {
+    // The plan's own comparison has its result. Any other error says that `restore run` does not take this plan.
+    if (isUnread(failure)) base.report({ type: 'warning', message: `not checked: the steps (${failure.message})` });
+    return [];
+  });
 }

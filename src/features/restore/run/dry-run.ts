@@ -4,6 +4,7 @@ import type { Recovery, Run, RunCondition } from '../contracts/recovery.ts';
 import { countPassedSteps } from '../loop/loop.ts';
 import { checkStep, readCheck } from '../loop/wait.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
+import { assertLoginWorks } from '../shared/unread.ts';
 
 /** Makes the checks that stand before the next change of a run, and rejects where the run would. Changes nothing. */
 export async function checkWithoutChange(
@@ -30,6 +31,7 @@ export async function checkWithoutChange(
   for (const condition of passed === 0 ? preconditions : (next?.requires ?? [])) {
     if ((isSkipped(condition.answeredBy) && condition.mustLast !== true) || condition.leavesToPerson === true) continue;
     const [seen, isOutage] = await readCheck(condition.read, run);
+    if (passed === 0) assertLoginWorks(seen);
     if (seen.state === 'not-done' && !isOutage && (condition.restoredBy ?? []).length === 0)
       throw new ConditionFailed(condition, seen.detail);
     if (seen.isUnchecked !== true) add({ ...condition, title: `Make sure that ${condition.title}` }, seen);

@@ -1,5 +1,5 @@
 import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { readOrElse, tryRead } from '../../../core/errors.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { ColdObject, VaultUnavailable } from '../../../core/vault.ts';
@@ -117,7 +117,13 @@ export function recoverInSecondVault({ first, copy, address }: VaultPair): Pick<
     const result = await runAsTransfer(copy, recover).finally(() => journal.release());
     if (result.status !== 'RECOVERED') return result;
 
-    const isComplete = isFilled && (await queryWithFallback(() => takeLastRecords(result), false)).answer;
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the fill below takes the same records, and reports its failure
+    const isComplete =
+      isFilled &&
+      (await readOrElse(
+        () => takeLastRecords(result),
+        () => false,
+      ));
     if (!isComplete) failure ??= await fillFirstVault(first, address);
     const note = failure ?? 'The first vault has all backups of the second again.';
     return { ...result, recovery: { ...result.recovery, after: [...result.recovery.after, note] } };
@@ -147,23 +153,20 @@ export async function fillFirstVault(
   address: string,
   options: Pick<CatchUpRequest, 'onEstimate'> = {},
 ): Promise<string | undefined> {
-  const { answer, unasked } = await queryWithFallback(
-    () => catchUpVault(first, { ...options, from: [address], isAutomatic: true }),
-    undefined,
-  );
+  const filled = await tryRead(() => catchUpVault(first, { ...options, from: [address], isAutomatic: true }));
   first.signal.throwIfAborted();
+  if (filled.failure !== undefined) return describeFailedFill(first, address, filled.failure.message);
 
-  for (const damage of answer?.copies.flatMap((copy) => copy.damage) ?? [])
+  for (const damage of filled.value.copies.flatMap((copy) => copy.damage))
     first.report({
       type: 'warning',
       message: `not copied from ${address}: ${damage}. Run \`ledgerhold verify --all\`.`,
     });
 
-  const [error] = answer?.errors ?? [];
+  const [error] = filled.value.errors;
   if (error instanceof ColdObject) first.report({ type: 'warning', message: `${error.message}. ${error.remedy}` });
 
-  const why = unasked ?? error?.message;
-  return why && describeFailedFill(first, address, why);
+  return error && describeFailedFill(first, address, error.message);
 }
 
 export function describeFailedFill(first: Context, address: string, why: string): string {

@@ -26,6 +26,8 @@ export const RecoveryRunJson = z.object({
     isSkippable: z.boolean(),
     /** Present if the check cannot tell because the node's probe fails. */
     probeFailure: z.object({ message: z.string(), remedy: z.string() }).optional(),
+    /** Present if the check cannot tell because a read keeps failing. Run again, or check it yourself and confirm. */
+    readFailure: z.object({ message: z.string(), remedy: z.string() }).optional(),
   }).nullable(),
   /** What `restore apply` would print for each data step that this call has carried out. */
   applied: z.array(ApplyJson),
@@ -73,6 +75,7 @@ export const toRecoveryRunJson = ({
           ...(pending.probeFailure && {
             probeFailure: { message: pending.probeFailure.message, remedy: pending.probeFailure.remedy },
           }),
+          ...(pending.unread && { readFailure: { message: pending.unread.message, remedy: pending.unread.remedy } }),
         },
   applied: applied.map(toApplyJson),
   ...(checks && { checks: [...checks] }),

@@ -1,7 +1,6 @@
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { getLossLimitSeconds } from '../../../core/time/loss-limit.ts';
@@ -10,6 +9,7 @@ import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { getRecoveryPagePath } from '../../shared/advice/recovery-page.ts';
 import type { Context } from '../../shared/context.ts';
 import { readMachineKey } from '../../shared/requests/rehearsal.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import type { RunResult } from './run.ts';
 
 /** Of these nodes' newest backups from before a time, those that another machine has signed. */
@@ -28,7 +28,7 @@ async function listBackupsOfOtherMachines(ctx: Context, names: readonly string[]
     }
     return found;
   };
-  return (await queryWithFallback(list, [])).answer;
+  return (await readOrWarn(ctx, 'whether another machine backs up these nodes', list)) ?? [];
 }
 
 /** A warning for each node whose backups by another machine are not overdue. That machine may not be lost at all. */

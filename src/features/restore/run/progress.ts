@@ -49,7 +49,7 @@ export const runRecordedSteps: typeof runSteps = async (recovery, run, journal, 
   try {
     const pending = await runSteps(recovery, run, { ...journal, save }, { ...options, onStep });
     const probeFailure = pending && findProbeFailure(pending, recovery.steps, run);
-    note(pending?.step, pending?.state === 'unknown' && probeFailure === undefined);
+    note(pending?.step, pending?.state === 'unknown' && (probeFailure ?? pending.unread) === undefined);
     return probeFailure && pending ? { ...pending, probeFailure } : pending;
   } catch (error) {
     if (error instanceof Yielded) await save();

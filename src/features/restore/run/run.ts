@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { runBestEffort } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
 import { openNotes } from '../../../core/restore/notes/notes.ts';
 import type { RunFindings } from '../../../core/restore/notices.ts';
@@ -22,6 +22,7 @@ import { PlanOutdated } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { protectDeliveredCopy } from '../shared/read-only.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import { pauseBackups } from '../steps/backups.ts';
 import { PlanSuperseded } from '../steps/points.ts';
 import { type ActionOptions, createRun } from './actions.ts';
@@ -178,7 +179,7 @@ async function advanceRun(job: RunJob, run: Run): Promise<PlanEnd> {
     const isUnbegun = journal.record.steps.every(
       ({ id }) => !isContinued && recovery.steps.find((step) => step.id === id)?.phase === 'check',
     );
-    await queryWithFallback(() => journal.save({ state: isUnbegun ? 'abandoned' : 'stopped' }), undefined);
+    await runBestEffort(() => journal.save({ state: isUnbegun ? 'abandoned' : 'stopped' }));
     if (error instanceof PlanOutdated && !isUnbegun) throw new RecoveryConflict(error.message);
     throw error;
   }
@@ -223,7 +224,10 @@ export async function abandonRecovery(
   const open = await findOpenRun(ctx, choice);
   if (open === undefined) throw new UsageError('no recovery is unfinished', 'Leave --abandon out to start one.');
   const record = await closeRecovery(ctx, open, takeOver);
-  await queryWithFallback(async () => warnOfAdditions(ctx, await loadPlan(ctx, open.run.file)), undefined);
+  const loaded = await readOrWarn(ctx, 'which keys and packages the restored backup lacks', () =>
+    loadPlan(ctx, open.run.file),
+  );
+  if (loaded !== undefined) warnOfAdditions(ctx, loaded);
   return record;
 }
 

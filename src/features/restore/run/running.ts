@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { createNotes } from '../../../core/restore/notes/notes.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Recovery } from '../contracts/recovery.ts';
@@ -13,7 +13,11 @@ export async function describeRunningNodes(ctx: Context, { nodes, steps }: Recov
     const check = async (verb: string) => {
       const step = steps.find(({ id }) => id === `${verb}-${node}` || id === `${verb}-node`);
       const state = { ctx, identity: undefined, notes: createNotes() };
-      return (await queryWithFallback(async () => step?.check?.(state), undefined)).answer;
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the run's stop step reads the same, and reports a failure
+      return readOrElse(
+        async () => step?.check?.(state),
+        () => undefined,
+      );
     };
     const stopped = await check('stop');
     const answers = stopped === undefined ? (await check('start'))?.state === 'done' : stopped.state === 'not-done';

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { runBestEffort } from '../../../core/errors.ts';
 import { addTransitiveReaders, listRestoredDatabases } from '../../../core/restore/network-plan.ts';
 import { RENAMING, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
@@ -130,7 +130,7 @@ const buildOldDatabasesCheck = (
     if (!run.notes.has(RESTORED_AT)) run.notes.set(RESTORED_AT, run.ctx.clock.now());
     // A name that answers now is waited for after the renames.
     for (const each of nodes.flatMap((node) => openRestoredDatabases(run.ctx, node)))
-      await queryWithFallback(each.readPositions, undefined);
+      await runBestEffort(each.readPositions);
   },
 });
 

@@ -1,7 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { isChainNode } from '../../../config/order.ts';
 import type { VaultLocation } from '../../../config/schema.ts';
-import { getErrorMessage, queryWithFallback } from '../../../core/errors.ts';
+import { getErrorMessage, readOrElse, runBestEffort } from '../../../core/errors.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { isSameVault, type Vault, VaultUnavailable } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -22,7 +22,8 @@ import { runAsTransfer } from '../../shared/transfer/outages.ts';
 import { formatVaultLocation, openVault } from '../../shared/vaults.ts';
 import { listRequestedNodes, type RestorePlanRequest } from '../contracts/request.ts';
 import { readThroughCopy, tryFindOpenFill } from '../records/fills.ts';
-import { isOpenRun, listLastRuns, type RunEntry } from '../records/journal.ts';
+import { isOpenRun, listLastRuns } from '../records/journal.ts';
+import { readOrWarn, readUnlessVaultLost } from '../shared/unread.ts';
 import {
   createUnfilledError,
   describeFailedFill,
@@ -116,8 +117,10 @@ async function takeCopy(vaults: Vaults, request: VaultRequest, why: CopyReason):
 
   if (request.changesNothing === true)
     return keepVault(isRecordedInFirst ? await readThroughCopy(first, await copy.openVault()) : copy);
-  const { answer, unasked = '' } = await queryWithFallback(() => recoverThroughCopy(vaults), undefined);
-  return answer ?? takeCopyWithoutBackup(vaults, unasked);
+  return readOrElse(
+    () => recoverThroughCopy(vaults),
+    (failure) => takeCopyWithoutBackup(vaults, failure.message),
+  );
 }
 
 /** A first vault that cannot be written must not keep the node down. */
@@ -155,16 +158,13 @@ const REMINDER_MS = 7 * 86_400_000;
 
 function keepVault(ctx: Context): RecoveryVault {
   const remind = (isOpen: boolean) =>
-    queryWithFallback(
-      () => openReminder(ctx).write(isOpen ? ctx.clock.now().getTime() + REMINDER_MS : undefined),
-      undefined,
-    );
+    runBestEffort(() => openReminder(ctx).write(isOpen ? ctx.clock.now().getTime() + REMINDER_MS : undefined));
   const runWithReminder: RecoveryVault['run'] = async (recover) => {
     await remind(true);
     try {
       return await recover();
     } finally {
-      await queryWithFallback(async () => remind((await listLastRuns(ctx)).some(isOpenRun)), undefined);
+      await runBestEffort(async () => remind((await listLastRuns(ctx)).some(isOpenRun)));
     }
   };
   const hasChoice = ctx.config.secondVault !== undefined && ctx.access.vault === undefined;
@@ -189,8 +189,8 @@ async function explainLoss(
 ): Promise<CopyReason | undefined> {
   const ask = <T>(question: () => Promise<T>) => withTimeLimit(ANSWER_SECONDS, first.signal, question);
   const [vault, other] = await Promise.all([first.openVault(), copy.openVault()]);
-  if ((await queryWithFallback(() => ask(() => other.stat(FORMAT_KEY)), undefined)).answer === undefined)
-    return undefined;
+  const fact = `whether ${other.url} has newer backups, or an unfinished recovery`;
+  if ((await readOrWarn(first, fact, () => ask(() => other.stat(FORMAT_KEY)))) === undefined) return undefined;
   try {
     await withRetry(() => ask(() => vault.stat(FORMAT_KEY)), {
       delays: unnamed === undefined ? [] : RETRY_SECONDS,
@@ -214,7 +214,7 @@ async function explainLoss(
       (await hasLaterOpenRun(copy, first)) && (unnamed !== undefined || (await isPausedInSecond(first)));
     return isBegunThere ? BEGUN_THERE : undefined;
   };
-  return (await queryWithFallback(compare, undefined)).answer;
+  return readOrWarn(first, fact, compare);
 }
 
 /** A vault that refuses our login is not lost. Nor is a recovery begun anew while its record is only out of reach. */
@@ -244,7 +244,7 @@ async function listNodesBehind(
 }
 
 async function hasLaterOpenRun(one: Context, other: Context): Promise<boolean> {
-  const read = async (ctx: Context) => (await queryWithFallback<RunEntry[]>(() => listLastRuns(ctx), [])).answer;
+  const read = async (ctx: Context) => (await readUnlessVaultLost(ctx.openVault, () => listLastRuns(ctx))) ?? [];
   const open = (await read(one)).filter(isOpenRun);
   const known = open.length === 0 ? [] : await read(other);
   return open.some(({ node, at }) => !known.some((each) => each.node === node && each.at >= at));

@@ -1,5 +1,5 @@
 import type { AnyNode } from '../../../config/nodes.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
@@ -7,6 +7,7 @@ import { DeploymentSilent } from '../../shared/logins/effective-database.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { listPostRollbackWaits } from '../failover/follow-ups.ts';
+import { isOutOfReach } from '../shared/unread.ts';
 import { compareNetworkPositions } from '../survey/compare-positions.ts';
 import {
   type ConfiguredPart,
@@ -84,9 +85,14 @@ async function findDatabasesInUse(
   const unasked: string[] = [];
   for (const component of Object.keys(prepared.node.components)) {
     const id = `${prepared.node.name}/${component}`;
-    const clients = await openDatabase(ctx, prepared, component).listClients().catch(ignoreError(LedgerholdError));
-    const writers = (clients ?? []).filter(({ mayWrite, ours }) => mayWrite && !ours).map(({ text }) => text);
-    if (clients === undefined) unasked.push(id);
+    const clients = await tryRead(openDatabase(ctx, prepared, component).listClients);
+    if (clients.failure !== undefined) {
+      if (isOutOfReach(clients.failure)) unasked.push(id);
+      else inUse.push(`${id} may be in use: ${clients.failure.message}`);
+      continue;
+    }
+
+    const writers = clients.value.filter(({ mayWrite, ours }) => mayWrite && !ours).map(({ text }) => text);
     if (writers.length > 0) inUse.push(`${id} is in use by ${writers.join(', ')}: stop the node, and check again`);
   }
   return { inUse, unasked };

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
@@ -53,6 +53,7 @@ export function selectClosingItems(
 async function hasCaughtUp(run: RunState, node: RecoveredNode): Promise<boolean> {
   const since = run.notes.get(RESTORED_AT);
   if (since === undefined) return false;
-  const { answer } = await queryWithFallback(() => readWaits(run, node, since.getTime()), []);
-  return answer.length > 0 && !answer.some(isWaitPending);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result then keeps the item that tells a person to check it
+  const waits = await tryRead(() => readWaits(run, node, since.getTime()));
+  return waits.failure === undefined && waits.value.length > 0 && !waits.value.some(isWaitPending);
 }

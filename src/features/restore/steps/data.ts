@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { RESTORE_STATUS } from '../../../core/restore/notes/databases.ts';
 import { getDatabaseNamesByComponent, getRestoreMarkIdentity, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findLatestRestorePoint } from '../../../core/restore/points.ts';
@@ -52,11 +52,8 @@ export function buildPlanSteps(source: StepSource, sets: readonly PlannedSet[], 
       clock: ctx.clock,
     };
     for (const { plan } of sets) {
-      const { unasked } = await queryWithFallback(
-        () => assertApproved(plan, ctx.config.restore?.people ?? 1, ctx.actor, trust),
-        undefined,
-      );
-      if (unasked !== undefined) return notDone(unasked);
+      const { failure } = await tryRead(() => assertApproved(plan, ctx.config.restore?.people ?? 1, ctx.actor, trust));
+      if (failure !== undefined) return notDone(failure.message);
     }
     return DONE;
   };

@@ -17,6 +17,7 @@ import { commandsOrPerson } from '../deployment/control.ts';
 import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
 import { keepOthersRunning } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { isUnread } from '../shared/unread.ts';
 import { describeAfterStart, formatPartId } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
@@ -202,7 +203,10 @@ async function checkPostgres({ ctx }: RunState, node: RecoveredNode): Promise<St
   )) {
     // A server that refuses the login runs. The next step creates the role.
     const error: unknown = await listClients(ctx, source).catch((cause: unknown) => cause);
-    if (error instanceof DatabaseUnavailable) return notDone(error.message);
+    if (!(error instanceof DatabaseUnavailable)) continue;
+    // One that is full or starting needs no other start.
+    if (isUnread(error)) throw error;
+    return notDone(error.message);
   }
   return DONE;
 }

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { formatUnitCommand } from '../../../core/restore/deployments.ts';
 import { findConfiguredContext } from '../../shared/context.ts';
 import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
@@ -20,11 +20,20 @@ export async function withDependentUnits(source: StepSource, recovery: Recovery)
   const added: Step[] = [];
   const after = [...recovery.after];
   for (const node of own) {
-    const list = async (except: readonly string[]) =>
-      (await queryWithFallback(() => listDependentUnits(ctx, node, [...ownUnits, ...except]), [])).answer;
-    const units = await list(others);
-    // Another node may be ahead of the restored one, so its start is a person's decision.
-    const left = others.length === 0 ? [] : (await list([])).filter((unit) => !units.includes(unit));
+    const read = await tryRead(async () => {
+      const units = await listDependentUnits(ctx, node, [...ownUnits, ...others]);
+      // Another node may be ahead of the restored one, so its start is a person's decision.
+      const all = others.length === 0 ? [] : await listDependentUnits(ctx, node, ownUnits);
+      return { units, left: all.filter((unit) => !units.includes(unit)) };
+    });
+    if (read.failure !== undefined) {
+      after.push(
+        `Start the units that systemd stops with ${node.name}. They were not checked: ${read.failure.message}`,
+      );
+      continue;
+    }
+
+    const { units, left } = read.value;
     if (left.length > 0) after.push(`systemd stops ${left.join(', ')} with ${node.name}. Start them again.`);
     if (units.length === 0) continue;
     added.push({

@@ -1,8 +1,8 @@
-import { queryWithFallback } from '../../../core/errors.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { formatSourceWithoutCredentials, parseConnection } from '../../../io/postgres/connection.ts';
+import { ignoreGoneDatabase } from '../../../io/postgres/failures.ts';
 import { type LoadedConfig, loadConfig } from '../../shared/config.ts';
 import { findConfiguredContext } from '../../shared/context.ts';
 import { resolvePostgresSource } from '../../shared/nodes.ts';
@@ -120,9 +120,10 @@ const requireOldUnused = (standbys: readonly Standby[]): RunCondition => ({
   id: 'old-unused',
   title: 'no node uses an old server',
   read: async (run) => {
-    const used = await mapConcurrent(standbys, async ({ old, move }) =>
-      old && (await queryWithFallback(() => listClients(run.ctx, old), [])).answer.some(mayBeNode) ? move.from : [],
-    );
+    const used = await mapConcurrent(standbys, async ({ old, move }) => {
+      const clients = old && (await listClients(run.ctx, old).catch(ignoreGoneDatabase));
+      return clients?.some(mayBeNode) === true ? move.from : [];
+    });
     return used.flat().length === 0 ? DONE : notDone(`${used.flat().join(', ')} is in use`);
   },
   remedy: 'Stop that server and the node that uses it, and run this again.',

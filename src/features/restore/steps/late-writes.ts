@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listReaderSourcePairs, listRestoredDatabases } from '../../../core/restore/network-plan.ts';
 import type { WriteMark } from '../../../core/restore/notes/databases.ts';
@@ -234,7 +234,13 @@ async function noteWritesDuringSwitch(run: RunState, all: readonly OldDatabase[]
     const before = run.notes.get(WRITE_MARK, part.id);
     const keptAs = target.replaces?.keptAs;
     if (before === undefined || keptAs === undefined) continue;
-    const { answer: now } = await queryWithFallback(() => readWriteMark(run, part, keptAs), undefined);
+    const read = await tryRead(() => readWriteMark(run, part, keptAs));
+    if (read.failure !== undefined) {
+      noteUnread(run, part, `while it was renamed (${read.failure.message})`);
+      continue;
+    }
+
+    const now = read.value;
     if (now === undefined) noteUnread(run, part, 'while it was renamed');
     if (now === undefined || (now.position === before.position && (now.rows ?? 0) <= (before.rows ?? Infinity)))
       continue;

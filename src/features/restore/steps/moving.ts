@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { COMPARED_POSITION, RESTARTED_AT, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
@@ -10,6 +9,7 @@ import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import { openRestoredDatabases } from '../deployment/node.ts';
+import { ignoreOutOfReach } from '../shared/unread.ts';
 import { checkOrdering, withSequencers } from './ordering.ts';
 
 export const hasPositions = ({ protocol }: RecoveredNode): boolean => protocol.laws.length > 0;
@@ -92,9 +92,9 @@ async function readOtherParticipants(
   const readings: Reading[] = [];
   for (const other of all.filter(({ name }) => name !== node.name)) {
     const parts = other.parts.filter(({ role }) => role === 'participant');
-    // The other node's own step reports a database that cannot be read.
-    const { answer } = await queryWithFallback(() => readPositions(ctx, { ...other, parts }), []);
-    readings.push(...answer.map(({ reading }) => reading));
+    // The other node's own step reports a database that is out of reach.
+    const positions = (await readPositions(ctx, { ...other, parts }).catch(ignoreOutOfReach)) ?? [];
+    readings.push(...positions.map(({ reading }) => reading));
   }
   return readings;
 }

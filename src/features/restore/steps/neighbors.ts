@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../core/errors.ts';
 import {
   describeNeighborLoss,
   describeNeighbors,
@@ -13,6 +12,7 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { Inspect, Inspection, RunCondition, RunState, Step } from '../contracts/recovery.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import {
   listHostedDatabases,
   listHostedServers,
@@ -84,10 +84,12 @@ function listRestoredHostedServers({ plan, sets, nodes }: Recovering, stops: rea
 async function listDatabasesOfStoppedNodes(ctx: Context, stops: readonly Step[], server: string): Promise<string[]> {
   const nodes = ctx.config.nodes.filter(({ name }) => stops.some(({ id }) => id === `stop-${name}`));
   const found = await mapConcurrent(nodes, (node) =>
-    queryWithFallback(async () => prepareNodeWithNewestSetFallback(ctx, node, await ctx.openVault()), undefined),
+    readOrWarn(ctx, `which databases ${node.name} has`, async () =>
+      prepareNodeWithNewestSetFallback(ctx, node, await ctx.openVault()),
+    ),
   );
 
-  const databases = found.flatMap(({ answer }) => (answer === undefined ? [] : listHostedDatabases(answer)));
+  const databases = found.flatMap((node) => (node === undefined ? [] : listHostedDatabases(node)));
   return databases.filter((each) => each.server === server).map(({ database }) => database);
 }
 
@@ -154,7 +156,9 @@ async function noteRestoredNeighbors(run: RunState, server: WholeServer): Promis
   const { ctx, notes } = run;
   if (notes.has(RESTORED_NEIGHBORS, server.name)) return;
 
-  const { names = [] } = (await server.queryNeighbors(run)) ?? {};
+  const { names = [], unknown } = (await server.queryNeighbors(run)) ?? {};
+  // The next step reads it again, and until then the outcome lists it as unchecked.
+  if (unknown !== undefined) return;
   notes.set(RESTORED_NEIGHBORS, server.name, names);
   const seen = notes.get(SEEN_NEIGHBORS, server.name) ?? [];
   const added = names.filter((name) => !seen.includes(name));

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { type LedgerholdError, tryRead } from '../../../core/errors.ts';
 import { RESTORED_BLOCKS, type RestoredBlocks } from '../../../core/restore/notes/databases.ts';
 import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { isOutOfService } from '../../../core/sets/generations.ts';
@@ -16,6 +16,7 @@ import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
 import { openRestoredDatabases, type RecoveredNode, type RestoredDatabaseReader } from '../deployment/node.ts';
+import { isUnread } from '../shared/unread.ts';
 
 // Whether the restored sequencers deliver blocks again. Their health, and their orderers' blocks, do not show that.
 
@@ -59,19 +60,33 @@ async function readRows(pair: OpenedPair) {
   return sequencer && { orderer: ofOrderer.orderer, sequencer };
 }
 
-/** Notes the blocks from which the sequencers will start. Call it while the nodes are down. */
-export async function noteRestoredBlocks({ ctx, notes }: RunState, nodes: readonly RecoveredNode[]): Promise<void> {
+/**
+ * Notes the blocks from which the sequencers will start. Call it while the nodes are down. Resolves to the failures of
+ * the nodes that could not be read.
+ */
+export async function noteRestoredBlocks(
+  { ctx, notes }: RunState,
+  nodes: readonly RecoveredNode[],
+): Promise<LedgerholdError[]> {
   const restored: NamedPair[] = [];
-  // The comparison has reported a database that cannot be read.
-  for (const node of nodes) restored.push(...(await queryWithFallback(() => readRestoredPairs(ctx, node), [])).answer);
+  const failures: LedgerholdError[] = [];
+  for (const node of nodes) {
+    const read = await tryRead(() => readRestoredPairs(ctx, node));
+    if (read.failure === undefined) restored.push(...read.value);
+    else failures.push(read.failure);
+  }
+
+  // A peer that is unread for now may have the blocks that another sequencer lacks.
+  if (failures.some(isUnread)) return failures;
 
   for (const pair of restored) {
-    notes.set(RESTORED_BLOCKS, pair.id, {
+    notes.getOrSet(RESTORED_BLOCKS, pair.id, {
       sequencer: pair.sequencer.height,
       orderer: pair.orderer.completedBlock,
       hasPeer: hasPeerWithBlocks(pair, restored),
     });
   }
+  return failures;
 }
 
 interface NamedPair extends RestoredPair {

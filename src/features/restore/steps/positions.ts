@@ -1,4 +1,4 @@
-import { defineError, queryWithFallback } from '../../../core/errors.ts';
+import { defineError, type LedgerholdError, tryRead } from '../../../core/errors.ts';
 import type { NodeName } from '../../../core/names.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
@@ -7,14 +7,18 @@ import {
   COMPARED_IDENTITY,
   COMPARED_POSITION,
   RESTORED_AT,
+  RESTORED_BLOCKS,
+  RESTORED_STATE_UNREAD,
   UNCOMPARED_COUNT,
 } from '../../../core/restore/notes/databases.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { isDatabaseGone } from '../../../io/postgres/failures.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
+import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { findSetOf, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { comparePositionsAfterFailover } from '../failover/check.ts';
@@ -22,6 +26,7 @@ import { pickAccessBeyondPlan } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
 import type { CheckablePlan } from '../shared/plan-file.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
+import { isUnread } from '../shared/unread.ts';
 import { describeStepsForOutsideMembers, formatPartId, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
 import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
 import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
@@ -63,16 +68,11 @@ export function buildCompareSteps(
         if (kind !== 'cannot-start') run.ctx.report({ type: 'warning', message: text });
       run.notes.set(UNCOMPARED_COUNT, open.length);
       run.notes.set(RESTORED_AT, run.ctx.clock.now());
-      for (const node of nodes) {
-        const { answer } = await queryWithFallback(() => readPositions(run.ctx, node), []);
-        await assertBackedUpIdentities(run, node, answer);
-        for (const { id, sum, identity, counters } of answer) {
-          run.notes.set(COMPARED_POSITION, id, sum);
-          run.notes.set(COMPARED_IDENTITY, id, identity);
-          run.notes.set(COMPARED_COUNTERS, id, counters);
-        }
-      }
-      await noteRestoredBlocks(run, nodes);
+      forgetRestoredState(run);
+      // If this fails, the conditions of the start read it again, and wait until they can.
+      await noteRestoredState(run, nodes).catch((error: unknown) => {
+        if (!isUnread(error) && !isDatabaseGone(error) && !(error instanceof DatabaseUnseen)) throw error;
+      });
     },
     check: async ({ notes }) =>
       notes.get(UNCOMPARED_COUNT) === 0
@@ -95,6 +95,40 @@ export function buildCompareSteps(
     ...(nodes.some((node) => node.config !== undefined && hasPositions(node)) ? [compare] : []),
     ...(outside.length > 0 ? [members] : []),
   ];
+}
+
+function forgetRestoredState({ notes }: RunState): void {
+  notes.set(RESTORED_STATE_UNREAD, true);
+  for (const id of notes.listSubjects(COMPARED_POSITION)) {
+    notes.delete(COMPARED_POSITION, id);
+    notes.delete(COMPARED_IDENTITY, id);
+    notes.delete(COMPARED_COUNTERS, id);
+  }
+  for (const id of notes.listSubjects(RESTORED_BLOCKS)) notes.delete(RESTORED_BLOCKS, id);
+}
+
+/** Checks the identities, and notes where each database is before its start. Reads all that it can before it rejects. */
+async function noteRestoredState(run: RunState, nodes: readonly RecoveredNode[]): Promise<void> {
+  const failures: LedgerholdError[] = [];
+  for (const node of nodes) {
+    const read = await tryRead(() => readPositions(run.ctx, node));
+    if (read.failure !== undefined) {
+      failures.push(read.failure);
+      continue;
+    }
+
+    await assertBackedUpIdentities(run, node, read.value);
+    for (const { id, sum, identity, counters } of read.value) {
+      run.notes.getOrSet(COMPARED_POSITION, id, sum);
+      run.notes.getOrSet(COMPARED_IDENTITY, id, identity);
+      run.notes.getOrSet(COMPARED_COUNTERS, id, counters);
+    }
+  }
+
+  failures.push(...(await noteRestoredBlocks(run, nodes)));
+  const failure = failures.find((each) => isUnread(each) || !(each instanceof DatabaseUnseen)) ?? failures[0];
+  if (failure !== undefined) throw failure;
+  run.notes.delete(RESTORED_STATE_UNREAD);
 }
 
 /** A transaction log also replays the loss of a database, and the identity that the node then made itself. */
@@ -129,7 +163,7 @@ export function listPositionConditions(plan: CheckablePlan, nodes: readonly Reco
     (node): RunCondition => ({
       id: `identity-${node.name}`,
       title: `${node.name} has its restored ledger and its own identity`,
-      read: (run) => checkOwnLedger(run, node),
+      read: (run) => checkOwnLedger(run, node, nodes),
       remedy: START_AGAIN,
     }),
   );
@@ -143,7 +177,16 @@ export function listPositionConditions(plan: CheckablePlan, nodes: readonly Reco
   return compared.length === 0 ? [] : [...own, fit, ...compared.flatMap(listOrderingConditions)];
 }
 
-async function checkOwnLedger({ ctx, notes }: RunState, node: RecoveredNode): Promise<StepCheck> {
+async function checkOwnLedger(run: RunState, node: RecoveredNode, all: readonly RecoveredNode[]): Promise<StepCheck> {
+  const { ctx, notes } = run;
+  // A person has answered at the comparison for a database in RDS that this runner cannot reach.
+  if (notes.has(RESTORED_STATE_UNREAD)) {
+    await noteRestoredState(run, all).catch((error: unknown) => {
+      const isAnswered = error instanceof DatabaseUnseen && !isUnread(error) && notes.get(UNCOMPARED_COUNT) !== 0;
+      if (!isAnswered) throw error;
+    });
+  }
+
   const ids = node.parts
     .map(({ component }) => `${node.name}/${component}`)
     .filter((id) => notes.has(COMPARED_POSITION, id));

@@ -1,10 +1,13 @@
 import { ProbeRefused, ProbeUnavailable } from '../../../core/aws/probe.ts';
-import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import { GAP_BEGAN_AT, RESTORED_AT, STOPPED_AT_MS } from '../../../core/restore/notes/databases.ts';
 import { UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { type PostgresSource } from '../../../io/postgres/connection.ts';
+import { LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
+import { admitsNoClient } from '../../../io/postgres/failures.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import { openRdsDatabase } from '../../shared/databases/database-readers.ts';
 import { findRdsTarget, toRdsComponent } from '../../shared/databases/rds-database.ts';
@@ -14,6 +17,8 @@ import { checkDeploymentDown, defineStopStep } from '../deployment/control.ts';
 import { findSetOf, listClients, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { listPartialDirections } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
+import { ignoreOutOfReach } from '../shared/unread.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
 import { checkDeployed, getStartTime, isCantonNode, noteRestart, readPositions } from './moving.ts';
 
@@ -29,7 +34,9 @@ export function buildStopStep(node: RecoveredNode): Step {
     check: async (run) => {
       const seen = await checkDown(run, node, run.notes.has(RESTORED_AT) ? mayBeNode : blocksRestore);
       if (seen.state === 'not-done') run.notes.delete(STOPPED_AT_MS, name);
-      return seen;
+      // A node that crashes has no connection between two starts.
+      const mayRestart = seen.state === 'done' && run.ctx.invocation?.unaskedNodes?.includes(name) === true;
+      return mayRestart ? cannotTell('nothing is connected, but its deployment may start it again') : seen;
     },
   };
 }
@@ -44,23 +51,37 @@ const blocksRestore = (client: NodeClient): boolean => client.mayWrite || client
 
 /** Leaves out RDS. A lost server has no clients. */
 async function listNodeClients({ ctx }: RunState, node: RecoveredNode): Promise<NodeClient[]> {
+  const { prepared } = node;
   const found = await mapConcurrent(node.parts, async ({ component }) => {
-    const source = node.prepared?.databases.get(component);
-    if (source === undefined) return [];
+    const source = prepared?.databases.get(component);
+    if (prepared === undefined || source === undefined) return [];
 
     const set = findSetOf(node, component);
     const target = set?.plan.components.find((each) => each.component === component)?.target;
     // A restore on the node's own server can be undone only if it renames the old database.
     const blocksRename = target !== undefined && 'server' in target && getTargetForm(target).isUndoable === true;
-    const { answer } = await queryWithFallback(() => listClients(ctx, source, { blocksRename }), []);
-    return answer.map((client) => ({ ...client, isOnReplacedDatabase: set !== undefined }));
+    const list = (login: PostgresSource) => listClients(ctx, login, { blocksRename });
+    const clients = await list(source).catch(async (error: unknown) => {
+      if (admitsNoClient(error)) return [];
+      if (!(error instanceof LoginRefused || error instanceof WrongPassword)) throw error;
+
+      // A new server lacks the node's role until the restore creates it.
+      const superuser = (await resolveSourcesWithSuperuserLogin(ctx, prepared)).get(component);
+      if (superuser === undefined || superuser === source) throw error;
+      return list(superuser);
+    });
+    return clients.map((client) => ({ ...client, isOnReplacedDatabase: set !== undefined }));
   });
   return found.flat();
 }
 
 export function listClientConditions(node: RecoveredNode): RunCondition[] {
   if (!node.parts.some(({ component }) => node.prepared?.databases.has(component))) return [];
-  const listBlocking = async (run: RunState) => (await listNodeClients(run, node)).filter(blocksRestore);
+  const listBlocking = (run: RunState) =>
+    readOrElse(
+      async () => (await listNodeClients(run, node)).filter(blocksRestore),
+      (failure) => failure.message,
+    );
   return [requireNoOtherClients(`clients-${node.name}`, node.name, listBlocking)];
 }
 
@@ -113,7 +134,7 @@ export const requireDown = (node: RecoveredNode): RunCondition => ({
 
 export async function isPartlyRunning(run: RunState, node: RecoveredNode): Promise<boolean> {
   for (const each of openRestoredDatabases(run.ctx, node).filter(isCantonNode))
-    if ((await queryWithFallback(() => isInUse(each), false)).answer) return true;
+    if (await isInUse(each).catch(ignoreOutOfReach)) return true;
   return false;
 }
 
@@ -184,16 +205,23 @@ async function checkRestoredInUse(run: RunState, node: RecoveredNode): Promise<S
   return problems.length === 0 ? DONE : notDone(problems.join('; '));
 }
 
-/** An old database that does not answer has no writers. */
-async function findOldWriters({ ctx }: RunState, node: RecoveredNode, component: string) {
+/** An old database that is gone or down has no writers. */
+async function findOldWriters({ ctx, notes }: RunState, node: RecoveredNode, component: string) {
   const target = findRdsTarget(findSetOf(node, component)?.plan, component);
   if (target?.replaces?.resourceId === undefined || node.config === undefined) return undefined;
   const name = target.replaces.keptAs;
   // Outside the recovery's access, its silence does not count as a failure of the probe.
   const { databaseAccess: _, ...outside } = ctx;
   const old = openRdsDatabase(outside, toRdsComponent(node.config, component), { identifier: name });
-  const { answer } = await queryWithFallback(old.listClients, []);
-  return { name, writers: answer.filter(mayBeNode).map(({ text }) => text) };
+  const clients = await old.listClients().catch((error: unknown) => {
+    // The old database has the passwords of its time, and a probe knows only today's. Then only a person can look.
+    if (error instanceof WrongPassword || error instanceof ProbeRefused) {
+      const title = `Make sure that nothing uses the old database ${name} (${error.message})`;
+      notes.set(UNMADE_CHECK, `old-unused-${node.name}/${component}`, title);
+    } else ignoreOutOfReach(error);
+    return [];
+  });
+  return { name, writers: clients.filter(mayBeNode).map(({ text }) => text) };
 }
 
 /** A node has crashed if its deployment says so, if it had an event already, or if the gap is too long or comes back. */

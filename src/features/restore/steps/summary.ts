@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listRestoredDatabases, listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { isPlannedToLogEnd, LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
@@ -101,8 +101,12 @@ const GUESSED_BYTES_PER_SECOND = 30e6;
 /** A line for each node, with the size of its databases and the time that they will take. No fault here stops a restore. */
 export async function describeEffort(source: StepSource, nodes: readonly RecoveredNode[]): Promise<string[]> {
   if (source.testFolder !== undefined) return [];
-  const lines = await mapConcurrent(nodes, (node) => queryWithFallback(() => describeNode(source, node), undefined));
-  return lines.flatMap(({ answer }) => answer ?? []);
+  return mapConcurrent(nodes, (node) =>
+    readOrElse(
+      () => describeNode(source, node),
+      (failure) => `The size of ${node.name} was not checked: ${failure.message}`,
+    ),
+  );
 }
 
 async function describeNode({ ctx, vault }: StepSource, { name, parts, sets }: RecoveredNode): Promise<string> {

@@ -1,4 +1,4 @@
-import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import { WRITE_MARK, type WriteMark } from '../../../core/restore/notes/databases.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import { findNewestEventTime } from '../../../core/restore/survivors.ts';
@@ -35,7 +35,8 @@ export async function readWriteMark(
     const found = read(part.role, await readPositions());
     const reading = found.status === 'known' ? found : undefined;
     const hasCounted = run.notes.get(WRITE_MARK, part.id)?.rows !== undefined;
-    const rows = hasCounted ? await countChangedRows() : (await queryWithFallback(countChangedRows, undefined)).answer;
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the outcome lists a database whose first mark has no rows as unchecked
+    const rows = hasCounted ? await countChangedRows() : await readOrElse(countChangedRows, () => undefined);
     const position = (reading?.counters ?? []).map(({ value }) => value).toSorted();
     return { position: position.join(), rows, eventAt: reading && findNewestEventTime(reading) };
   } catch (error) {

@@ -26,6 +26,7 @@ import { DatabaseSilent, DatabaseUnseen } from '../../shared/logins/database-acc
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { prepareRestoredNode } from '../shared/archive.ts';
 import { listCompletedRestores, readUnmarkedRestoreTime } from '../shared/marks.ts';
+import { retryUnread } from '../shared/unread.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { findOrdererProblems, type OrdererProblem, type StartingDatabase, toStartingDatabase } from './orderers.ts';
 import {
@@ -92,9 +93,8 @@ export async function compareNetworkPositions(
     const prepared = nodes.get(part.node) ?? (await prepareRestoredNode(ctx, part.config, names));
     nodes.set(part.node, prepared);
     try {
-      inspected.push(
-        await inspectRestoredPart(ctx, part, { plan, choice, isMoved: moved.has(part.id), restore, prepared }),
-      );
+      const context = { plan, choice, isMoved: moved.has(part.id), restore, prepared };
+      inspected.push(await retryUnread(ctx, () => inspectRestoredPart(ctx, part, context)));
     } catch (error) {
       // A person can confirm what is open, but must not confirm a database that has stopped answering.
       if (!(error instanceof LedgerholdError) || error instanceof DatabaseSilent) throw error;

@@ -5,6 +5,7 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { queryOtherIdentity } from '../../../protocols/canton/inventory.ts';
 import { openLiveDatabases, type ReaderContext } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
+import { retryUnread } from '../shared/unread.ts';
 
 export interface LiveInventories {
   /** By component. */
@@ -34,7 +35,7 @@ export async function queryLiveInventories(
       return database.readInventory();
     };
     try {
-      return { component, answer: await query() };
+      return { component, answer: await retryUnread({}, query) };
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       return { component, answer: {}, error };

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { wereReplacedBySameRestore } from '../../../core/restore/leftover-databases.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import type { Vault } from '../../../core/vault.ts';
@@ -25,7 +25,7 @@ export async function queryLeftoverDatabases(
 ): Promise<{ readonly answer: readonly RemovableDatabase[]; readonly unasked?: string }> {
   const node = newestManifest?.value.node;
   if (node === undefined || !(await hasObjects(vault, getHoldsPrefix(node)))) return { answer: [] };
-  return queryWithFallback(async () => {
+  const read = await tryRead(async () => {
     const config = requireNamedOrOnlyNode(ctx.config, node);
     const prepared = await prepareNodeWithCapturedNameFallback(ctx, config, vault, newestManifest);
     const sources = [...(await resolveSourcesWithSuperuserLogin(ctx, prepared.node)).values()];
@@ -35,7 +35,8 @@ export async function queryLeftoverDatabases(
       const names = together.map(({ database }) => database);
       return { ...each, remove: formatRemoveCommand(ctx, names) };
     });
-  }, []);
+  });
+  return read.failure === undefined ? { answer: read.value } : { answer: [], unasked: read.failure.message };
 }
 
 /** The `restore remove` command for these databases. Adds `--` if a name looks like an option. */

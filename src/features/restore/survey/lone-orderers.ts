@@ -1,8 +1,8 @@
-import { queryWithFallback } from '../../../core/errors.ts';
 import { hasPeersByDefault, toBackedUpPart } from '../../../protocols/canton/orderer/outlook.ts';
 import { listSplitPairs } from '../../../protocols/canton/orderer/pairs.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
+import { readUnlessVaultLost } from '../shared/unread.ts';
 import { tryReadNewestEndReceipt } from './members.ts';
 import { listComponentsByNode } from './node-components.ts';
 import type { ConfiguredPart } from './parts.ts';
@@ -20,8 +20,9 @@ export async function listLoneOrderers(ctx: Context, parts: readonly ConfiguredP
 /** Asks the newest backup. The log restores a server without the vault, which may have been lost with it. */
 async function hasPeers(ctx: Context, part: ConfiguredPart): Promise<boolean> {
   const protocol = getProtocol(part.config.protocol);
-  const read = async () => tryReadNewestEndReceipt(await ctx.openVault(), part);
-  const { answer: end } = await queryWithFallback(read, undefined);
+  const end = await readUnlessVaultLost(ctx.openVault, async () =>
+    tryReadNewestEndReceipt(await ctx.openVault(), part),
+  );
 
   const reading = end && toBackedUpPart(part, end, protocol).reading;
   if (reading?.peers !== undefined) return reading.peers.length > 0;

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../core/errors.ts';
+import { ignoreError } from '../../../core/errors.ts';
 import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
 import { findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
 import { getReadingWithMembers } from '../../../core/sets/noted-members.ts';
@@ -10,12 +10,13 @@ import {
 } from '../../../core/sets/outside-members.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../core/sets/receipts.ts';
-import type { Vault } from '../../../core/vault.ts';
+import { ColdObject, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { readDocument } from '../../../vault/logs/documents.ts';
-import { findNewestSetSeq, readManifest } from '../../../vault/logs/manifests.ts';
+import { readIfIntact } from '../../../vault/logs/documents.ts';
+import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import type { LoadedConfig } from '../../shared/config.ts';
+import { readUnlessVaultLost } from '../shared/unread.ts';
 import { listConfiguredDatabasesWithInvariants } from './parts.ts';
 
 /** A component that the plan compares. */
@@ -38,17 +39,25 @@ export async function readOutsideMembers(
   return findUncomparedMembersOfRestoredSources(read, invariants);
 }
 
-/** Undefined if the newest set cannot be read. The receipt only supplies names, so that must not stop a plan. */
-export async function tryReadNewestEndReceipt(
-  vault: Vault,
-  { id, node }: PlannedPart,
-): Promise<EndReceipt | undefined> {
+/**
+ * The part's receipt in the newest set in which it is intact: older names of members and peers are better than none.
+ * Undefined if there is none, or if the vault is lost.
+ */
+export function tryReadNewestEndReceipt(vault: Vault, { id, node }: PlannedPart): Promise<EndReceipt | undefined> {
   const read = async () => {
-    const manifest = await readManifest(vault, node, await findNewestSetSeq(vault, node));
-    const end = manifest?.value.components.find(({ component }) => `${node}/${component}` === id)?.end;
-    return end && (await readDocument(vault, end.key, EndReceipt))?.value;
+    for await (const manifest of readManifestsNewestFirst(vault, node)) {
+      const end = manifest.value.components.find(({ component }) => `${node}/${component}` === id)?.end;
+      if (end === undefined) return undefined;
+
+      const receipt = await readIfIntact(vault, end.key, EndReceipt);
+      if (receipt !== undefined) return receipt.value;
+    }
+    return undefined;
   };
-  return (await queryWithFallback(read, undefined)).answer;
+  return readUnlessVaultLost(
+    () => vault,
+    () => read().catch(ignoreError(ColdObject)),
+  );
 }
 
 /** Reads the members that a single-node plan does not cover. Their own operators must check them. */

@@ -1,6 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import type { ServerDatabase } from '../../../core/aws/probe.ts';
-import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
+import { LedgerholdError, tryRead } from '../../../core/errors.ts';
 import {
   describeNeighborLoss,
   describeUncheckedLoss,
@@ -27,6 +27,7 @@ import {
   UNKNOWN_HOST,
 } from '../../shared/databases/rds-database.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
+import { retryUnread } from '../shared/unread.ts';
 
 /** The databases on a server that are not those of the restored nodes. */
 export interface Neighbors {
@@ -58,10 +59,12 @@ interface Login {
 }
 
 async function queryNeighbors(logins: readonly Login[], owners: Omit<ServerOwners, 'databases'>): Promise<Neighbors> {
-  const results = await mapConcurrent(logins, async ({ database, list }) => ({
-    database,
-    ...(await queryWithFallback(list, [])),
-  }));
+  const results = await mapConcurrent(logins, async ({ database, list }) => {
+    const read = await tryRead(() => retryUnread({}, list));
+    return read.failure === undefined
+      ? { database, answer: read.value }
+      : { database, answer: [], unasked: read.failure.message };
+  });
   const failed = results.filter(({ unasked }) => unasked !== undefined);
   if (failed.length === results.length) return { names: [], unknown: failed[0]?.unasked ?? NOT_CONFIGURED };
 
@@ -118,6 +121,7 @@ export async function queryRdsNeighbors(
 async function listRdsDatabases(ctx: ReaderContext, part: RdsComponent, selector: RdsSelector) {
   try {
     return await openRdsDatabase(ctx, part, selector).listServerDatabases();
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it asks again by another route, or throws
   } catch (error) {
     // The login's own address may be a tunnel to the database in use, but never leads to a copy.
     const login = part.config.components[part.component]?.positions;

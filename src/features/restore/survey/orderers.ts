@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { DatabaseReader } from '../../../core/aws/probe.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { getReadingIfKnown, type Reading } from '../../../core/sets/positions.ts';
 import { describeStartProblem } from '../../../protocols/canton/orderer/advice.ts';
 import {
@@ -85,8 +85,11 @@ function addUnreadRows(problem: RestartProblem, parts: readonly SynchronizerPart
 async function readParts(databases: readonly StartingDatabase[]): Promise<SynchronizerPart[]> {
   const states = new Map<StartingDatabase, RestartState>();
   for (const database of listDecidingDatabases(databases)) {
-    const { answer, unasked } = await queryWithFallback(() => database.readState(), {});
-    states.set(database, unasked === undefined ? answer : { unread: unasked });
+    const state = await readOrElse(
+      () => database.readState(),
+      (failure) => ({ unread: failure.message }),
+    );
+    states.set(database, state);
   }
 
   return databases.map((database) => {

@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../core/errors.ts';
 import { getQuorumSize, getWeakQuorumSize } from '../../../core/sets/quorums.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -10,6 +9,7 @@ import { parseRestartNotes, type RestartState } from '../../../protocols/canton/
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
+import { readOrWarn, readUnlessVaultLost, retryUnread } from '../shared/unread.ts';
 import { tryReadNewestEndReceipt } from './members.ts';
 import { listComponentsByNode, type NodeComponent } from './node-components.ts';
 import {
@@ -59,7 +59,7 @@ export async function readSynchronizers(
     if (each.reading !== undefined || isAmong(each, restored)) return each;
 
     const reading = (await readLiveDatabase(ctx, each.sequencer))?.reading;
-    const state = reading && (await queryWithFallback(() => readLiveState(ctx, each.sequencer), undefined)).answer;
+    const state = reading && (await retryUnread(ctx, () => readLiveState(ctx, each.sequencer)));
     return { ...each, reading, state: state ?? {} };
   });
 
@@ -126,7 +126,7 @@ export async function readSurvivor(ctx: Context, survivor: ConfiguredSequencer):
     const ofOrderer = orderer === sequencer ? state : await readLiveState(ctx, orderer);
     return toStanding(id, { state, reading }, { state: ofOrderer });
   };
-  return (await queryWithFallback(read, undefined)).answer;
+  return readOrWarn(ctx, `the blocks of ${id}`, read);
 }
 
 /** What the sequencers that are not restored can give to those that are. */
@@ -173,8 +173,8 @@ export async function readSurvivors(
 
 /** Whether `restored` are only sequencers and orderers, and enough of their peers are seen to have every later block. */
 export async function canCatchUpFromPeers(ctx: Context, restored: ReadonlySet<string>): Promise<boolean> {
-  const { answer } = await queryWithFallback(async () => readSynchronizers(ctx, await ctx.openVault(), restored), []);
-  const [synchronizer] = answer;
+  const read = async () => readSynchronizers(ctx, await ctx.openVault(), restored);
+  const [synchronizer] = (await readUnlessVaultLost(ctx.openVault, read)) ?? [];
   if (synchronizer === undefined) return false;
 
   const lost = synchronizer.sequencers.filter((each) => isAmong(each, restored));

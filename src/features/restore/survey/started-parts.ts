@@ -1,7 +1,7 @@
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { listNotStarted, mayHaveSuccessor } from '../../../core/sets/generations.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
+import { readUnlessVaultLost } from '../shared/unread.ts';
 import type { ConfiguredPart } from './parts.ts';
 import { readLiveDatabase } from './survivors.ts';
 
@@ -19,10 +19,9 @@ export async function selectStartedParts(
   for (const [node, ofNode] of Map.groupBy(parts, (part) => part.node)) {
     if (!mayHaveSuccessor(ofNode)) continue;
     // `restore check --node` also works without a vault.
-    const newest = await ctx
-      .openVault()
-      .then((vault) => findNewestManifest(vault, node))
-      .catch(ignoreError(LedgerholdError));
+    const newest = await readUnlessVaultLost(ctx.openVault, async () =>
+      findNewestManifest(await ctx.openVault(), node),
+    );
     const notStarted = newest === undefined ? [] : listNotStarted(newest);
 
     for (const part of ofNode.filter(({ component }) => notStarted.includes(component))) {

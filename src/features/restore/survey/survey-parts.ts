@@ -16,6 +16,7 @@ import type { Backup } from '../../../vault/sets/catalogue.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { listCompletedRestores } from '../shared/marks.ts';
+import { retryUnread } from '../shared/unread.ts';
 import {
   type ConfiguredPart,
   getSetAgeLimit,
@@ -118,18 +119,18 @@ async function readCurrentState(
   // An RDS database is not queried: it is compared by time only.
   if (source === undefined) return { states: isLost ? [] : [stay] };
   try {
-    const marks = await listCompletedRestores(source, { environment });
+    const marks = await retryUnread({}, () => listCompletedRestores(source, { environment }));
     const restored = marks.flatMap(({ set, artifact, at }) => {
       const backup = sets.find(({ id }) => id === set);
       const artifacts = backup && findEndReceipt(backup, part.component)?.artifacts;
       return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];
     });
     if (isLost) return { states: [], restored };
-    const reading = await withDatabaseSnapshot(source, environment, (query) =>
-      readCurrentPosition(part, prepared, query),
+    const reading = await retryUnread({}, () =>
+      withDatabaseSnapshot(source, environment, (query) => readCurrentPosition(part, prepared, query)),
     );
     if (reading.status === 'unknown') return toUnreadableState(reading.reason);
-    const promotion = await queryPromotionTimes(source, { environment });
+    const promotion = await retryUnread({}, () => queryPromotionTimes(source, { environment }));
     // What a promoted server has now is from after its promotion, whatever the two clocks say.
     const at = Math.max(stay.at, promotion?.at ?? 0);
     return { states: [{ ...stay, at, reading, peerHelp: 'seen' }], restored, ...(promotion && { promotion }) };

@@ -1,14 +1,14 @@
-import { queryWithFallback } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { type Point, SOURCE_MARGIN_SECONDS } from '../../../core/restore/points.ts';
 import { compareSurvivor, findNewestEventTime } from '../../../core/restore/survivors.ts';
 import { getReadingIfKnown, type Invariant, type KnownReading } from '../../../core/sets/positions.ts';
 import { memoize } from '../../../io/async/memoize.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { formatSourceWithoutCredentials, type PostgresSource } from '../../../io/postgres/connection.ts';
 import { readRecoveryStatus } from '../../../io/postgres/wal/restored.ts';
 import type { Context } from '../../shared/context.ts';
 import { openDatabase } from '../../shared/databases/database-readers.ts';
 import type { PointOptions } from '../contracts/logs.ts';
+import { readOrWarn } from '../shared/unread.ts';
 import { tryReadNewestEndReceipt } from './members.ts';
 import { type ConfiguredPart, prepareNodeWithNewestSetFallback, readCurrentPosition } from './parts.ts';
 
@@ -24,7 +24,7 @@ interface LiveDatabase {
   readonly reading: KnownReading;
 }
 
-/** Reads the database that the config names. Undefined if its position cannot be read. */
+/** Reads the database that the config names. Undefined if it is gone or has no position, or after a warning. */
 export async function readLiveDatabase(ctx: Context, part: ConfiguredPart): Promise<LiveDatabase | undefined> {
   const read = async () => {
     const prepared = await prepareNodeWithNewestSetFallback(ctx, part.config, await ctx.openVault());
@@ -32,7 +32,7 @@ export async function readLiveDatabase(ctx: Context, part: ConfiguredPart): Prom
     const reading = getReadingIfKnown(await readCurrentPosition(part, prepared, readPositions));
     return reading && { source: prepared.databases.get(part.component), reading };
   };
-  return (await queryWithFallback(read, undefined)).answer;
+  return readOrWarn(ctx, `the position of ${part.id}`, read);
 }
 
 /** Creates the check whether a surviving reader may stay as it is, while its source goes back to a point in time. */
@@ -75,9 +75,9 @@ async function isAtPoint(
   const newest = findNewestEventTime(reading);
   if (point.server === undefined || source === undefined)
     return isPresentEnd && newest !== undefined && newest < point.at;
-  const { answer } = await queryWithFallback(
-    () => readRecoveryStatus(source, formatIsoSeconds(point.at), ctx.childEnv),
-    undefined,
+  const at = formatIsoSeconds(point.at);
+  const status = await readOrWarn(ctx, `whether ${formatSourceWithoutCredentials(source)} is restored to ${at}`, () =>
+    readRecoveryStatus(source, at, ctx.childEnv),
   );
-  return answer?.since !== undefined && (newest ?? 0) < answer.since;
+  return status?.since !== undefined && (newest ?? 0) < status.since;
 }

@@ -1,5 +1,5 @@
 import type { DatabaseReader } from '../../../core/aws/probe.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import { computeCatchUpProgress, type WaitProgress } from '../../../core/restore/waits.ts';
 import { pause } from '../../../local/timers.ts';
@@ -51,7 +51,8 @@ export async function queryWaitProgress(
     if (rule === undefined) continue;
     const facts = await database.readWaitProgress(rule.id);
     const read = async () => rule.readProgress(facts);
-    const reached = plan.needsWaits === false ? (await queryWithFallback(read, [])).answer : await read();
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a wait without progress is shown as pending
+    const reached = plan.needsWaits === false ? await readOrElse(read, () => []) : await read();
     found.push({ ...judgeWait(rule, reached, since, plan.toleranceSeconds), ...wait });
   }
   return found;

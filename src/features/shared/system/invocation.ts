@@ -10,6 +10,8 @@ export interface Invocation {
   readonly execution: string;
   /** From this time on, the next poll or step yields. */
   readonly yieldsAt: Date;
+  /** The nodes that have a deployment which a Lambda can neither ask nor stop. */
+  readonly unaskedNodes?: readonly string[];
   /** Stored with every record of the recovery. */
   readonly checkpoint: LoopCheckpoint;
   /** The recovery's journal, while the loop runs. */

@@ -11,6 +11,7 @@ import { checkWithoutChange } from '../../../../src/features/restore/run/dry-run
 import { requireStillDone } from '../../../../src/features/restore/shared/conditions.ts';
 import { type DrillStep, getOverallOutcome } from '../../../../src/features/restore/shared/drill-steps.ts';
 import { UsageError } from '../../../../src/features/shared/usage-error.ts';
+import { DatabaseUnavailable, WrongPassword } from '../../../../src/io/postgres/errors.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 
 const Away = defineError('Away', 'external');
@@ -72,6 +73,58 @@ test.each([
 ])('a condition %s does not hold', async (_, condition, state) => {
   expect(await begin([guard(condition)]).run()).toMatchObject({ state, step: { id: condition.id } });
   expect(act).not.toHaveBeenCalled();
+});
+
+describe('a read that fails', () => {
+  const FULL = new DatabaseUnavailable('sorry, too many clients already', 'Wait.');
+  const WRONG = new WrongPassword('password authentication failed', 'Correct it.');
+  const restore = jest.fn(async () => {});
+  const stop: Step = { id: 'stop', title: 'Stop', action: restore };
+  const byPerson = (...answers: (StepCheck | Error)[]): Step => ({
+    ...stop,
+    action: 'person',
+    check: answer(...answers).read,
+  });
+
+  test.each([FULL, WRONG])('holds a condition up until a person answers for it: $message', async (unread) => {
+    const { run } = begin([byPerson(cannotTell()), guard({ ...answer(unread), answeredBy: 'stop' })]);
+    expect(await run({ done: ['stop'] })).toMatchObject({ state: 'unknown', step: { id: 'safe' }, unread });
+    expect(await run({ done: ['stop'] })).toMatchObject({ step: { id: 'safe' } });
+    expect(act).not.toHaveBeenCalled();
+    expect(await run({ done: ['safe'] })).toBeUndefined();
+    expect(act).toHaveBeenCalledTimes(1);
+  });
+
+  test('is waited out without going back, and without a person', async () => {
+    restore.mockClear();
+    const { run } = begin([stop, guard({ ...answer(FULL, FULL, DONE), restoredBy: ['stop'] })]);
+    expect(await run({ timeoutSeconds: 600 })).toBeUndefined();
+    expect(restore).toHaveBeenCalledTimes(1);
+  });
+
+  test('does not hide what the next read shows, whatever was confirmed in advance', async () => {
+    const { run } = begin([byPerson(FULL, notDone('it runs')), guard()]);
+    expect(await run({ done: ['stop'], timeoutSeconds: 600 })).toMatchObject({ state: 'not-done', detail: 'it runs' });
+    expect(act).not.toHaveBeenCalled();
+  });
+
+  test('is confirmed once for a step and its condition, after a run has shown it', async () => {
+    const { run } = begin([byPerson(FULL), guard({ ...answer(FULL), answeredBy: 'stop' })]);
+    expect(await run({ done: ['stop'] })).toMatchObject({ state: 'unknown', step: { id: 'stop' }, unread: FULL });
+    expect(await run({ done: ['stop'] })).toBeUndefined();
+  });
+
+  test('cannot be confirmed for a step if it shows that the server is down', async () => {
+    const { run } = begin([byPerson(new DatabaseUnavailable('connect ECONNREFUSED', 'Start it.')), guard()]);
+    await run();
+    expect(await run({ done: ['stop'] })).toMatchObject({ state: 'not-done' });
+  });
+
+  test('because of a wrong password ends a run and a dry run before the first change', async () => {
+    const { run, rehearse } = begin([guard()], [answer(WRONG)]);
+    await expect(rehearse()).rejects.toBe(WRONG);
+    await expect(run()).rejects.toBe(WRONG);
+  });
 });
 
 test('a person’s no holds the act back', async () => {

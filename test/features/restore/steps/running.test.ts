@@ -4,7 +4,7 @@ import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../src/core/restore/steps.ts';
 import type { RunState } from '../../../../src/features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
-import { DatabaseUnavailable } from '../../../../src/io/postgres/errors.ts';
+import { DatabaseUnavailable, WrongPassword } from '../../../../src/io/postgres/errors.ts';
 import type { DatabaseClient } from '../../../../src/io/postgres/servers/clients.ts';
 import { mockSource } from '../../../support/restore/replace-exports.ts';
 
@@ -17,11 +17,14 @@ interface Signs {
   /** Of the second kind of backup, such as RDS. */
   readonly otherKind?: StepCheck;
   readonly hasChanged?: boolean;
+  /** With which the participant's own login fails. */
+  readonly failure?: Error;
 }
 let signs: Signs;
 
 async function listClientsOf(component: string): Promise<DatabaseClient[]> {
-  return signs.clients[component] ?? Promise.reject(new DatabaseUnavailable('no answer', 'Run again.'));
+  if (component === 'participant' && signs.failure !== undefined) throw signs.failure;
+  return signs.clients[component] ?? Promise.reject(new DatabaseUnavailable('connect ECONNREFUSED', 'Run again.'));
 }
 const parts = ['app', 'participant'].map((component) => ({ component, role: component }));
 
@@ -38,6 +41,9 @@ mockSource('features/restore/deployment/node', {
   openRestoredDatabases: () => parts.map((part) => ({ ...part, listClients: () => listClientsOf(part.component) })),
 });
 mockSource('features/restore/kinds/kinds', { RESTORE_KINDS: [{}, { checkUnused: async () => signs.otherKind }] });
+mockSource('features/restore/shared/sources', {
+  resolveSourcesWithSuperuserLogin: async () => new Map(signs.clients['superuser'] && [['participant', 'superuser']]),
+});
 mockSource('features/restore/survey/changes', {
   assertNoChangesSincePlan: async () => {
     if (signs.hasChanged === true) throw new Error('the node has changed since the plan');
@@ -134,3 +140,34 @@ test.each<[Signs, string[], StepCheck['state']]>([
     expect(await requireNoOtherCopy(node, 'start-bank').read({ ...run, done })).toMatchObject({ state });
   },
 );
+
+describe('a login that fails', () => {
+  const writer = { text: 'canton', mayWrite: true, ours: false };
+  const full = new DatabaseUnavailable('sorry, too many clients already', 'Wait.');
+  const wrong = new WrongPassword('password authentication failed', 'Correct it.');
+  const createRun = (ctx = {}) => ({ ctx, notes: createNotes() }) as unknown as RunState;
+
+  test.each([full, wrong])('is no sign that the node is down: $message', async (failure) => {
+    signs = { clients: {}, deployment: DONE, failure };
+    await expect(requireDown(node).read(createRun())).rejects.toBe(failure);
+    await expect(requireNoOtherCopy(node, 'start-bank').read(createRun())).rejects.toBe(failure);
+  });
+
+  test('shows that a server which is still starting has no clients', async () => {
+    signs = { clients: {}, failure: new DatabaseUnavailable('the database system is starting up', 'Wait.') };
+    expect(await requireDown(node).read(createRun())).toEqual(DONE);
+  });
+
+  test('is repeated as the superuser, because a new server lacks the node’s role', async () => {
+    signs = { clients: { superuser: [writer] }, failure: wrong };
+    expect(await requireDown(node).read(createRun())).toEqual(notDone('its databases are in use by canton'));
+  });
+});
+
+test('the workflow does not take a node without connections for stopped if it cannot ask its deployment', async () => {
+  signs = { clients: {} };
+  const check = (unaskedNodes: string[]) =>
+    buildStopStep(node).check?.({ ctx: { invocation: { unaskedNodes } }, notes: createNotes() } as unknown as RunState);
+  expect(await check(['bank'])).toMatchObject({ state: 'unknown' });
+  expect(await check(['other'])).toEqual(DONE);
+});

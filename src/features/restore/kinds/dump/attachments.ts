@@ -1,9 +1,11 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
+import { ignoreGoneDatabase } from '../../../../io/postgres/failures.ts';
 import { withDatabaseServer } from '../../../../io/postgres/servers/database-server.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePlanSources } from '../../shared/sources.ts';
+import { readOrWarn, retryUnread } from '../../shared/unread.ts';
 
 /**
  * Resolves to the losses of a plan that stay with its old databases, and warns of what could make their swap fail.
@@ -14,14 +16,17 @@ export async function reportAttachments(ctx: Context | undefined, plan: RestoreP
     target.kind === 'database' ? { component, database: target.database } : [],
   );
   if (ctx === undefined || replaced.length === 0) return [];
-  const { answer: sources } = await queryWithFallback(() => resolvePlanSources(ctx, plan), undefined);
+  const sources = await readOrWarn(ctx, `the logins of ${plan.node}`, () => resolvePlanSources(ctx, plan));
 
   const losses = await mapConcurrent(replaced, async ({ component, database }) => {
     const source = sources?.get(component);
     const query = async () =>
       source && withDatabaseServer(source, { environment: ctx.childEnv }, (server) => server.listAttachments(database));
-    const { slots = [], workers = [] } = (await queryWithFallback(query, undefined)).answer ?? {};
+    const read = await tryRead(() => retryUnread(ctx, query).catch(ignoreGoneDatabase));
+    if (read.failure !== undefined)
+      return [`the replication slots of ${component}, if it has any. They were not checked: ${read.failure.message}`];
 
+    const { slots = [], workers = [] } = read.value ?? {};
     for (const { what, why } of workers)
       ctx.report({ type: 'warning', message: `the restore of ${component} could fail: ${what}: ${why}` });
     return slots.map(({ what, why, make }) => `${what} of ${component}: ${why}. Afterwards, run: ${make}`);

@@ -1,4 +1,4 @@
-import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../../core/errors.ts';
 import { NoTarget, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
 import type { CurrentNames } from '../../../../core/restore/targets.ts';
@@ -27,13 +27,14 @@ export const dumpPlanner: RestoreKind['plan'] = {
     const plan = { ...whole, components: whole.components.filter(({ target }) => target.kind === 'database') };
     const find = async () =>
       findEarlierPlanMissingOnlyComponent(plan, only, await resolveDestinationOptions(configured, node));
-    return (await queryWithFallback(find, undefined)).answer;
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds a hint to a refusal
+    return readOrElse(find, () => undefined);
   },
   queryNames: async (plan, { configured, node, set }) => {
     try {
       return configured && node && (await querySwapNames(plan, set, await resolveDestinationOptions(configured, node)));
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a plan needs no server, and the restore asks again before it takes a name
     } catch (error) {
-      // A plan needs no server that answers.
       if (error instanceof LedgerholdError && !(error instanceof ForeignDatabase)) return undefined;
       throw error;
     }

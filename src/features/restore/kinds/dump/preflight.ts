@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
+import { LedgerholdError } from '../../../../core/errors.ts';
 import type { LeftOut } from '../../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
@@ -11,6 +11,7 @@ import { withDatabaseServer } from '../../../../io/postgres/servers/database-ser
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePlanSources } from '../../shared/sources.ts';
+import { readOrWarn } from '../../shared/unread.ts';
 
 type PreflightItems = NonNullable<RestorePlan['foreseen']>;
 type Fixes = ReturnType<typeof listManualRestoreSteps>;
@@ -27,7 +28,9 @@ export async function predictMissingObjects(
 ): Promise<PreflightItems> {
   const placed = plan.components.filter(({ target }) => target.kind === 'database');
   const sources =
-    ctx && placed.length > 0 ? await resolvePlanSources(ctx, plan).catch(ignoreError(LedgerholdError)) : undefined;
+    ctx && placed.length > 0
+      ? await readOrWarn(ctx, `the logins of ${plan.node}`, () => resolvePlanSources(ctx, plan))
+      : undefined;
   // Query concurrently, because each server may hang until the connection times out.
   const all = await mapConcurrent(placed, async ({ component, target }): Promise<PreflightItems> => {
     const source = sources?.get(component);

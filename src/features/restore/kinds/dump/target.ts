@@ -1,4 +1,4 @@
-import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../../core/errors.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { withSetProtectedFromRetention } from '../../../backup/hold-set.ts';
 import type {
@@ -74,7 +74,11 @@ export async function applyDatabases(
 
 /** Warns of the databases that a failed restore has left. Reports nothing if the server does not answer. */
 async function warnOfPartialRestore(job: SetJob): Promise<void> {
-  const { answer: leftovers } = await queryWithFallback(() => describeLeftovers(job), []);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the restore's own error follows, and names the same server
+  const leftovers = await readOrElse(
+    () => describeLeftovers(job),
+    () => [],
+  );
   if (leftovers.length === 0) return;
   for (const message of [...leftovers, `apply the same plan again to continue, or undo it: ${formatUndoCommand(job)}`])
     job.ctx.report({ type: 'warning', message });

@@ -1,4 +1,4 @@
-import { defineError, queryWithFallback } from '../../../../core/errors.ts';
+import { defineError, readOrElse } from '../../../../core/errors.ts';
 import { isInAccountAndRegion } from '../../../../core/restore/other-region.ts';
 import { readMasterLogin, resolveLoginOrReason, selectLogin } from '../../../shared/databases/rds-database.ts';
 import { findSetNode } from '../../deployment/node.ts';
@@ -63,7 +63,11 @@ export async function chooseSecret(
     return undefined;
   }
   const { inspectSecret } = await import('../../../../aws/secrets/secret-states.ts');
-  const { answer } = await queryWithFallback(() => inspectSecret(secret, location.region), undefined);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- reading the secret then shows its fault, which the plan notes
+  const answer = await readOrElse(
+    () => inspectSecret(secret, location.region),
+    () => undefined,
+  );
   const fault = answer?.fault ?? (await readMasterLogin(ctx, secret));
   // Whoever only plans may not read the stack's secret.
   if (typeof fault === 'string' && (answer?.fault ?? chosen) !== undefined)

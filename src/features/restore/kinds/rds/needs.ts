@@ -1,6 +1,6 @@
 import type { RdsSourceFacts } from '../../../../aws/snapshots/describe.ts';
 import type { PresentState } from '../../../../aws/snapshots/groups.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import { buildRestoredInstanceName, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import { chooseGroups, type RestoreNeeds } from '../../../../core/restore/rds-groups.ts';
@@ -181,11 +181,11 @@ async function queryPresentState(
   const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
   const query = () => openRestoreNeeds(location.region, target.snapshot.kind, id);
 
-  const { answer, unasked } = await queryWithFallback(query, undefined);
-  if (answer !== undefined) return answer;
+  const read = await tryRead(query);
+  if (read.failure === undefined) return read.value;
   if (isAnswerRequired) return query();
 
-  notes.push(`its groups are not checked: ${unasked}`);
+  notes.push(`its groups are not checked: ${read.failure.message}`);
   return undefined;
 }
 

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { buildRestoreTags, listRdsTargets, type RdsTarget, type SnapshotCopies } from '../../../../core/restore/rds.ts';
 import { RenameBlocked } from '../../../../core/restore/rds-names.ts';
@@ -80,8 +80,10 @@ export async function returnOldNames(ctx: Context, earlier: RestorePlan, revised
     if (!(await hasLeftItsName(rds, target, replaces))) continue;
 
     const rename = () => rds.modify(snapshot.kind, replaces.keptAs, { name: replaces.id });
-    const { answer: isAccepted, unasked = 'RDS is not ready for it' } = await queryWithFallback(rename, false);
-    if (!isAccepted)
-      ctx.report({ type: 'warning', message: `rename ${replaces.keptAs} back to ${replaces.id} yourself: ${unasked}` });
+    const renamed = await tryRead(rename);
+    if (renamed.failure === undefined && renamed.value) continue;
+
+    const why = renamed.failure?.message ?? 'RDS is not ready for it';
+    ctx.report({ type: 'warning', message: `rename ${replaces.keptAs} back to ${replaces.id} yourself: ${why}` });
   }
 }

@@ -1,7 +1,8 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
+import { isServerFullError } from '../../../../io/postgres/failures.ts';
 import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts';
 import { createTargetInUseError } from '../../../../io/postgres/servers/database-server.ts';
 import { askRdsAddress, openRdsDatabase, type ReaderContext } from '../../../shared/databases/database-readers.ts';
@@ -13,6 +14,7 @@ import {
 } from '../../../shared/databases/rds-database.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
 import type { ReplacedInstanceClients } from '../../shared/outcomes.ts';
+import { retryUnread } from '../../shared/unread.ts';
 import { omitPooledClients } from './proxies.ts';
 
 type Replaced = Pick<RdsTarget, 'beside'> & { readonly snapshot: Pick<RdsTarget['snapshot'], 'source' | 'kind'> };
@@ -52,8 +54,14 @@ async function queryClients(
     if (address.host !== UNKNOWN_HOST)
       listClients = () => askRdsAddress(ctx, part, source, (reader) => reader.listClients());
   }
-  const { answer, unasked } = await queryWithFallback(listClients, []);
-  const { clients, unknown = unasked } = await omitPooledClients(ctx, { kind: target.snapshot.kind, id }, answer);
+  const read = await tryRead(() => retryUnread({}, listClients));
+  // A server that is full has clients, so no word of a person from before stands in for this answer.
+  if (read.failure !== undefined && isServerFullError(read.failure)) throw read.failure;
+
+  const { clients, unknown } =
+    read.failure === undefined
+      ? await omitPooledClients(ctx, { kind: target.snapshot.kind, id }, read.value)
+      : { clients: [], unknown: read.failure.message };
   return [
     {
       component,

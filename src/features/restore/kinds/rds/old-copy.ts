@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { DONE, notDone } from '../../../../core/restore/steps.ts';
@@ -8,6 +7,7 @@ import { findInRds, toRdsComponent } from '../../../shared/databases/rds-databas
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { mayBeNode } from '../../deployment/clients.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
+import { ignoreOutOfReach } from '../../shared/unread.ts';
 import { getReplacedIdentifier } from './old-clients.ts';
 import { omitPooledClients } from './proxies.ts';
 
@@ -17,13 +17,13 @@ export interface Copy {
   readonly target: RdsTarget;
 }
 
-/** A database that keeps its name still serves a copy with the old settings. One that does not answer shows no sign. */
+/** A database that keeps its name still serves a copy with the old settings. One that is out of reach shows no sign. */
 export const requireNoOldCopy = (node: RecoveredNode, copies: readonly Copy[]): RunCondition => ({
   id: `no-old-copy-${node.name}`,
   title: `no copy of ${node.name} runs on its old databases`,
   read: async (run) => {
     for (const copy of copies)
-      if ((await queryWithFallback(() => isOldInUse(run, node, copy), false)).answer)
+      if (await isOldInUse(run, node, copy).catch(ignoreOutOfReach))
         return notDone(`the old database of ${copy.component} is in use`);
     return DONE;
   },

@@ -1,6 +1,6 @@
 import type { Config } from '../../../../config/schema.ts';
 import type { SnapshotCopy } from '../../../../core/copies/copies.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { mapSettingsToRegion, NamesMissing } from '../../../../core/restore/other-region.ts';
 import { isSameMajorVersion } from '../../../../core/restore/rds-versions.ts';
 import type { SnapshotReference } from '../../../../core/snapshots/snapshots.ts';
@@ -59,7 +59,12 @@ export async function placeCopy(
   const own = findRdsComponent(config, snapshot.node, snapshot.component);
   if (mapped.unnamed.length === 0 || own?.kind !== snapshot.kind) return mapped;
   const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
-  const { facts } = (await queryWithFallback(() => openRestoreNeeds(region, own.kind, own.id), undefined)).answer ?? {};
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the groups then stay unnamed, which the plan refuses or notes
+  const { facts } =
+    (await readOrElse(
+      () => openRestoreNeeds(region, own.kind, own.id),
+      () => undefined,
+    )) ?? {};
   if (facts === undefined) return mapped;
   if (isSameMajorVersion(facts.engineVersion, snapshot.engineVersion)) return { settings: facts.settings, unnamed: [] };
 

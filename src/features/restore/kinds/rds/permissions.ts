@@ -1,5 +1,5 @@
 import type { Permission } from '../../../../aws/account/permissions.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import { listRenames } from '../../../../core/restore/rds-names.ts';
@@ -105,7 +105,11 @@ function countInstances(target: RdsTarget): number {
 /** The old databases stay beside the restored ones. Rejects with `ConditionFailed` if RDS says that these will not fit. */
 async function assertWithinQuotas(region: string, targets: ReadonlySet<RdsTarget>): Promise<void> {
   const { fetchRdsQuotas, openSnapshotRestorer } = await import('../../../../aws/snapshots/open.ts');
-  const { answer: quotas } = await queryWithFallback(() => fetchRdsQuotas(region), []);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- only an early warning: RDS itself refuses a restore beyond a quota
+  const quotas = await readOrElse(
+    () => fetchRdsQuotas(region),
+    () => [],
+  );
   const rds = openSnapshotRestorer(region);
   const missing: RdsTarget[] = [];
   for (const target of quotas.length > 0 ? targets : [])

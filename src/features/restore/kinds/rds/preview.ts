@@ -10,6 +10,7 @@ import { findRdsTarget, isRunningInRds } from '../../../shared/databases/rds-dat
 import type { Recovering } from '../../contracts/kind.ts';
 import type { Inspection, PlannedSet, RunState } from '../../contracts/recovery.ts';
 import { ConditionFailed } from '../../shared/run-errors.ts';
+import { retryUnread } from '../../shared/unread.ts';
 import {
   type ConfiguredPart,
   listAffectedDatabases,
@@ -81,7 +82,10 @@ async function assertLogEndUsable(
   const backedUp = set.manifest.facts[`${component}.identity`];
   let loss: string | undefined;
   try {
-    const reading = getProtocol(config.protocol).positions.read(role, await openRdsDatabase(ctx, part).readPositions());
+    const reading = getProtocol(config.protocol).positions.read(
+      role,
+      await retryUnread(ctx, openRdsDatabase(ctx, part).readPositions),
+    );
     const identity = reading.status === 'known' ? reading.identity : undefined;
     if (reading.status === 'refused') loss = `its database has lost them: ${reading.reason}`;
     else if (backedUp !== undefined && identity !== backedUp) loss = `its database lacks the identity ${backedUp}`;

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse, tryRead } from '../../../../core/errors.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import { cannotTell, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import type { SnapshotKind } from '../../../../core/snapshots/snapshots.ts';
@@ -6,10 +6,10 @@ import type { DatabaseClient } from '../../../../io/postgres/servers/clients.ts'
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { mayBeNode } from '../../deployment/clients.ts';
 
-/** `unasked` is set if RDS does not tell, as for a role without `rds:DescribeDBProxies`. */
-async function queryProxies(ctx: LoadedConfig, kind: SnapshotKind, id: string) {
+/** Rejects if RDS does not tell, as for a role without `rds:DescribeDBProxies`. */
+async function queryProxies(ctx: LoadedConfig, kind: SnapshotKind, id: string): Promise<string[]> {
   const { openSnapshotRestorer } = await import('../../../../aws/snapshots/open.ts');
-  return queryWithFallback(() => openSnapshotRestorer(ctx.config.aws?.region).listProxies(kind, id), []);
+  return openSnapshotRestorer(ctx.config.aws?.region).listProxies(kind, id);
 }
 
 /**
@@ -22,7 +22,13 @@ export async function omitPooledClients(
   all: DatabaseClient[],
 ): Promise<{ readonly clients: DatabaseClient[]; readonly unknown?: string }> {
   const clients = all.filter((client) => !mayBeNode(client) || client.isWriting === true);
-  const [proxy] = clients.length === all.length ? [] : (await queryProxies(ctx, kind, id)).answer;
+  if (clients.length === all.length) return { clients: all };
+
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without a known proxy, every client counts as the node
+  const [proxy] = await readOrElse(
+    () => queryProxies(ctx, kind, id),
+    () => [],
+  );
   if (proxy === undefined) return { clients: all };
   // A node that bypasses the proxy is among these, and only a person can recognise its address.
   const idle = all.filter((client) => !clients.includes(client)).map(({ text }) => text);
@@ -38,9 +44,12 @@ export async function checkProxiesMoved(ctx: LoadedConfig, targets: readonly Rds
   for (const { snapshot, replaces } of targets) {
     if (replaces === undefined) continue;
 
-    const [proxy] = (await queryProxies(ctx, snapshot.kind, replaces.keptAs)).answer;
+    const ofOld = await tryRead(() => queryProxies(ctx, snapshot.kind, replaces.keptAs));
+    if (ofOld.failure !== undefined) return cannotTell(ofOld.failure.message);
+
+    const [proxy] = ofOld.value;
     if (proxy !== undefined) return notDone(`the RDS Proxy ${proxy} still leads to ${replaces.keptAs}`);
-    hasProxy ||= (await queryProxies(ctx, snapshot.kind, replaces.id)).answer.length > 0;
+    hasProxy ||= (await queryProxies(ctx, snapshot.kind, replaces.id)).length > 0;
   }
   return cannotTell(hasProxy ? 'RDS does not show whether a proxy’s target was registered again' : undefined);
 }

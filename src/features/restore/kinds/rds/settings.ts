@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import { mergeChoices, splitChoice } from '../../../../core/restore/corrections.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
@@ -89,9 +89,10 @@ async function checkDatabase(
 ): Promise<string[]> {
   const target = correct(ctx, database, use);
   const { component, engine, settings } = target.snapshot;
-  const { answer: needs, unasked } = await queryWithFallback(() => queryNeeds(ctx, target), undefined);
-  if (needs === undefined) return [`Settings of ${component}: not checked (${unasked})`];
+  const read = await tryRead(() => queryNeeds(ctx, target));
+  if (read.failure !== undefined) return [`Settings of ${component}: not checked (${read.failure.message})`];
 
+  const needs = read.value;
   const restored = await queryRestoredVersion(target);
   const groups = database.missing === 'database' ? settings : { writerParameterGroup: settings.writerParameterGroup };
   await assertGroupsUsable(groups, needs, engine, restored);
@@ -123,13 +124,13 @@ async function checkClass(target: RdsTarget, version: string, instanceClass: str
   const { isClassOffered } = await import('../../../../aws/snapshots/versions.ts');
   const query = () => isClassOffered(region, { engine, version, instanceClass });
 
-  const { answer: isOffered, unasked = 'it lists no class for that version' } = await queryWithFallback(
-    query,
-    undefined,
-  );
+  const offered = await tryRead(query);
   const title = `RDS offers ${instanceClass} for ${engine} ${version}`;
-  if (isOffered === undefined) return [`Class: not checked whether ${title} (${unasked})`];
-  if (isOffered) return [];
+  if (offered.failure !== undefined || offered.value === undefined)
+    return [
+      `Class: not checked whether ${title} (${offered.failure?.message ?? 'it lists no class for that version'})`,
+    ];
+  if (offered.value) return [];
 
   const remedy = `${CHOOSE_ANOTHER_CLASS} To try this one anyway, add --done ${PERMISSIONS_CHECK}.`;
   throw new ConditionFailed({ title, remedy }, `it does not list that class in ${region}`);

@@ -1,4 +1,4 @@
-import { LedgerholdError, queryWithFallback } from '../../../../core/errors.ts';
+import { LedgerholdError, tryRead } from '../../../../core/errors.ts';
 import { ENDPOINT_LINE, RENAMING, RESTORED_AT } from '../../../../core/restore/notes/databases.ts';
 import { listRdsTargets, RESTORED_FROM_TAG, STACK_TAG } from '../../../../core/restore/rds.ts';
 import { RenameBlocked } from '../../../../core/restore/rds-names.ts';
@@ -353,17 +353,15 @@ function buildRetainStep(stack: string, { name }: RecoveredNode, restored: reado
       else stacks.add(owner);
     }
     const { listDeletableResources } = await import('../../../../aws/deployment/stack-config.ts');
-    const read = await Promise.all(
-      [...stacks].map((each) => queryWithFallback(() => listDeletableResources(each), [])),
-    );
-    const deletable = read.flatMap(({ answer }) => answer);
+    const read = await Promise.all([...stacks].map((each) => tryRead(() => listDeletableResources(each))));
+    const deletable = read.flatMap((each) => (each.failure === undefined ? each.value : []));
     if (deletable.length > 0) return notDone(`a deployment could delete ${deletable.join(', ')}`);
     if (unplaced.length > 0)
       return cannotTell(
         `no tag names the stack of ${unplaced.join(', ')}, so check the stacks besides ${stack} yourself`,
       );
-    const unread = read.find(({ unasked }) => unasked !== undefined);
-    return unread === undefined ? DONE : cannotTell(unread.unasked);
+    const [failure] = read.flatMap((each) => each.failure ?? []);
+    return failure === undefined ? DONE : cannotTell(failure.message);
   };
   return {
     id: `retain-${name}`,

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import {
@@ -34,15 +34,14 @@ export async function queryTies(
   scope?: TieScope,
 ): Promise<QueriedTies> {
   const rds = await openRdsClientInPlanRegion(plan);
-  const { answer, unasked } = await queryWithFallback(() => rds.listTies(snapshot.kind, id, scope), {
-    ties: [],
-    unchecked: [],
-  });
+  const read = await tryRead(() => rds.listTies(snapshot.kind, id, scope));
+  if (read.failure !== undefined) return { ties: [], unchecked: [], unasked: read.failure.message };
 
+  const answer = read.value;
   // Of a deleted database, only the backup tells.
   const hadIamLogins = answer.isGone === true && snapshot.settings.iamAuthentication;
   const recorded: Tie[] = hadIamLogins ? [{ kind: 'iam-login', name: OLD_RESOURCE_ID }] : [];
-  return { ...answer, ties: [...recorded, ...answer.ties], unasked };
+  return { ...answer, ties: [...recorded, ...answer.ties], unasked: undefined };
 }
 
 /** The plan's notes about the ties of `old`. */

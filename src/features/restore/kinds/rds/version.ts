@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse, tryRead } from '../../../../core/errors.ts';
 import { isAuroraClusterTarget, type RdsTarget } from '../../../../core/restore/rds.ts';
 import {
   chooseOfferedVersion,
@@ -17,7 +17,8 @@ export async function queryRestoredVersion(target: RdsTarget, isLogEnd = false):
   const { fetchVersionHistory } = await import('../../../../aws/snapshots/versions.ts');
   const query = () =>
     fetchVersionHistory(getTargetRegion(target), { kind: snapshot.kind, id: log.source }, log.deleted);
-  const { answer: history } = await queryWithFallback(query, undefined);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result says that the version is not certain
+  const history = await readOrElse(query, () => undefined);
   if (history === undefined) return { version: snapshot.engineVersion, isCertain: false };
 
   // The backup may be of the database that the log's source has replaced, or of the one that has replaced it.
@@ -37,8 +38,10 @@ export async function queryRestoredVersion(target: RdsTarget, isLogEnd = false):
 /** `ModifyDBSnapshot` can upgrade a snapshot after the backup has recorded its version. */
 async function querySnapshotVersion(target: RdsTarget): Promise<RestoredVersion> {
   const rds = (await import('../../../../aws/snapshots/open.ts')).openSnapshotRestorer(getTargetRegion(target));
-  const { answer: found } = await queryWithFallback(() => rds.snapshot(target), undefined);
-  return { version: found?.engineVersion || target.snapshot.engineVersion, isCertain: true };
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result says that the version is not certain
+  const found = await tryRead(() => rds.snapshot(target));
+  if (found.failure !== undefined) return { version: target.snapshot.engineVersion, isCertain: false };
+  return { version: found.value?.engineVersion || target.snapshot.engineVersion, isCertain: true };
 }
 
 /** What RDS says about the version that the request for a cluster's snapshot must name. */
@@ -55,13 +58,11 @@ export async function queryVersionOffer(target: RdsTarget): Promise<VersionOffer
   if (kind !== 'cluster' || target.log !== undefined) return { state: 'offered' };
 
   const { fetchOfferedVersions } = await import('../../../../aws/snapshots/versions.ts');
-  const { answer: offered, unasked } = await queryWithFallback(
-    () => fetchOfferedVersions(getTargetRegion(target), engine),
-    [],
-  );
-  if (offered.length === 0) return { state: 'unknown', why: unasked ?? 'it lists no version' };
+  const offered = await tryRead(() => fetchOfferedVersions(getTargetRegion(target), engine));
+  if (offered.failure !== undefined) return { state: 'unknown', why: offered.failure.message };
+  if (offered.value.length === 0) return { state: 'unknown', why: 'it lists no version' };
 
-  const version = chooseOfferedVersion(engineVersion, offered);
+  const version = chooseOfferedVersion(engineVersion, offered.value);
   if (version === undefined) return { state: 'retired' };
   if (version === engineVersion) return { state: 'offered' };
   return { state: 'replaced', version, note: `it gets version ${version}, because RDS has retired ${engineVersion}` };

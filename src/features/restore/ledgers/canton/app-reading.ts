@@ -1,3 +1,4 @@
+import { readOrElse, runBestEffort } from '../../../../core/errors.ts';
 import {
   APP_OFFSET_TO_REACH,
   APP_READING_PROBLEM,
@@ -30,8 +31,11 @@ const isReadable = ({ hasLogin, source }: App): boolean => hasLogin && source.ha
 /** Notes where each app is before the start. */
 export async function noteAppOffsets({ ctx, notes }: RunState, node: RecoveredNode): Promise<void> {
   for (const app of listApps(node)) {
-    const offset = findOffset(await readPosition(ctx, node, app));
-    if (offset !== undefined) notes.set(RESTORED_APP_OFFSET, app.id, offset);
+    // Without this note, the first offset that is read after the start stands in.
+    await runBestEffort(async () => {
+      const offset = findOffset(await readPosition(ctx, node, app));
+      if (offset !== undefined) notes.set(RESTORED_APP_OFFSET, app.id, offset);
+    });
   }
 }
 
@@ -44,7 +48,13 @@ export function buildReadingSteps(node: RecoveredNode, checksOnly: boolean): Ste
 
   const listProblems = async (run: RunState): Promise<Notice[]> => {
     const problems: Notice[] = [];
-    for (const app of apps) problems.push(...(await findReadingProblem(run, node, app)));
+    for (const app of apps) {
+      const found = await readOrElse(
+        () => findReadingProblem(run, node, app),
+        (failure) => [toUncheckedNotice(node, app, failure.message)],
+      );
+      problems.push(...found);
+    }
     return problems;
   };
   const noteProblems = (run: RunState, problems: readonly Notice[]): void => {
@@ -104,11 +114,11 @@ async function findReadingProblem({ ctx, notes }: RunState, node: RecoveredNode,
   return [{ code: 'APP_NOT_READING', node: node.name, component, offset: String(offset), message }];
 }
 
-const toUncheckedNotice = ({ name }: RecoveredNode, { id, component }: App): Notice => ({
+const toUncheckedNotice = ({ name }: RecoveredNode, { id, component }: App, cause?: string): Notice => ({
   code: 'APP_NOT_CHECKED',
   node: name,
   component,
-  message: `Make sure that ${id} reads the ledger: its offset could not be compared with its participant’s.`,
+  message: `Make sure that ${id} reads the ledger: its offset could not be compared with its participant’s${cause === undefined ? '' : ` (${cause})`}.`,
 });
 
 function noteProblem({ ctx, notes }: RunState, { id }: App, problem: Notice | undefined): void {

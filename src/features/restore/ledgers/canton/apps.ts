@@ -1,10 +1,12 @@
-import type { DatabaseReader, DatabaseUsers, Ingestion } from '../../../../core/aws/probe.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { type DatabaseReader, type DatabaseUsers, type Ingestion, ProbeRefused } from '../../../../core/aws/probe.ts';
+import { type LedgerholdError, readOrElse } from '../../../../core/errors.ts';
+import { DatabaseNotReadable } from '../../../../io/postgres/errors.ts';
 import { groupAppsByParticipant } from '../../../../protocols/canton/ingestion.ts';
 import type { ReadingResult } from '../../../../protocols/shared/tables.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDatabase } from '../../../shared/databases/database-readers.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
+import { isUnread, retryUnread } from '../../shared/unread.ts';
 
 /** A database of a recovered node. Unlike the node's `parts`, it may also have survived. */
 export interface NodeDatabase {
@@ -38,7 +40,10 @@ export function listParticipantApps({ config, parts }: RecoveredNode): Participa
 export const restoresParticipant = ({ parts }: RecoveredNode): boolean =>
   parts.some(({ role }) => role === 'participant');
 
-/** Undefined if the database has no login, or does not answer. */
+const isRefusedQuestion = (failure: LedgerholdError): boolean =>
+  failure instanceof DatabaseNotReadable || failure.cause instanceof ProbeRefused;
+
+/** Undefined if the database has no login, or is out of reach. Rejects if it refuses the login. */
 async function askDatabase<T>(
   ctx: Context,
   node: RecoveredNode,
@@ -49,7 +54,14 @@ async function askDatabase<T>(
   if (prepared === undefined || !hasLogin) return undefined;
 
   const open = () => openDatabase(ctx, prepared, component, findSetOf(node, component)?.plan);
-  return (await queryWithFallback<T | undefined>(() => ask(open()), undefined)).answer;
+  return readOrElse(
+    () => retryUnread(ctx, () => ask(open())),
+    (failure) => {
+      // An older probe refuses some questions, and a login may lack a table's grant. Each caller says that it cannot tell.
+      if (isUnread(failure) && !isRefusedQuestion(failure)) throw failure;
+      return undefined;
+    },
+  );
 }
 
 export const readPosition = (

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { RESTORED_AT } from '../../../../core/restore/notes/databases.ts';
 import {
   CATCH_UP_CHANGED_AT_MS,
@@ -68,7 +68,11 @@ function requireLateEvent(node: RecoveredNode, getStopTime: (run: RunState) => n
     if (!notes.has(COMMANDS_STATE, `start-nodes-${name}`)) return DONE;
 
     const since = getStopTime(run);
-    const { answer: waits } = await queryWithFallback(() => readWaits(run, node, since), []);
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only decides on a restart, and the step's own check reports the failure
+    const waits = await readOrElse(
+      () => readWaits(run, node, since),
+      () => [],
+    );
     const now = ctx.clock.now().getTime();
     if (notes.get(CATCH_UP_PROGRESS, name) !== formatProgress(waits)) {
       notes.set(CATCH_UP_PROGRESS, name, formatProgress(waits));

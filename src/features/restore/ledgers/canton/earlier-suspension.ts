@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
 import { listRestoredParts } from '../../../../core/restore/network-plan.ts';
 import { RestoreEntry } from '../../../../core/restore/restore-log.ts';
 import { readNotes } from '../../../../core/sets/notes.ts';
@@ -9,6 +8,7 @@ import { type NodeSuspension, openSuspensions } from '../../../../vault/sets/sus
 import type { DatabasePlan } from '../../contracts/ledger.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
+import { readOrWarn } from '../../shared/unread.ts';
 
 /** The suspension whose schedule the recovered participant may lack. No fault here stops a recovery: `status` warns. */
 export async function findEarlierSuspension(
@@ -29,7 +29,11 @@ export async function findEarlierSuspension(
     const applies = found.endedAt === undefined || (await isRestoredAgain(source, found, restoredAt));
     return applies && (await isTrusted(source, found.entry)) ? found : undefined;
   };
-  return (await queryWithFallback(find, undefined)).answer;
+  return readOrWarn(
+    source.ctx,
+    `whether an earlier recovery has suspended the pruning of ${node.name}/${component}`,
+    find,
+  );
 }
 
 /** Whether the participant goes back into a suspension that has ended, and no later backup has another schedule. */

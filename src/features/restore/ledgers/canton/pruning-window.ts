@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Notice } from '../../../../core/restore/notices.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
@@ -12,6 +11,7 @@ import { readSetRecoveryPoint, readStateTimeAtPoint } from '../../../../vault/se
 import type { DatabasePlan } from '../../contracts/ledger.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
+import { readUnlessVaultLost } from '../../shared/unread.ts';
 import type { ParticipantApps } from './apps.ts';
 
 // A participant's pruning counts from the clock, and no app holds it back. So after a restore from before its window,
@@ -55,8 +55,12 @@ export async function assessPruningWindow(
   return { notice: buildNotice(source, node, group, { restoredTo, window }), isScheduleExpected };
 }
 
-const readNewestManifest = async (vault: Vault, { name }: RecoveredNode): Promise<Manifest | undefined> =>
-  (await queryWithFallback(() => findNewestManifest(vault, name), undefined)).answer;
+/** Without the vault, the notice says that the window was not checked. */
+const readNewestManifest = (vault: Vault, { name }: RecoveredNode): Promise<Manifest | undefined> =>
+  readUnlessVaultLost(
+    () => vault,
+    () => findNewestManifest(vault, name),
+  );
 
 /** `window`: in seconds; undefined if no backup has recorded it. */
 function buildNotice(
@@ -104,8 +108,7 @@ async function findOldestRestoredTime(
       return [await readStateTimeAtPoint(vault, backup, component, Date.parse(choice.at))];
     }
 
-    const read = async () => manifest && readSetRecoveryPoint(vault, manifest, [component]);
-    const { answer: point } = await queryWithFallback(read, manifest?.sealedAt);
+    const point = manifest && (await readSetRecoveryPoint(vault, manifest, [component]));
     return point === undefined ? [] : [Date.parse(point)];
   });
   return times.flat().length === 0 ? undefined : Math.min(...times.flat());

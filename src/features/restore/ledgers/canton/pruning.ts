@@ -1,5 +1,5 @@
 import type { PruningSchedule } from '../../../../core/aws/probe.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import {
   APP_READING_PROBLEM,
   PRUNING_DECISION,
@@ -179,7 +179,7 @@ const requireWritable = (pruned: PrunedParticipant): RunCondition => ({
     const { node, participant } = pruned;
     const schedule = decision && (await readIngestion(run.ctx, node, participant))?.schedule;
     const table = schedule && openScheduleTable(run.ctx, node, participant.component, schedule);
-    const isWritable = schedule === null || (table && (await queryWithFallback(table.isWritable, false)).answer);
+    const isWritable = schedule === null || (table && (await table.isWritable()));
     return isWritable === true ? DONE : notDone('the login of the config cannot change that table');
   },
   remedy: 'connect as the participant’s own user',
@@ -257,10 +257,9 @@ async function putScheduleBack(run: RunState, pruned: PrunedParticipant): Promis
   const { node, id, participant } = pruned;
   const suspension = notes.get(PRUNING_DECISION, id);
   if (suspension === null || suspension === undefined || suspension.schedule === null) return;
-  if ((await listAppsBehind(run, pruned, suspension)).length > 0) return;
-
   const table = openScheduleTable(ctx, node, participant.component, suspension.schedule);
   await warnOnFailure(ctx, `the pruning schedule of ${id} was not put back`, async () => {
+    if ((await listAppsBehind(run, pruned, suspension)).length > 0) return;
     if ((await readIngestion(ctx, node, participant))?.schedule !== null || !(await table.isWritable())) return;
     await table.putBack();
     notes.set(PRUNING_PUT_BACK, id, true);
@@ -270,7 +269,11 @@ async function putScheduleBack(run: RunState, pruned: PrunedParticipant): Promis
 /** What is left to do so that the participant prunes again. */
 export async function listPruningTasks(run: RunState, pruned: PrunedParticipant): Promise<Notice[]> {
   const { node, participant } = pruned;
-  const message = await describePruningTask(run, pruned);
+  const message = await readOrElse(
+    () => describePruningTask(run, pruned),
+    (failure) =>
+      `The pruning of ${pruned.id} was suspended, and its apps were not checked: ${failure.message}. \`${run.ctx.formatCommand(['status'])}\` says when and how to resume it.`,
+  );
   if (message === undefined) return [];
   return [{ code: 'PRUNING_SUSPENDED', node: node.name, component: participant.component, message }];
 }

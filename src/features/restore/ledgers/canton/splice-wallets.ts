@@ -1,4 +1,5 @@
 import type { DatabaseUsers, UserParty } from '../../../../core/aws/probe.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { COMPARED_IDENTITY } from '../../../../core/restore/notes/databases.ts';
 import type { Notice, RunFindings, WalletBinding } from '../../../../core/restore/notices.ts';
 import type { SpliceNode } from '../../../../protocols/splice/schema.ts';
@@ -18,7 +19,7 @@ import {
 import type { RunState } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { hasAppCaughtUp } from './app-reading.ts';
-import { listParticipantApps, readUsers, restoresParticipant } from './apps.ts';
+import { listParticipantApps, type ParticipantApps, readUsers, restoresParticipant } from './apps.ts';
 
 // A wallet is a contract, which the app receives again from the ledger. Its user exists only in the participant's
 // database, and is lost if it was created after the backup.
@@ -44,6 +45,18 @@ export async function findLockedOutUsers(run: RunState, node: RecoveredNode): Pr
     namespace: identity?.split('::').at(-1) || undefined,
   };
 
+  return readOrElse(
+    () => readLockedOutUsers(run, node, group, host),
+    (failure) => ({ notices: [toUnknownNotice(host, failure.message)] }),
+  );
+}
+
+async function readLockedOutUsers(
+  run: RunState,
+  node: RecoveredNode,
+  group: ParticipantApps,
+  host: WalletHost,
+): Promise<RunFindings> {
   const wallets: UserParty[] = [];
   let doubt: string | undefined = 'the wallets could not be read from its app’s database';
   for (const app of group.apps) {

@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
 import { mergeFindings, type Notice } from '../../../../core/restore/notices.ts';
 import { byHand } from '../../../../core/restore/steps.ts';
 import { EndReceipt } from '../../../../core/sets/receipts.ts';
@@ -13,6 +12,7 @@ import type { Step, StepSource } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { warnOnFailure } from '../../records/entries.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
+import { readUnlessVaultLost } from '../../shared/unread.ts';
 import { restoresParticipant } from './apps.ts';
 import { buildParticipantNeeds, WHEN_TO_SUBMIT } from './needs.ts';
 import { buildReadinessStep, listUncheckedReadiness } from './splice-app.ts';
@@ -27,7 +27,10 @@ export async function buildSpliceNeeds(
 ): Promise<LedgerNeeds> {
   const { name, deployment } = node;
   const needs = await buildParticipantNeeds(source, node, plan, { isScheduleSetByApp: true });
-  const { answer: backup } = await queryWithFallback(() => readVersionedBackup(source.vault, node), undefined);
+  const backup = await readUnlessVaultLost(
+    () => source.vault,
+    () => readVersionedBackup(source.vault, node),
+  );
   const hasServer = Object.values(node.config?.components ?? {}).some(({ postgres }) => postgres !== undefined);
 
   const unversioned: LedgerNeeds = {

@@ -6,6 +6,7 @@ import { NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { isListening } from '../../../../io/http/is-listening.ts';
 import { rewriteFile } from '../../../../io/system/replace-file.ts';
+import { ignoreMissing } from '../../../../local/disk/disk-errors.ts';
 import type { NodePorts } from '../../../../protocols/contracts/fetched.ts';
 import {
   addFirstStartOptions,
@@ -61,7 +62,7 @@ export const buildMakeRoomStep = (
   action: 'person',
   directions: [byHand('stop any node there, and move that folder aside', 'no file is replaced')],
   check: async (run) => {
-    const names: string[] = await readdir(folder).catch(() => []);
+    const names = (await ignoreMissing(folder, readdir(folder))) ?? [];
     // The next step sets that aside.
     if (isLeftByEarlyStart(names) || (names.length > 0 && (await describeFresh(run)) !== undefined)) return DONE;
     if (!names.includes('wallet.dat')) return names.length === 0 ? DONE : notDone('it is not empty');
@@ -143,7 +144,8 @@ const isLeftByEarlyStart = (names: readonly string[]): boolean =>
   names.includes('permissions.db') && !names.includes('wallet.dat') && !names.includes('params.dat');
 
 async function setEarlyStartAside(run: RunState, folder: string, stored: NodeFiles, needsRoom: boolean): Promise<void> {
-  if (needsRoom && isLeftByEarlyStart(await readdir(folder).catch(() => []))) await setAside(run, [folder]);
+  if (needsRoom && isLeftByEarlyStart((await ignoreMissing(folder, readdir(folder))) ?? []))
+    await setAside(run, [folder]);
   for (const [name, text] of Object.entries((await readNodeFiles(folder, CONF_FILES)).files))
     if (isGeneratedConf(text) && text !== (stored[name] ?? text)) await setAside(run, [join(folder, name)]);
 }

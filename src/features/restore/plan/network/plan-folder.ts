@@ -1,6 +1,6 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { getErrorCode, queryWithFallback } from '../../../../core/errors.ts';
+import { getErrorCode } from '../../../../core/errors.ts';
 import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Notice } from '../../../../core/restore/notices.ts';
@@ -17,6 +17,7 @@ import { UsageError } from '../../../shared/usage-error.ts';
 import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
 import { mergePreflightItems } from '../../shared/foreseen.ts';
 import { writePlan } from '../../shared/plan-file.ts';
+import { readUnlessVaultLost } from '../../shared/unread.ts';
 import { listHostedNeighborLosses } from '../../survey/neighbors.ts';
 import { type ConfiguredPart, prepareNodeWithNewestSetFallback } from '../../survey/parts.ts';
 import { buildRecovery } from '../build-recovery.ts';
@@ -142,7 +143,8 @@ async function listFallLossesAtPoints(
       choice.kind === 'time' ? [[component, Date.parse(choice.at)] as const] : [],
     ),
   );
-  return (await queryWithFallback(() => describeFallLosses(vault, { node, times }), [])).answer;
+  const read = () => describeFallLosses(vault, { node, times });
+  return (await readUnlessVaultLost(() => vault, read)) ?? [];
 }
 
 function toRestoreEntry({ plan, file, until, approve, apply }: SetPlan): NetworkPlan['restores'][number] {

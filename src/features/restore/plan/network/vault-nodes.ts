@@ -61,6 +61,7 @@ async function readDatabasesFromNewestValidManifest(vault: Vault, node: string):
     try {
       const manifest = await readManifest(vault, node, seq);
       if (manifest !== undefined) return listCrossNodeDatabaseParts(node, manifest.value);
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a failure of the vault is thrown, and an older manifest names the same databases
     } catch (error) {
       if (!(error instanceof LedgerholdError) || error instanceof VaultUnavailable) throw error;
     }

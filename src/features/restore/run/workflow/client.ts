@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { getRecoveryMachineName } from '../../../../core/aws/deployed-names.ts';
 import { buildExecutionName, ExecutionAborted, type Executions, FailedOnAws } from '../../../../core/aws/executions.ts';
-import { type ErrorKind, queryWithFallback } from '../../../../core/errors.ts';
+import { type ErrorKind, readOrElse } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
 import { openNotes } from '../../../../core/restore/notes/notes.ts';
 import { OPEN_STEP_LINE } from '../../../../core/restore/notes/run.ts';
@@ -72,7 +72,11 @@ async function followExecution(ctx: Context, executions: Executions, arn: string
       const execution = await executions.describe(arn);
       if (execution !== undefined && execution.status !== 'running')
         return toResult(arn, execution.status, tryParseJson(execution.error?.cause) ?? execution.output);
-      const { answer: runs } = await queryWithFallback(() => listLastRuns(ctx), []);
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- only the progress line needs it, and whoever starts an execution may not read the vault
+      const runs = await readOrElse(
+        () => listLastRuns(ctx),
+        () => [],
+      );
       const held = runs.find(({ run }) => run.holder === arn);
       const step = (held && openNotes(held.run).get(OPEN_STEP_LINE)) ?? shown;
       if (step !== shown) ctx.report({ type: 'progress', message: `  → ${step}` });

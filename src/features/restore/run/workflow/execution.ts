@@ -1,5 +1,4 @@
 import type { Config } from '../../../../config/schema.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
 import type { Sha256 } from '../../../../core/names.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
 import { groupCorrections } from '../../../../core/restore/corrections.ts';
@@ -20,6 +19,7 @@ import { isOpenRun, listLastRuns, type RunEntry, readLastRun } from '../../recor
 import { assertNotRunning, explainStaleness, selectOpenRuns } from '../../records/open-recovery.ts';
 import { RecoveryConflict } from '../../shared/run-errors.ts';
 import { assertNewestSignerKnown } from '../../shared/unknown-signer.ts';
+import { readOrWarn } from '../../shared/unread.ts';
 import { isOtherChoice, requireLastRun } from '../choose-plan.ts';
 import { findPlanFile, loadPlan, toUndoDigest, writePlans } from '../plans.ts';
 import { abandonRecovery, DEFAULT_TIMEOUT_SECONDS, type RunRequest, runRecovery } from '../run.ts';
@@ -134,13 +134,13 @@ export async function abandon({ ctx, input }: Job): Promise<WorkflowReport> {
 }
 
 export async function findOwnRun(ctx: Job['ctx']): Promise<RunEntry | undefined> {
-  const { answer: runs } = await queryWithFallback(() => listLastRuns(ctx), []);
+  const runs = await listLastRuns(ctx);
   return runs.find(({ run }) => run.holder === ctx.invocation.execution);
 }
 
 async function mayUndo(ctx: Context, entry: RunEntry): Promise<boolean> {
   const load = async () => loadPlan(ctx, await findPlanFile(ctx, entry, 'kms'));
-  const { answer: loaded } = await queryWithFallback(load, undefined);
+  const loaded = await readOrWarn(ctx, 'whether this recovery can be undone', load);
   return loaded !== undefined && explainNoUndo(ctx, loaded, entry) === undefined;
 }
 

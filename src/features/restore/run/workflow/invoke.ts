@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { findDenial } from '../../../../core/aws/denial.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../../core/errors.ts';
 import type { Clock, Journal } from '../../../../core/ports.ts';
 import { readCheckpoint } from '../../../../core/restore/checkpoint.ts';
 import {
@@ -21,7 +21,7 @@ import { isOpenRun, type RunEntry } from '../../records/journal.ts';
 import { withScratchFolder } from '../plans.ts';
 import { abandon, carryOut, findOwnRun, type Job, runDryRun, toResumeInput } from './execution.ts';
 import { describeFailure, formatReport } from './report.ts';
-import { keepOnlyEcsDeployments } from './scope.ts';
+import { keepOnlyEcsDeployments, listUnaskedNodes } from './scope.ts';
 import { suggestDryRun } from './suggestion.ts';
 
 type Event = InputOf<typeof advanceRecovery>;
@@ -75,7 +75,14 @@ async function runInvocation(
     if (input.plan !== undefined) return await carryOut(job, input.plan);
     return await runDryRun({ ...job, ctx: { ...job.ctx, access: { record: false } } });
   } catch (error) {
-    const own = opened && (await findOwnRun(opened.ctx));
+    const ctx = opened?.ctx;
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the report is about `error`, and offers a dry run if the record is unknown
+    const own =
+      ctx &&
+      (await readOrElse(
+        () => findOwnRun(ctx),
+        () => undefined,
+      ));
     if (error instanceof Yielded) return { waitSeconds: getWaitSeconds(own, ports.clock.now()), failures: 0 };
     ports.journal.failure('failed', { execution, step: 'recovery' }, error);
     const isRecovery = Object(given).plan !== undefined;
@@ -98,7 +105,8 @@ async function openJob(
 ): Promise<Omit<Job, 'input'>> {
   const env = { ...lambdaEnv, STATE_DIRECTORY: cwd };
   const yieldsAt = new Date(clock.now().getTime() + 1000 * seconds);
-  const invocation = { execution, yieldsAt, checkpoint: readCheckpoint() };
+  const unaskedNodes: string[] = [];
+  const invocation = { execution, yieldsAt, checkpoint: readCheckpoint(), unaskedNodes };
   const base: BaseContext = {
     actor: execution,
     stack,
@@ -114,6 +122,7 @@ async function openJob(
   const file = await fetchStackConfig(stack, { cwd, env });
   const load = () => loadConfig(file, { cwd, env }, undefined, { stack });
   const loaded = await load();
+  unaskedNodes.push(...listUnaskedNodes(loaded));
   return {
     ctx: { ...createContext(base, keepOnlyEcsDeployments(loaded)), invocation },
     deployed: loaded.config,

@@ -66,7 +66,7 @@ export const describeWiderPlan = (recovery: Recovery, next: WorkflowInput): Work
 export function describeWait(
   ctx: Context,
   deployed: Config,
-  { step, state, detail, probeFailure }: PendingStep,
+  { step, state, detail, probeFailure, unread }: PendingStep,
   resume: WorkflowInput,
 ): WorkflowReport {
   const own = step.action === 'person' || step.action === 'wait' ? (step.directions ?? []) : [];
@@ -74,16 +74,22 @@ export function describeWait(
     step.id === 'approve'
       ? [`Each approver runs: ${formatApproveCommand(ctx, resume.plan)}`]
       : [...listKubectlCommands(deployed, step.id), ...own].map(formatDirection);
-  const isConfirmed = state === 'unknown' && probeFailure === undefined;
+  const isConfirmed = state === 'unknown' && (probeFailure ?? unread) === undefined;
   const continuation = isConfirmed
     ? 'No check can verify this step. When it is done, or if there is nothing to do, start an execution with the input in "next".'
     : 'When this step is done, start an execution with the input in "next".';
   const skipping =
     step.isSkippable === true && !isConfirmed ? [`To continue without it, add "skip": ["${step.id}"].`] : [];
+  const ownCheck = `Only if you have made this check yourself, add "${step.id}" to the list "done" of that input.`;
   const repair = probeFailure && [
     `The probe fails: ${probeFailure.message}. ${probeFailure.remedy}`,
     'Repair the probe, and start an execution with the input in "next".',
-    `Only if you have made this check yourself, add "${step.id}" to the list "done" of that input.`,
+    ownCheck,
+  ];
+  const retry = unread && [
+    `This could not be checked. ${unread.remedy}`,
+    'When it can be read, start an execution with the input in "next".',
+    ownCheck,
   ];
   return {
     status: 'WAITING',
@@ -91,7 +97,7 @@ export function describeWait(
     instructions: [
       ...(detail ? [`Last check: ${detail}`] : []),
       ...directions,
-      ...(repair ?? [continuation, ...skipping]),
+      ...(repair ?? retry ?? [continuation, ...skipping]),
     ],
     next: isConfirmed ? { ...resume, done: [...(resume.done ?? []), step.id] } : resume,
   };

@@ -21,3 +21,9 @@ export function keepOnlyEcsDeployments(loaded: LoadedConfig): LoadedConfig {
   });
   return { ...loaded, config: { ...loaded.config, nodes } };
 }
+
+/** The nodes whose deployment `keepOnlyEcsDeployments` leaves to a person. */
+export const listUnaskedNodes = ({ config }: LoadedConfig): string[] =>
+  config.nodes.flatMap(({ name, deployment }) =>
+    deployment === undefined || deployment.ecs !== undefined ? [] : name,
+  );

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecoveredByWorkflow } from '../../../../config/aws/recovery.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { buildWorkflowInput, WorkflowInput } from '../../../../core/restore/workflow.ts';
 import { listRequestedNodes } from '../../contracts/request.ts';
 import { listLastRuns } from '../../records/journal.ts';
@@ -21,7 +21,11 @@ export async function suggestDryRun(
   const { Comment: _, ...value } = Object(Object(given).next ?? given);
   const input = WorkflowInput.safeParse(value).data;
   if (input === undefined || input.abandon) return undefined;
-  const { answer } = await queryWithFallback(() => findDryRun(job, input), undefined);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds a suggestion to the report of another failure
+  const answer = await readOrElse(
+    () => findDryRun(job, input),
+    () => undefined,
+  );
   const wasDryRun = ['plan', 'fenced', 'resume'].every((key) => !(key in input));
   const isRepetition = wasDryRun && isDeepStrictEqual(answer, pickChoice(Object(given)));
   return isRepetition && !isOutage ? undefined : answer;

@@ -1,5 +1,3 @@
-import { ignoreError } from '../../../../../core/errors.ts';
-import { CaptureFailed } from '../../../../../core/sets/receipts.ts';
 import { isPublicSchema } from '../../../../../io/postgres/dumps/entry-sql.ts';
 import { chooseActingRole, type OpenedDump } from '../../../../../io/postgres/restore.ts';
 import { findLostPermissions, queryNodeRoles } from '../../../../../io/postgres/restores/permissions.ts';
@@ -8,7 +6,9 @@ import { chooseDatabaseOwner } from '../../../../../io/postgres/servers/database
 import type { ServerFacts } from '../../../../../io/postgres/servers/facts.ts';
 import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
 import { NodeLockedOut } from '../../../shared/errors.ts';
+import { retryUnread } from '../../../shared/unread.ts';
 import { queryNextStepOrThrow, type TargetDatabase } from './destination.ts';
+import { ignoreLostData } from './lost-data.ts';
 
 export interface LockoutOptions {
   /** The user has accepted that the node may lack permissions afterwards. */
@@ -24,7 +24,7 @@ export const listPositionTables = ({ proof }: VerifiedSet): string[] =>
 /** Undefined if the database to replace is missing, damaged, or has no table. */
 async function queryOldRoles({ source, target, tools }: TargetDatabase, tables: readonly string[]) {
   const old = { source, database: target.database, tables, tools };
-  const roles = await queryNodeRoles(old).catch(ignoreError(CaptureFailed));
+  const roles = await retryUnread({}, () => queryNodeRoles(old)).catch(ignoreLostData);
   return roles === undefined || roles.owners.length === 0 ? undefined : { old, ...roles };
 }
 

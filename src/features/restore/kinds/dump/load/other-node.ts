@@ -1,8 +1,7 @@
-import { ignoreError, LedgerholdError } from '../../../../../core/errors.ts';
+import { readOrElse } from '../../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { Facts } from '../../../../../core/sets/facts.ts';
 import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
-import { CaptureFailed } from '../../../../../core/sets/receipts.ts';
 import type { Vault } from '../../../../../core/vault.ts';
 import { queryDatabaseFacts } from '../../../../../io/postgres/restore.ts';
 import { ForeignDatabase } from '../../../../../protocols/readers/position-reader.ts';
@@ -10,8 +9,10 @@ import { listVaultSubfolderNames } from '../../../../../vault/logs/manifests.ts'
 import { findNewestManifest } from '../../../../../vault/sets/newest.ts';
 import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
 import { type AskSetAside, assertMaySetAside } from '../../../shared/fresh-identity.ts';
+import { retryUnread } from '../../../shared/unread.ts';
 import type { TargetDatabase } from './destination.ts';
 import { type DestinationOptions, openDestinations } from './destinations.ts';
+import { ignoreLostData } from './lost-data.ts';
 
 const REMEDY =
   'Correct its URL in the config, and make a new plan. If the node really has changed, rename this database first. Nothing was changed.';
@@ -35,9 +36,8 @@ export async function assertTargetNotForeignDatabase(
   const { protocol, receipts } = set.proof;
   if (protocol === undefined || (await server.queryOwnership(target.database)) === undefined) return;
   const { positions } = protocol;
-  const facts = await queryDatabaseFacts(source, target.database, positions.queries, tools).catch(
-    ignoreError(CaptureFailed),
-  );
+  const read = () => queryDatabaseFacts(source, target.database, positions.queries, tools);
+  const facts = await retryUnread({}, read).catch(ignoreLostData);
   if (facts === undefined) return;
   const reading = positions.read(component.role, facts);
   if (reading.status === 'refused') assertNoOtherRole(destination, protocol, facts);
@@ -64,7 +64,11 @@ export async function assertNoForeignDatabases(
   set: VerifiedSet,
   options: DestinationOptions & SetAsideOptions,
 ): Promise<void> {
-  await using destinations = await openDestinations(plan, options).catch(ignoreError(LedgerholdError));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the restore makes the same check, and fails if it cannot
+  await using destinations = await readOrElse(
+    () => openDestinations(plan, options),
+    () => undefined,
+  );
   for (const destination of destinations?.all ?? []) await assertTargetNotForeignDatabase(destination, set, options);
 }
 

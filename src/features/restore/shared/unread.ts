@@ -1,0 +1,97 @@
+import { LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
+import { type StepCheck } from '../../../core/restore/steps.ts';
+import type { Vault } from '../../../core/vault.ts';
+import { withRetry } from '../../../io/async/retry.ts';
+import { isDatabaseGone, isServerFullError } from '../../../io/postgres/failures.ts';
+import { pause } from '../../../local/timers.ts';
+import { FORMAT_KEY } from '../../../vault/layout/layout.ts';
+import type { BaseContext } from '../../shared/context.ts';
+import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
+
+// How a recovery tells a fact that it could not read from a thing that is lost.
+
+/** Names and not classes, because some are defined beside the AWS SDK, which a recovery loads only if it needs it. */
+const UNREAD_ERRORS: ReadonlySet<string> = new Set([
+  'DatabaseNotReadable',
+  'DatabaseSilent',
+  'DatabaseUnavailable',
+  'LoginRefused',
+  'PasswordUnavailable',
+  'PoolerInBetween',
+  'PostgresToolFailed',
+  'ProbeUnavailable',
+  'SecretUnavailable',
+  'ServerNotVerified',
+  'SnapshotsUnavailable',
+  'TableLocked',
+  'VaultUnavailable',
+  'WrongPassword',
+]);
+
+/** Whether an error says nothing about what was asked. A node or a database server that is silent does: it is down. */
+export function isUnread(error: unknown): boolean {
+  // A person answers for a database in RDS that this runner has never read, unless it is only full.
+  if (error instanceof DatabaseUnseen) return isServerFullError(error);
+  return error instanceof LedgerholdError && UNREAD_ERRORS.has(error.name) && !isDatabaseGone(error);
+}
+
+/** Whether a check has failed for a cause that no wait ends, such as a wrong password. */
+export const isMisconfigured = ({ unread }: StepCheck): boolean =>
+  unread?.kind === 'usage' || unread?.kind === 'refused';
+
+/** Before the first change, a wrong login is a mistake in the config, and ends the run. */
+export function assertLoginWorks(seen: StepCheck): void {
+  if (seen.unread !== undefined && isMisconfigured(seen)) throw seen.unread;
+}
+
+/** Whether a database is gone, or is in RDS and has no route or login from here. One that refuses the login is neither. */
+export const isOutOfReach = (error: unknown): boolean =>
+  isDatabaseGone(error) || (error instanceof DatabaseUnseen && !isUnread(error.cause));
+
+/** For `catch`: gives undefined if the database is out of reach, and throws any other error. */
+export function ignoreOutOfReach(error: unknown): undefined {
+  if (!isOutOfReach(error)) throw error;
+}
+
+/** For a read that no step repeats, as while planning: a full server often has room a moment later. */
+export const retryUnread = <T>({ signal }: Partial<Pick<BaseContext, 'signal'>>, read: () => Promise<T>): Promise<T> =>
+  withRetry(read, {
+    delays: [1],
+    pause: (seconds) => pause(seconds, signal ?? AbortSignal.any([])),
+    isRetryable: isUnread,
+  });
+
+/** By reporter, so that a command names each unread fact once. */
+const reported = new WeakMap<object, Set<string>>();
+
+/** Undefined if the read fails, after a warning that names the `fact` and the cause. A lost database needs no warning. */
+export function readOrWarn<T>(
+  ctx: Pick<BaseContext, 'report' | 'signal'>,
+  fact: string,
+  read: () => Promise<T>,
+): Promise<T | undefined> {
+  const warn = (failure: LedgerholdError): undefined => {
+    const facts = reported.get(ctx.report) ?? new Set();
+    if (isOutOfReach(failure) || facts.has(fact)) return;
+    reported.set(ctx.report, facts.add(fact));
+    ctx.report({ type: 'warning', message: `not checked: ${fact} (${failure.message})` });
+  };
+  return readOrElse(() => retryUnread(ctx, read), warn);
+}
+
+/**
+ * For what a recovery must do without if the vault was lost with the node. Undefined only if the vault does not answer at
+ * all. If it does, the read is repeated, and a second failure is thrown.
+ */
+export async function readUnlessVaultLost<T>(
+  openVault: () => Vault | Promise<Vault>,
+  read: () => Promise<T>,
+): Promise<T | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the second read throws it
+  const first = await tryRead(read);
+  if (first.failure === undefined) return first.value;
+
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- that the vault does not answer is the answer
+  const probe = await tryRead(async () => (await openVault()).stat(FORMAT_KEY));
+  return probe.failure === undefined ? read() : undefined;
+}
