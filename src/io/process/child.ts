@@ -1,5 +1,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import type { FileHandle } from 'node:fs/promises';
+import type { Readable } from 'node:stream';
+import { waitAtMost } from '../async/time-limit.ts';
 
 /** Starts a program in a separate session and process group, so that Ctrl-C in a terminal does not reach it. */
 export function spawnDetached([program = '', ...args]: readonly string[], options: SpawnOptions): ChildProcess {
@@ -16,6 +18,26 @@ export function killGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   } catch {
     // All processes of the group have already exited.
   }
+}
+
+/** Gives a child that was asked to stop some time to end, and then kills what remains of its process group. */
+export async function killGroupAfter(child: ChildProcess, ended: Promise<unknown>, timeoutMs: number): Promise<void> {
+  await waitAtMost(ended, timeoutMs);
+  killGroup(child, 'SIGKILL');
+  await ended;
+}
+
+const MAX_OUTPUT_CHARS = 2000;
+
+/** Keeps the end of a child's output, because the last lines say what failed. Returns a function that gives it. */
+export function keepOutputTail(...outputs: readonly (Readable | null)[]): () => string {
+  let tail = '';
+  for (const output of outputs) {
+    output?.setEncoding('utf8').on('data', (text: string) => {
+      tail = (tail + text).slice(-MAX_OUTPUT_CHARS);
+    });
+  }
+  return () => tail.trim();
 }
 
 /** Reads the end of a file that a program wrote its output to. The last lines say what failed. */

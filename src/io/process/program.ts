@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { isNativeError } from 'node:util/types';
 import { waitAtMost } from '../async/time-limit.ts';
-import { killGroup, spawnDetached } from './child.ts';
+import { keepOutputTail, killGroup, killGroupAfter, spawnDetached } from './child.ts';
 import { wrapInStdinWatchdogShell } from './keeper.ts';
 import { type Chunking, openBufferedNamedPipe } from './large-pipe.ts';
 
@@ -117,17 +117,11 @@ function spawnChild({ argv, environment, file, cwd, owner }: ProgramCommand, std
   return spawnDetached(argv, { ...owner, cwd, env: environment, stdio });
 }
 
-/** Only the tail of standard error is retained, because the last lines say what failed. */
-const MAX_STDERR_CHARS = 2000;
-
 async function waitForExit(child: ChildProcess): Promise<ProgramEnd> {
-  let stderr = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    stderr = (stderr + text).slice(-MAX_STDERR_CHARS);
-  });
+  const getStderr = keepOutputTail(child.stderr);
   try {
     const [status, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
-    return { status, signal, stderr: stderr.trim() };
+    return { status, signal, stderr: getStderr() };
   } catch (error) {
     return { status: 127, signal: null, stderr: isNativeError(error) ? error.message : String(error) };
   }
@@ -136,12 +130,11 @@ async function waitForExit(child: ChildProcess): Promise<ProgramEnd> {
 const STOP_TIMEOUT_MS = 5000;
 
 async function stopChild(child: ChildProcess, ended: Promise<ProgramEnd>): Promise<void> {
-  const isRunning = () => child.exitCode === null && child.signalCode === null;
-  if (isRunning()) killGroup(child, 'SIGTERM');
+  const isRunning = child.exitCode === null && child.signalCode === null;
+  if (isRunning) killGroup(child, 'SIGTERM');
   // Unread output would prevent the child's `close` event.
   child.stdout?.destroy();
   child.stdin?.destroy();
-  await waitAtMost(ended, STOP_TIMEOUT_MS);
-  if (isRunning()) killGroup(child, 'SIGKILL');
-  await ended;
+  // The number of a group that has ended long ago may belong to another one.
+  await (isRunning ? killGroupAfter(child, ended, STOP_TIMEOUT_MS) : ended);
 }
