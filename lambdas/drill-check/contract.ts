@@ -18,10 +18,10 @@ export const drillCheck = defineStep({
     node: NodeName,
     seq: z.int().min(1),
     began: Instant,
-    /** Results of `drill-open` for the set's files. May be missing in a run that started before a deployment. */
-    opened: z.array(OpenedComponent).default([]),
-    /** Whether the set was not the newest. Missing in a run that an earlier release has started. */
-    isOlder: z.boolean().default(false),
+    /** Results of `drill-open` for the set's files. */
+    opened: z.array(OpenedComponent),
+    /** Whether the set was not the newest. */
+    isOlder: z.boolean(),
     /** Why the restore failed. `Error` is empty if it did not. */
     failure: z.strictObject({ Error: z.string(), Cause: z.string() }),
   }),

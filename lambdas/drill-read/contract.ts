@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { CopyQueryRequest, CopyQueryResult, LegacyCopyQueryRequest } from '../../src/core/drills/readings.ts';
+import { CopyQueryRequest, CopyQueryResult } from '../../src/core/drills/readings.ts';
 import { defineStep } from '../../src/core/step.ts';
 
 /**
@@ -9,7 +9,7 @@ import { defineStep } from '../../src/core/step.ts';
 export const drillRead = defineStep({
   name: 'drill-read',
   env: [],
-  input: z.union([CopyQueryRequest, LegacyCopyQueryRequest]),
+  input: CopyQueryRequest,
   output: z.strictObject({ databases: CopyQueryResult }),
   errors: [],
 });

@@ -1,11 +1,10 @@
 import type { FactQuery, Facts } from '../../src/core/sets/facts.ts';
-import { ContractBroken, type InputOf, type OutputOf } from '../../src/core/step.ts';
+import { type InputOf, type OutputOf } from '../../src/core/step.ts';
 import type { Connection } from '../../src/io/postgres/connection.ts';
 import { quoteIdentifier } from '../../src/io/postgres/quote.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../../src/io/postgres/sessions/query-facts.ts';
 import { openSession, quoteLiteral } from '../../src/io/postgres/sessions/session.ts';
 import { type Session } from '../../src/io/postgres/sessions/session-port.ts';
-import * as protocols from '../../src/protocols/lists/protocols.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import type { drillRead } from './contract.ts';
 
@@ -15,8 +14,7 @@ const MAINTENANCE_DATABASE = 'postgres';
 export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<typeof drillRead>> {
   const { host, port, user, password, only } = request;
   const login = { host, port, user, password };
-  const queries =
-    'protocol' in request ? getProtocol(request.protocol).positions.queries : request.queries.map(requirePositionQuery);
+  const { queries } = getProtocol(request.protocol).positions;
   const databases: Record<string, Facts> = {};
   for (const database of await withPostgresSession(login, MAINTENANCE_DATABASE, listDatabases)) {
     if (only?.includes(database) === false) continue;
@@ -28,16 +26,6 @@ export async function run(request: InputOf<typeof drillRead>): Promise<OutputOf<
   }
   // Only casts away `readonly`, because the contract's output type is mutable.
   return { databases } as OutputOf<typeof drillRead>;
-}
-
-/** A copy has the node's private keys, so a legacy request may name only columns that a ledger's fixed queries read. */
-function requirePositionQuery(query: FactQuery): FactQuery {
-  const covers = (fixed: FactQuery) =>
-    fixed.table === query.table &&
-    fixed.max === query.max &&
-    query.columns.every((name) => fixed.columns.includes(name));
-  if (Object.values(protocols).some(({ positions }) => positions.queries.some(covers))) return query;
-  throw new ContractBroken('step drill-read reads only a ledger’s positions', 'Run the restore test again.');
 }
 
 type Login = Pick<InputOf<typeof drillRead>, 'host' | 'port' | 'user' | 'password'>;

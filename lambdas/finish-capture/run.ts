@@ -1,8 +1,6 @@
 import type { Captures } from '../../src/core/ports.ts';
-import { moveMembersToNote } from '../../src/core/sets/noted-members.ts';
 import { CaptureFailed, EndReceipt, StartReceipt } from '../../src/core/sets/receipts.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
-import { isCanton37OrLater, SCHEMA_NOTE } from '../../src/protocols/canton/schema.ts';
 import { getReceiptKey } from '../../src/vault/layout/layout.ts';
 import { putDocumentIfAbsent, readDocument } from '../../src/vault/logs/documents.ts';
 import { confirmLease, type LeasePorts } from '../../src/vault/records/leases.ts';
@@ -17,8 +15,7 @@ export async function run(
   ports: FinishCapturePorts,
 ): Promise<OutputOf<typeof finishCapture>> {
   const { network, node, slot, fence, component } = ticket;
-  const finished = await ports.captures.finish(handle);
-  const captured = isCanton37OrLater(finished.notes[SCHEMA_NOTE.version]) ? moveMembersToNote(finished) : finished;
+  const captured = await ports.captures.finish(handle);
   const start = await readDocument(ports.vault, getReceiptKey(ticket, component, 'start'), StartReceipt);
   if (start === undefined) {
     throw new CaptureFailed(

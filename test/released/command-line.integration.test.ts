@@ -22,7 +22,7 @@ describe('commands and options of the last release', () => {
     const words = command === '(every)' ? [] : command.split(' ');
     const help = await runCli([...words, '--help'], { cwd: tmpdir() });
     expect(help.exit).toBe(0);
-    const known = new Set(help.stdout.match(/--[a-z-]+/g));
+    const known = new Set(help.stdout.match(/--[a-z0-9-]+/g));
     expect(given.flatMap((line) => line.match(/--.*/) ?? []).filter((option) => !known.has(option))).toEqual([]);
   });
 });

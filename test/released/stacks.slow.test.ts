@@ -43,23 +43,14 @@ function listLostOutputs(example: string, assembly: CloudAssembly): string[] {
 }
 
 const resourcesByExample = Map.groupBy(readReleasedLines('resources.txt'), (line) => line.split(' ')[0] ?? '');
-const examples = [...resourcesByExample].map(([example, lines]) => ({ example, lines }));
 
-test.each([
-  ...examples.map((each) => ({ ...each, drills: undefined })),
-  // They need what the first stack has, and nothing there may change for them.
-  ...examples
-    .filter(({ example }) => example === 'on-aws')
-    .flatMap((each) => [{ every: 30 }, { every: 30, open: true }].map((drills) => ({ ...each, drills }))),
-])(
-  'upgrading the stacks of the last release keeps their data and outputs ($example, restore tests: $drills)',
-  ({ example, lines, drills }) => {
+test.each([...resourcesByExample])(
+  'upgrading the stacks of the last release keeps their data and outputs (%s)',
+  (example, lines) => {
     const file = getReleasedExample(`${example}.yaml`);
     const text = readFileSync(file, 'utf8');
-    const { aws, ...rest } = parseConfig(file, text);
-    const config = { ...rest, ...(aws && { aws: { ...aws, ...(drills && { drills }) } }) };
     const app = newApp();
-    createAllStacks(app, config, parse(text));
+    createAllStacks(app, parseConfig(file, text), parse(text));
     const assembly = app.synth();
     const now = resourcesOf(assembly);
     expect(listLostOutputs(example, assembly)).toEqual([]);

@@ -11,7 +11,6 @@ import {
 } from '../../core/aws/probe.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import { LAMBDA_PASSING_ERRORS } from '../../core/step.ts';
-import { parseReleasedClient } from '../../core/text/released.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import {
   DatabaseNotReadable,
@@ -59,11 +58,6 @@ const DEFAULT_REMEDY =
 /** Lambda's payload if the function has crashed or timed out. */
 const FunctionError = z.object({ errorMessage: z.string() });
 
-/** The probe of an earlier release has some fields only in its text. */
-const Clients = ANSWERS.clients.transform((clients) =>
-  clients.map((client) => ({ ...parseReleasedClient(client.text), ...client })),
-);
-
 /** Asks the probe of a node, with the SDK's default credentials. */
 export function openProbe(
   { network, node, region, timeoutSeconds = 240 }: ProbeOptions,
@@ -84,7 +78,7 @@ export function openProbe(
       readIngestion: () => ask({ component, identifier, question: 'ingestion' }, ANSWERS.ingestion),
       readCommitments: () => ask({ component, identifier, question: 'commitments' }, ANSWERS.commitments),
       countChangedRows: () => ask({ component, identifier, question: 'changedRows' }, ANSWERS.changedRows),
-      listClients: () => ask({ component, identifier, question: 'clients' }, Clients),
+      listClients: () => ask({ component, identifier, question: 'clients' }, ANSWERS.clients),
       listServerDatabases: () => ask({ component, identifier, question: 'databases' }, ANSWERS.databases),
     }),
   };

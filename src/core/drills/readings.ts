@@ -11,21 +11,9 @@ const CopyLogin = z.strictObject({
   only: z.array(z.string()).optional(),
 });
 
-/** Asks for the positions of a ledger, which has fixed queries for them. */
+/** Asks for the positions of a ledger, by its fixed queries. A copy has the node's private keys, so a request names no columns. */
 export const CopyQueryRequest = CopyLogin.extend({ protocol: z.string() });
 export type CopyQueryRequest = z.infer<typeof CopyQueryRequest>;
-
-/** The request of releases up to 0.5.0, whose `drill-check` may still be running during an update of the stack. */
-export const LegacyCopyQueryRequest = CopyLogin.extend({
-  queries: z.array(
-    z.strictObject({
-      table: z.string(),
-      as: z.string().exactOptional(),
-      columns: z.array(z.string()),
-      max: z.string().exactOptional(),
-    }),
-  ),
-});
 
 /** `Facts` of each database, by its name. */
 export const CopyQueryResult = z.record(z.string(), ANSWERS.positions);

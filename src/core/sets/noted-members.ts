@@ -1,20 +1,9 @@
 import { tryParseJson } from '../parsing/json.ts';
-import { getReadingIfKnown, Reading } from './positions.ts';
+import { Reading } from './positions.ts';
 import type { Captured } from './receipts.ts';
 
+/** Backups up to 0.12.0 have the members of a sequencer of Canton 3.7 in this note, and not in the receipt's reading. */
 export const MEMBERS_NOTE = 'members';
-
-/**
- * For members that release 0.7.0 cannot read from the backup. If they were in the receipt's reading, that release would
- * find a difference, and call the backup damaged.
- */
-export function moveMembersToNote(captured: Captured): Captured {
-  const known = getReadingIfKnown(captured.reading);
-  if (known === undefined) return captured;
-  const { members, peers, ...reading } = known;
-  if (members === undefined && peers === undefined) return captured;
-  return { ...captured, reading, notes: { ...captured.notes, [MEMBERS_NOTE]: JSON.stringify({ members, peers }) } };
-}
 
 /** The reading of a receipt as it was captured. */
 export function getReadingWithMembers(end: Pick<Captured, 'reading' | 'notes'> | undefined): Reading | undefined {

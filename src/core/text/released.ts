@@ -1,13 +1,7 @@
 /**
- * Earlier releases stored or sent some facts only inside a sentence. Those sentences cannot change, so this module may
+ * Earlier releases stored some facts only inside a sentence. Those sentences cannot change, so this module may
  * search them. Everything else reads fields.
  */
-
-/** A database's client, as a probe before 0.11.0 describes it. */
-export const parseReleasedClient = (text: string): { readonly program: string; readonly isWriting: boolean } => ({
-  program: text.split(' (user ', 1).join(''),
-  isWriting: text.endsWith(', writing now)'),
-});
 
 /** Why a part of a ledger has no copy, from the note of a backup before 0.11.0. */
 export function parseReleasedCopyCause(text: string): 'postgres' | 'peers-not-asked' | undefined {

@@ -7,7 +7,6 @@ import { parseWithSourceMap } from '../../config/yaml/source-map.ts';
 import { maskSecrets } from '../../config/yaml/without-secrets.ts';
 import { LedgerholdError } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
-import { omitExtendedKeys } from '../../core/storage/extended-config.ts';
 import { readAllBytes } from '../../io/streams/chunks.ts';
 import { writeFileAtomically } from '../../io/system/replace-file.ts';
 import { readTextFile } from '../../io/system/text-file.ts';
@@ -26,11 +25,9 @@ export async function storeConfigOrWarn(ctx: Context): Promise<void> {
   try {
     const root = parseWithSourceMap('', ctx.configText).root as object;
     const about = { network, nodes: nodes.map(({ name }) => name), storedAt: toInstant(ctx.clock.now()) };
-    const whole = { ...about, ...(await toConfigContent(ctx, root)) };
-    const withoutExtended = omitExtendedKeys(root);
-    const reduced = withoutExtended && (await toConfigContent(ctx, withoutExtended));
+    const config = { ...about, ...(await toConfigContent(ctx, root)) };
 
-    const isNew = await storeConfig(await ctx.openVault(), await openSigner(ctx), whole, reduced);
+    const isNew = await storeConfig(await ctx.openVault(), await openSigner(ctx), config);
     if (isNew && (await isRecoveryPageOutdated(ctx))) {
       const command = ctx.formatCommand(['init', '--page']);
       warn(`${getRecoveryPagePath(ctx)} does not match the config. Run \`${command}\`, and replace your offline copy.`);

@@ -41,10 +41,7 @@ async function probeFolder(folder: string, toAbsolutePath: ToAbsolutePath): Prom
   }
   await assertFolderStillMounted(folder, toAbsolutePath);
   await assertOnlyVaultFiles(target);
-  // Look for a vault that an earlier version, which did not expand `~`, created in a folder literally named `~`.
-  const before = toAbsolutePath(`./${folder}`);
-  if (!folder.startsWith('~') || (await createFolderVault(before).stat(FORMAT_KEY)) === undefined) return true;
-  throw new FolderTaken(`an earlier version created the vault in ${before}`, `Move it to ${target}.`);
+  return true;
 }
 
 const findMountStateFolders = (toAbsolutePath: ToAbsolutePath) => findStateFolders(toAbsolutePath('.'), 'mounts');

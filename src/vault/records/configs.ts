@@ -38,7 +38,7 @@ const StoredConfig = z.object({
   storedAt: Instant,
   nodes: z.array(NodeName),
   ...ConfigContent.shape,
-  /** The whole config, if version 0.10.0 would refuse one of its keys. The members above then lack such keys. */
+  /** The whole config, as 0.11.0 and 0.12.0 stored one with `dumpFrom`. The members above then lack that key. */
   extended: ConfigContent.optional(),
   /** Its writer also stores the genesis of each chain that names one. */
   storesGenesis: z.literal(true).optional(),
@@ -47,15 +47,11 @@ const StoredConfig = z.object({
 /** As readers get it: with the content of `extended`, if the document has that. */
 export type StoredConfig = Omit<z.infer<typeof StoredConfig>, 'extended'>;
 
-/**
- * Stores a config, unless it equals the newest one for any of its nodes. Resolves to false if it does. `reduced` is the
- * config after `omitExtendedKeys`.
- */
+/** Stores a config, unless it equals the newest one for any of its nodes. Resolves to false if it does. */
 export async function storeConfig(
   vault: Vault,
   signer: Signer,
   config: Omit<StoredConfig, 'format' | 'n' | 'storesGenesis' | 'signer'>,
-  reduced?: ConfigContent,
 ): Promise<boolean> {
   const keys = await listConfigKeysNewestFirst(vault);
   const trust = await resolveTrustedKeys(vault, [await signer.publicKeyPem()]);
@@ -67,13 +63,10 @@ export async function storeConfig(
     break;
   }
   const n = (parseConfigNumber(keys[0] ?? '') ?? 0) + 1;
-  const { text, omitted, encrypted, ...about } = config;
-  const content = { text, omitted, ...(encrypted && { encrypted }) };
   const value = {
     format: 'ledgerhold/config/1',
     n,
-    ...about,
-    ...(reduced === undefined ? content : { ...reduced, extended: content }),
+    ...config,
     storesGenesis: true,
     signer: await storeSignerPublicKey(vault, signer),
   };

@@ -83,7 +83,7 @@ test('a lost config is recovered from the vault, given the signing key’s finge
   await expect(recover()).rejects.toMatchObject({ name: 'FileExists' });
 });
 
-test('`dumpFrom` comes back and is reviewed, but is not in the members that version 0.10.0 reads', async () => {
+test('`dumpFrom` comes back and is reviewed', async () => {
   await store();
   const text = await readFile(at('old', configFile), 'utf8');
   const dumpFrom = { url: 'postgres://backup@db-2/participant', via: 'sshpass -p word ssh db-2' };
@@ -91,10 +91,8 @@ test('`dumpFrom` comes back and is reviewed, but is not in the members that vers
   for (const _ of [1, 2]) await storeConfigOrWarn(await loadTestContext({ cwd: at('old') }));
 
   const names = (await listStored()).sort();
-  const { extended, ...released } = JSON.parse(await readFile(at('disk/backups/acme/configs', names[1] ?? ''), 'utf8'));
   expect(names).toHaveLength(2);
-  expect(JSON.stringify(released)).not.toContain('dumpFrom');
-  expect(JSON.stringify(extended)).not.toContain('sshpass');
+  expect(await readFile(at('disk/backups/acme/configs', names[1] ?? ''), 'utf8')).not.toContain('sshpass');
 
   expect(String((await recover()).review)).toContain('dumpFrom.via: sshpass -p *** ssh db-2');
   expect((await loadRecovered()).nodes).toMatchObject([{ components: { participant: { dumpFrom } } }]);

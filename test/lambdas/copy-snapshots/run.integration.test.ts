@@ -126,7 +126,10 @@ describe('the copies of a backup’s snapshots', () => {
     const ports = { vault, second, journal, clock: { now } };
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
 
-    const copied = await turn({}, { ...ports, large, timeBudgetMs: 60_000 });
+    const copied = await turn(
+      { startedAt: ports.clock.now().toISOString() },
+      { ...ports, large, timeBudgetMs: 60_000 },
+    );
     expect(copied).toMatchObject({ failedNodes: ['old'], snapshots: [{ node: 'toy-1' }, { node: 'toy-1' }] });
 
     const ending = copySnapshots({ ...copied, snapshots: [] }, { ...ports, copier: fixture.copier });

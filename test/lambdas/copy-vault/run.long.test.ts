@@ -42,7 +42,13 @@ function fixture() {
   const journal = { note: (what: string, about: LogFields) => void notes.push([what, about]), failure: () => {} };
   const clock = { ticks: 0, now: () => new Date(day(9).getTime() + clock.ticks++ * 1000) };
   const turn = async (milliseconds = 3_600_000) =>
-    parseStepOutput(copyVault, await run({}, { vault, second, large, clock, journal, timeBudgetMs: milliseconds }));
+    parseStepOutput(
+      copyVault,
+      await run(
+        { startedAt: clock.now().toISOString() },
+        { vault, second, large, clock, journal, timeBudgetMs: milliseconds },
+      ),
+    );
   return { vault, second, turn, notes };
 }
 

@@ -267,19 +267,3 @@ test('a node’s second concurrent restore test is refused, and the first keeps 
   await fixture.drill('person');
   expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
 });
-
-test('a restore test started by an older workflow version still passes after an upgrade', async () => {
-  const definition = loadBuiltWorkflow('drill');
-  const { States } = definition;
-  const opening = 'ForEachComponent';
-  // The earlier definition: no files, and nothing about them in the record.
-  States['IsTestDue'].Choices[0].Next = States[opening].Next;
-  delete States[opening];
-  delete States['CheckAndRecordResult'].Parameters['opened.$'];
-  const { drillOpen: _, ...steps } = fixture.steps;
-  fixture.running('earlier', 'toy-1');
-  const asked = { asked: { node: 'toy-1', by: 'schedule' } };
-  await createLocalWorkflowRuntime({ definition, steps }).run(asked, { executionId: 'earlier' });
-  expect(await fixture.newest()).toMatchObject({ outcome: 'passed' });
-  expect(fixture.left()).toEqual([]);
-});

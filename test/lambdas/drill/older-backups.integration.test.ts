@@ -1,11 +1,9 @@
 import { beforeEach, describe, expect, test } from '@jest/globals';
-import { createLocalWorkflowRuntime } from '../../../src/features/backup/runtime/runtime.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { readEvidence } from '../../../src/vault/records/evidence.ts';
 import { findUnpassedOlderTest, omitOlderFailures } from '../../../src/vault/sets/older-tests.ts';
 import { createDrillFixture, type DrillFixture } from '../../support/drills/fixture.ts';
 import { keys } from '../../support/snapshots/copies.ts';
-import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 let fixture: DrillFixture;
 beforeEach(async () => {
@@ -121,15 +119,4 @@ describe('the schedule for the oldest backup', () => {
     await runAfter(0);
     expect(await listOlderTests()).toEqual([]);
   });
-});
-
-test('a run of a workflow that does not pass `isOlder` is recorded as a test of the newest backup', async () => {
-  const definition = loadBuiltWorkflow('drill');
-  delete definition.States['CheckAndRecordResult'].Parameters['isOlder.$'];
-  fixture.running('earlier', 'toy-1');
-
-  const runtime = createLocalWorkflowRuntime({ definition, steps: fixture.steps });
-  await runtime.run({ asked: { node: 'toy-1', by: 'schedule' } }, { executionId: 'earlier' });
-
-  expect(await fixture.newest()).toMatchObject({ set: 'toy-1/3', outcome: 'passed' });
 });

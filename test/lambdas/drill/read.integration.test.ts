@@ -1,10 +1,9 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { drillRead } from '../../../lambdas/drill-read/contract.ts';
 import { run } from '../../../lambdas/drill-read/run.ts';
-import { parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
+import { ContractBroken, parseStepInput, parseStepOutput } from '../../../src/core/step.ts';
 import { parseConnection } from '../../../src/io/postgres/connection.ts';
 import { startThrowawayPostgres, type ThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
-import { getProtocol } from '../../../src/protocols/step-protocols.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
 import { connectPostgres } from '../../support/sets/demo-network.ts';
 
@@ -57,17 +56,9 @@ describeWithPostgres('the Lambda in the isolated network', () => {
     });
   });
 
-  test('a restore test that an earlier release began gets the same answer', async () => {
-    const { queries } = getProtocol('canton').positions;
-    expect(await ask(PASSWORD, undefined, { queries })).toEqual(await ask(PASSWORD));
-  });
-
-  test.each([
-    { table: 'common_crypto_private_keys', columns: ['data'] },
-    { table: 'common_sequenced_events', columns: ['sequenced_event'], max: 'ts' },
-    { table: 'common_sequenced_events', columns: [], max: 'sequenced_event' },
-  ])('the restore test’s Lambda refuses the query %j', async (query) => {
-    await expect(ask(PASSWORD, undefined, { queries: [query] })).rejects.toMatchObject({ name: 'ContractBroken' });
+  test('the restore test’s Lambda refuses a query of the caller’s own', () => {
+    const queries = [{ table: 'common_crypto_private_keys', columns: ['data'] }];
+    expect(() => ask(PASSWORD, undefined, { protocol: 'canton', queries })).toThrow(ContractBroken);
   });
 
   test('the restore test’s Lambda reads only the named databases that exist', async () => {

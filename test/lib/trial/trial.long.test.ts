@@ -42,7 +42,7 @@ describeWithPostgres('the trial’s toy ledger', () => {
       await seed({});
 
       const { host, port, user, password } = parseConnection({ url: urls.APP_URL });
-      const request = { host, port, user, password, queries: splice.positions.queries };
+      const request = { host, port, user, password, protocol: 'splice' };
       const { databases } = await readDatabases(request as Parameters<typeof readDatabases>[0]);
       const readings = ['validator-app', 'participant'].map((role) => {
         const { reading } = selectComponentDatabaseReading({ component: role, role }, splice, databases);

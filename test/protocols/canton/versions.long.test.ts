@@ -169,8 +169,7 @@ describeWithPostgres('the databases of each version of Canton', () => {
     expect(await json(['import', 'sequencer=night.dump'])).toMatchObject({ ok: true });
     expect(await json(['backup', '--slot', 'live'])).toMatchObject({ code: 'SEALED' });
     expect(readReceipts().map(({ notes }) => notes['schema.version'])).toEqual(['7.0', '7.0']);
-    // Release 0.7.0 would not find them in the dump again.
-    for (const { reading } of readReceipts()) expect(reading).not.toHaveProperty('members');
+    for (const { reading } of readReceipts()) expect(reading).toHaveProperty('members');
     expect(await json(['verify', '--deep'])).toMatchObject({ ok: true });
     expect(await listUnchecked()).toEqual([]);
     await execute('postgres', `ALTER DATABASE ${name} RENAME TO lost`);

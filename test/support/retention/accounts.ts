@@ -71,7 +71,10 @@ export function createAccounts() {
   };
   const copy = () => {
     const large = { atLeast: Infinity, copy: async () => undefined };
-    return copyVault({}, { ...ports, vault: first, second, large, timeBudgetMs: Infinity });
+    return copyVault(
+      { startedAt: ports.clock.now().toISOString() },
+      { ...ports, vault: first, second, large, timeBudgetMs: Infinity },
+    );
   };
 
   return {

@@ -15,7 +15,7 @@ import { Interrupted } from '../../shared/errors/interrupted.ts';
 import { logWarning } from '../../shared/log.ts';
 import { createStateStore } from '../../shared/state.ts';
 import type { ServeContext } from '../context.ts';
-import type { Channel, Notification } from '../notifications/channel.ts';
+import type { Channel } from '../notifications/channel.ts';
 import { pingDeadMansSwitch } from '../notifications/notify.ts';
 import { createReceivers, readAddressDigest } from '../notifications/receivers.ts';
 import type { ServePorts } from '../scheduler/ports.ts';
@@ -85,9 +85,8 @@ function createNotificationChannels(ctx: Context): Channel[] {
   const intervals = new Map(Object.entries({ ...DEFAULT_REPEAT_SECONDS, ...ctx.config.notify?.repeatEvery }));
   return createReceivers(ctx).map(([key, receiver]) => {
     const repeatSeconds = intervals.get(key);
-    const unsent = createStateStore<readonly Notification[]>(ctx, `untold-${ctx.config.network}-${key}.json`);
     const readAddress = () => readAddressDigest(ctx, key);
-    return { ...receiver, key, unsent, readAddress, ...(typeof repeatSeconds === 'number' && { repeatSeconds }) };
+    return { ...receiver, key, readAddress, ...(typeof repeatSeconds === 'number' && { repeatSeconds }) };
   });
 }
 

@@ -1,6 +1,5 @@
 import type { AlarmLevel, ServeAlarm } from '../../../core/alarms/alarms.ts';
 import { defineError } from '../../../core/errors.ts';
-import type { ValueStore } from '../../../local/state/json-store.ts';
 
 /** A notification for people or their tools. Fields may be added, but never changed or removed. */
 export interface Notification {
@@ -45,6 +44,4 @@ export interface Channel {
   send(notification: Notification, signal: AbortSignal, delivery?: Delivery): Promise<void>;
   /** Present if it can accept a notification for some recipients, and defer others. */
   readonly recipients?: readonly string[];
-  /** The queue that a release up to 0.5.0 left behind. */
-  readonly unsent?: ValueStore<readonly Notification[]>;
 }

@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import * as z from 'zod';
-import { ALARMS, isServeAlarm } from '../../../core/alarms/alarms.ts';
+import { isServeAlarm } from '../../../core/alarms/alarms.ts';
 import { getErrorMessage, ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { ValueStore } from '../../../local/state/json-store.ts';
@@ -103,24 +103,6 @@ export function createDispatcher(ports: DispatcherPorts): Dispatcher {
     return serially(() => tracked?.write(alarms.size === 0 ? undefined : Object.fromEntries(alarms)));
   };
   const save = () => write().catch(warnOnce);
-  /** The other receivers have accepted whatever is not in their own queues. */
-  const importQueue = async (channel: Channel) => {
-    const queue = z.array(StoredNotification).parse((await channel.unsent?.read()) ?? []);
-    if (queue.length === 0) return;
-    // Releases before 0.5.0 stored no level.
-    const withLevels = queue.map((each) => ({ ...each, level: ALARMS[each.alarm].level }));
-    for (const [key, unsent] of Map.groupBy(withLevels, getKey)) {
-      const raised = unsent.findLast(({ state }) => state === 'raised');
-      const cleared = unsent.at(-1) === raised ? undefined : unsent.at(-1);
-      const alarm = alarms.get(key) ?? { ...trackAsAccepted(cleared ? 'cleared' : 'raised'), cleared };
-      alarm.raised ??= raised;
-      if (raised) delete alarm.accepted[getReceiver(channel)];
-      else alarm.accepted[getReceiver(channel)] = { state: 'raised', at: clock.now().getTime() };
-      alarms.set(key, alarm);
-    }
-    await write();
-    await channel.unsent?.write(undefined);
-  };
   const forgetEarlierAddress = async (channel: Channel) => {
     const receiver = getReceiver(channel);
     // Sending reports a secret that cannot be read.
@@ -139,7 +121,6 @@ export function createDispatcher(ports: DispatcherPorts): Dispatcher {
       warn(`the record of sent notifications is unreadable, so open alarms are sent again: ${getErrorMessage(error)}`);
     }
     for (const channel of channels) await forgetEarlierAddress(channel);
-    for (const channel of channels) await importQueue(channel).catch(warnOnce);
     // Records of earlier releases have no address yet.
     if (alarms.size > 0 && addresses.size > 0) await save();
   };
@@ -161,7 +142,7 @@ export function createDispatcher(ports: DispatcherPorts): Dispatcher {
       await loaded;
       const alarm = alarms.get(getKey(notification));
       if (alarm === undefined && !isStateLost) {
-        // An earlier release or another machine has sent it.
+        // Another machine has sent it.
         alarms.set(getKey(notification), { ...trackAsAccepted('raised'), raised: notification });
         return save();
       }

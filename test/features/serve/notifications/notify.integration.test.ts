@@ -275,24 +275,6 @@ describe('alarm notifications', () => {
     expect(chat.sent).toEqual(['a raised 1 h', 'a raised 2 h']);
   });
 
-  test('after an upgrade, a receiver gets the queue of the earlier release, and nothing that it already has', async () => {
-    const unsent = createJsonStore<readonly Notification[]>(join(dir, 'queue.json'));
-    const page = { ...notice, alarm: 'RPO_EXCEEDED', what: 'queued' } as const;
-    await unsent.write([
-      page,
-      { ...page, state: 'cleared' },
-      { ...page, node: 'b' },
-      { ...page, node: 'c', state: 'cleared' },
-    ]);
-    const hook = createChannel('hook', { unsent });
-    const chat = createChannel('chat');
-    const { runOnce, file } = await createMachine(hook, chat);
-    await file.write({ 'b/RPO_EXCEEDED': '', 'd/RPO_EXCEEDED': '' });
-    for (const hour of [0, 1]) await runOnce(hour, 'b', 'd');
-    expect(hook.sent).toEqual(['a raised queued', 'a cleared', 'b raised 0 h', 'c cleared']);
-    expect(chat.sent).toEqual([]);
-  });
-
   test('if its state cannot be saved, `serve` warns once and retries after a minute', async () => {
     const hook = createChannel('hook');
     const { open, warnings, time } = await createMachine(hook);
