@@ -114,6 +114,7 @@ function toMemberView(member: Member): MemberView {
     checkWanted: needsDestinationCheck(member),
     fault: fault && redactOperatorLogin(fault),
     retry,
+    mayReturn: state === 'left' ? !isBarredFromRejoining(member) : undefined,
   };
 }
 

@@ -319,7 +319,7 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
         await press('Register', 'The bucket passed the check');
         expect(await countManifests()).toBe(0);
 
-        await press('Start deliveries', 'You receive all missing files');
+        await press('Start deliveries', 'bank-a receives the backups');
         await panel('Deliveries').getByText('Has everything').waitFor();
         await panel('Files').getByText('Delivered', { exact: true }).waitFor();
         expect(await countManifests()).toBe(1);
@@ -327,11 +327,11 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
         await panel('Verification').getByText('Verified 1 chain').waitFor();
         expect(await findAccessibilityViolations(page)).toEqual([]);
 
-        await press('Pause deliveries', 'Deliveries are paused');
+        await press('Pause deliveries', 'deliveries are off');
         expect(await readStatus()).toMatchObject({ environmentBackupTarget: false });
         await panel('Deliveries').getByRole('button', { name: 'Leave' }).click();
         await page.getByRole('dialog').getByRole('button', { name: 'Leave' }).click();
-        await view.waitForResult('You keep your files');
+        await view.waitForResult('bank-a has left the network');
         expect([await readStatus(), await countManifests()]).toMatchObject([{ state: 'left' }, 1]);
         await page.setViewportSize({ width: 360, height: 800 });
         expect([await findAccessibilityViolations(page), view.faults]).toEqual([[], []]);

@@ -36,6 +36,8 @@ test('a web console opened on another vault with --vault offers only the verify 
     'check',
     'suspend',
     'resume',
+    'deliver-again',
+    'remove-member',
   ]);
   expect(await listActions({ vault: 'another' })).toEqual(['verify']);
 });

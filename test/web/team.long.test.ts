@@ -101,23 +101,22 @@ describeWithChromium('the console of `serve`, behind nginx and below a path', (g
     await signIn(page, 'operator');
     const addMember = async (name: string) => {
       await page.getByRole('button', { name: 'Add member' }).click();
-      await page.getByLabel('Name').fill(name);
+      await page.getByLabel('Name').selectOption(name);
       expect(await findAccessibilityViolations(page)).toEqual([]);
-      await page.keyboard.press('Enter');
+      await page.getByRole('dialog').getByRole('button', { name: 'Add member' }).click();
     };
-    await addMember('bank-b');
-    await view.waitForResult('does not list the member bank-b');
     await addMember('bank-a');
-    await view.waitForResult('the destination failed the check');
+    await view.waitForResult('its destination failed the check');
     await mkdir(folder, { recursive: true });
     await addMember('bank-a');
     await view.waitForResult(/^Delivered/);
     await panel('1 member').getByText('Has everything').waitFor();
-    await addMember('bank-a');
-    await view.waitForResult('bank-a is a member already');
+    await page.getByRole('button', { name: 'Add member' }).click();
+    await page.getByRole('dialog').getByText('The config has no member that is not added yet').waitFor();
+    await page.keyboard.press('Escape');
     const { json } = await consortium.validator.run(['members', 'list']);
     expect(json['members']).toMatchObject([{ state: 'active', by: expect.stringContaining(OPERATOR) }]);
-    expect(log).toContain(`${OPERATOR}: Add bank-a: Delivered`);
+    expect(log).toContain(`${OPERATOR}: Add bank-a: bank-a receives the backups`);
 
     for (const dismiss of (await page.getByRole('button', { name: /^Dismiss/ }).all()).toReversed())
       await dismiss.click();

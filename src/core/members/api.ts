@@ -53,6 +53,8 @@ export const MemberView = z.strictObject({
   /** Whether a check is waiting to run. */
   checkWanted: z.boolean(),
   fault: MemberFault.nullable(),
+  /** Present after the member has left: whether it may register again without the operator. */
+  mayReturn: z.boolean().optional(),
 });
 export type MemberView = z.infer<typeof MemberView>;
 

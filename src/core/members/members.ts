@@ -9,7 +9,7 @@ import { MemberDestination } from './destination.ts';
 export const MemberId = z
   .string()
   .max(40)
-  .regex(/^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/)
+  .regex(/^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?$/, 'use lower-case letters, digits and inner hyphens')
   .brand('MemberId');
 export type MemberId = z.infer<typeof MemberId>;
 
@@ -233,8 +233,7 @@ function applyCheckReport(current: MemberFields, newReport: CheckReport): Member
   const checked = { ...rest, check: report, ...(wasSound && { wasSound }) };
   const [fault] = report.faults;
   if (current.state === 'suspended' && (fault !== undefined || !isSuspendedForMissingDisk(current))) return checked;
-  if (fault === undefined)
-    return current.state === 'degraded' ? checked : withDerivedState({ ...checked, fault: null });
+  if (fault === undefined) return withoutFault(checked);
   if (current.state === 'invited') return { ...checked, fault: null };
   return { ...checked, state: 'suspended', fault, retry: null };
 }

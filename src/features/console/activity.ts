@@ -1,7 +1,7 @@
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { isExecutionArn } from '../../core/aws/executions.ts';
-import { LedgerholdError, queryWithFallback } from '../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { NodeName } from '../../core/names.ts';
 import type { Lease } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -71,11 +71,12 @@ export async function readNodeActivity(
 /** An execution that is stopped from outside leaves its lease valid. */
 async function wasExecutionStopped(configured: Context | undefined, { node, holder }: Lease): Promise<boolean> {
   if (configured === undefined || !isExecutionArn(holder)) return false;
-  const { answer } = await queryWithFallback(async () => {
+  const askAws = async () => {
     const [client] = await openExecutionsClientsForNodes(configured.config, [node]);
     return client !== undefined && (await client.describe(holder))?.status !== 'running';
-  }, false);
-  return answer;
+  };
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the lease then decides, and it expires by itself
+  return readOrElse(askAws, () => false);
 }
 
 /** Reads how far an attempt has got. */

@@ -6,6 +6,7 @@ import { Assessment, Confirmation } from '../../core/checks/findings.ts';
 import { LedgerHistoryJson } from '../../core/history/json.ts';
 import { DestinationRequest, StatusView } from '../../core/members/api.ts';
 import { Member, MemberId } from '../../core/members/members.ts';
+import { Standing } from '../../core/members/standing.ts';
 import { MAX_SEQ, NodeName } from '../../core/names.ts';
 import { Report } from '../../core/reports/report.ts';
 import { StepOutcome } from '../../core/restore/run-record.ts';
@@ -70,27 +71,31 @@ const FailedRun = Run.extend({
 const Person = z.object({ name: z.string(), role: z.enum(['viewer', 'operator']) });
 
 const Field = z.string().min(1).max(1000).exactOptional();
+const Reason = z.string().regex(/^[^\p{Cc}]{1,300}$/u, 'write up to 300 characters in one line');
 const BackupId = z.string().regex(/^[a-z0-9-]{1,24}\/\d{1,8}$/);
 
 export const Action = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('backup'), node: NodeName }),
   z.strictObject({ kind: z.literal('verify'), backup: BackupId.optional() }),
   z.strictObject({ kind: z.literal('restore-test'), node: NodeName }),
-  z.strictObject({ kind: z.literal('schedule'), node: NodeName, ...ChainSettings.shape }),
+  z.strictObject({ kind: z.literal('schedule'), node: NodeName, ...ChainSettings.partial().shape }),
   z.strictObject({ kind: z.literal('deliver'), member: MemberId.optional() }),
   // Without `endpoint`: nobody may make the server send its credentials to an address of their choice.
   z.strictObject({
     kind: z.literal('add-member'),
     member: MemberId,
     folder: Field,
-    bucket: Field,
-    region: Field,
+    bucket: DestinationRequest.shape.bucket.exactOptional(),
+    region: DestinationRequest.shape.region.exactOptional(),
     account: Field,
-    kmsKey: Field,
+    kmsKey: DestinationRequest.shape.kmsKey.unwrap().exactOptional(),
   }),
   z.strictObject({ kind: z.literal('check'), member: MemberId }),
-  z.strictObject({ kind: z.literal('suspend'), member: MemberId, reason: z.string().optional() }),
-  z.strictObject({ kind: z.literal('resume'), member: MemberId }),
+  z.strictObject({ kind: z.literal('suspend'), member: MemberId, reason: Reason.optional() }),
+  // A pause may be the member's own choice, so it ends only if the operator has confirmed that.
+  z.strictObject({ kind: z.literal('resume'), member: MemberId, endsPause: z.boolean().optional() }),
+  z.strictObject({ kind: z.literal('deliver-again'), member: MemberId }),
+  z.strictObject({ kind: z.literal('remove-member'), member: MemberId }),
   z.strictObject({ kind: z.literal('register-copy'), destination: DestinationRequest }),
   z.strictObject({ kind: z.literal('check-copy') }),
   z.strictObject({ kind: z.literal('pause-copy') }),
@@ -108,7 +113,8 @@ const Outcome = z.object({
 
 /** An action that was started. */
 export const Job = z.object({
-  id: z.int(),
+  /** Unique also across restarts of the console. */
+  id: z.string(),
   action: Action,
   title: z.string(),
   /** The person who started it, in a shared console. */
@@ -124,6 +130,8 @@ export const ConsoleState = z.object({
   now: z.string(),
   /** When to poll again. The server has nothing newer before that. */
   pollMs: z.int(),
+  /** Changes when every view must be read again: after an action, on request, and when the vault has changed. */
+  version: z.string(),
   /** Who is signed in to a shared console. */
   person: Person.nullable(),
   network: z.string().nullable(),
@@ -277,6 +285,9 @@ const Members = z.object({
       }).shape,
       isTarget: z.boolean(),
       isDisabled: z.boolean(),
+      standing: Standing,
+      /** The command of its next step. */
+      nextCommand: z.string().nullable(),
       totals: DeliveryTotals,
       lastReceiptAt: z.string().nullable(),
       behind: Lag,
@@ -285,6 +296,8 @@ const Members = z.object({
       receiptsCommand: z.string(),
     }),
   ),
+  /** The config's members that can be added. `inviteCommand`: for one that has only an AWS account there. */
+  candidates: z.array(z.object({ member: z.string(), hasLeft: z.boolean(), inviteCommand: z.string().nullable() })),
   unreadable: z.array(z.object({ member: z.string(), problem: Problem })),
   warnings: z.array(z.string()),
   command: z.string(),
@@ -330,9 +343,10 @@ const RecoverySteps = z.object({
 const OwnCopy = z.object({
   /** Null if the member has not registered. */
   status: StatusView.nullable(),
+  standing: Standing.nullable(),
   needsAttention: z.boolean(),
   next: z.object({ text: z.string(), command: z.string().nullable() }).nullable(),
-  verification: Verification.extend({ message: z.string() }).nullable(),
+  verification: Verification.extend({ message: z.string(), details: z.array(z.string()) }).nullable(),
   commands: z.object({ status: z.string(), register: z.string(), verify: z.string() }),
 });
 
@@ -358,10 +372,9 @@ const Download = z.object({ name: z.string(), text: z.string() });
 
 const None = z.object({});
 const OfNode = z.object({ node: NodeName });
-/** For views that are too costly to poll. The page asks again when `newest` changes. */
-const AtBackup = OfNode.extend({ newest: z.coerce.number().optional() });
 const Seq = z.coerce.number().int().min(1).max(MAX_SEQ);
-const Period = z.object({ from: z.iso.date(), to: z.iso.date() }).partial();
+const CalendarDate = z.iso.date('write a date such as 2026-11-21');
+const Period = z.object({ from: CalendarDate, to: CalendarDate }).partial();
 
 /** The most backups whose files the Chain view lists. The download has them all. */
 export const MAX_CHAIN_BACKUPS = 320;
@@ -374,10 +387,10 @@ export const VIEWS = {
   backups: { query: OfNode.extend({ from: Seq.optional() }), data: Backups },
   backup: { query: OfNode.extend({ seq: Seq }), data: Backup },
   /** Of the newest `backups`. Default: all. */
-  trend: { query: AtBackup.extend({ backups: Seq.optional() }), data: Trend },
-  retention: { query: AtBackup, data: Retention },
+  trend: { query: OfNode.extend({ backups: Seq.optional() }), data: Trend },
+  retention: { query: OfNode, data: Retention },
   /** Null unless the node prunes its history, or keeps it by `retention.history`. */
-  ranges: { query: AtBackup, data: z.object({ history: LedgerHistoryJson.nullable(), command: z.string() }) },
+  ranges: { query: OfNode, data: z.object({ history: LedgerHistoryJson.nullable(), command: z.string() }) },
   chain: { query: OfNode.extend({ backups: Seq.max(MAX_CHAIN_BACKUPS).optional() }), data: Chain },
   history: { query: OfNode.extend({ format: z.enum(['json', 'kaleido']) }), data: Download },
   failures: { query: OfNode, data: z.array(FailedRun) },
@@ -387,16 +400,26 @@ export const VIEWS = {
   report: { query: Period, data: z.object({ report: Report, html: Download, command: z.string() }) },
   runbook: { query: z.object({ name: z.string().regex(/^[a-z-]{1,60}$/) }), data: z.object({ markdown: z.string() }) },
   copy: { query: None, data: OwnCopy },
-  /** The page changes `version` when it needs a new listing. */
-  files: { query: z.object({ version: z.string().max(2000).optional() }), data: OwnFiles },
+  files: { query: None, data: OwnFiles },
   template: {
     query: z.object({
       kind: z.enum(['cdk', 'cloudformation', 'terraform', 'json']),
-      bucket: z.string().max(63).optional(),
+      bucket: DestinationRequest.shape.bucket.optional(),
     }),
     data: Download,
   },
 } as const;
+
+/** These are too costly to read at intervals. The page reads them when it opens them, and when the version changes. */
+export const COSTLY_VIEWS: readonly ViewName[] = [
+  'trend',
+  'retention',
+  'ranges',
+  'steps',
+  'report',
+  'runbook',
+  'files',
+];
 
 /** `GET /api/chain-file` takes this, and returns the file's bytes. */
 export const ChainFileQuery = OfNode.extend({ seq: Seq, name: z.string().max(300) });
@@ -409,8 +432,8 @@ export type ViewData<Name extends ViewName> = Json<(typeof VIEWS)[Name]['data']>
 export interface CachedView<Data> {
   readonly data: Data;
   readonly readAt: string;
-  /** When the data should long have been read again. */
-  readonly staleAt: string;
+  /** When the data should long have been read again. Null for the `COSTLY_VIEWS`. */
+  readonly staleAt: string | null;
 }
 
 export type ActionJson = Json<typeof Action>;

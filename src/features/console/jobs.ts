@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import type { BaseContext } from '../shared/context.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
 import type { ActionJson, JobJson, OutcomeJson } from './contract.ts';
@@ -24,9 +25,8 @@ const MAX_DETAILS = 20;
 
 /** `owner` has started the console. Its log gets what other people do. */
 export function createJobRunner(owner: Caller, onFinished: () => void): JobRunner {
-  const jobs = new Map<number, JobJson>();
+  const jobs = new Map<string, JobJson>();
   const running = new Set<Promise<void>>();
-  let lastId = 0;
 
   async function runJob(job: JobJson, task: JobRequest): Promise<void> {
     const warnings: string[] = [];
@@ -51,8 +51,7 @@ export function createJobRunner(owner: Caller, onFinished: () => void): JobRunne
         (each) => each.outcome === null && JSON.stringify(each.action) === JSON.stringify(action),
       );
       if (same !== undefined) return same;
-      lastId += 1;
-      const job = { id: lastId, action, title: task.title, by, progress: null, outcome: null };
+      const job = { id: randomUUID(), action, title: task.title, by, progress: null, outcome: null };
       jobs.set(job.id, job);
       const done: Promise<void> = runJob(job, task).finally(() => running.delete(done));
       running.add(done);

@@ -1,4 +1,7 @@
+import { MemberApiUnreachable } from '../../core/members/api-client.ts';
+import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import { quoteShellArg, quoteShellPath } from '../../core/text/shell-quote.ts';
+import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { toFingerprint } from '../../vault/logs/trust.ts';
 import type { MemberApiAddress } from '../members/client/client.ts';
 import * as own from '../members/client/member.ts';
@@ -7,9 +10,10 @@ import { readRunbook } from '../shared/advice/runbook.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { readPublicKeys } from '../shared/signing-keys.ts';
 import { verifyOwnCopy } from '../verify/own-copy.ts';
-import { describeVerification, succeed } from './actions.ts';
+import { describeVerification } from './actions.ts';
 import type { OutcomeJson, ViewData } from './contract.ts';
 import type { JobRequest } from './jobs.ts';
+import { describeStanding } from './outcomes.ts';
 import { listKnownSecrets } from './redact.ts';
 import {
   type ConsoleOptions,
@@ -27,6 +31,9 @@ export interface MemberConsoleOptions extends ConsoleOptions, MemberApiAddress {
 }
 
 const MAX_FILES = 100;
+const MAX_FINDINGS = 5;
+/** The page should say soon that the API does not answer. */
+const API_TIMEOUT_SECONDS = 20;
 const TEMPLATE_FILES = {
   cdk: 'ledgerhold-bucket.ts',
   cloudformation: 'ledgerhold-bucket.template.json',
@@ -47,8 +54,14 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
     title,
     run: ({ report }) => run({ ...client, report }),
   });
-  const createChange = (title: string, change: (client: own.MemberClient) => Promise<unknown>, done: string) =>
-    createTask(title, (reporting) => change(reporting).then(() => succeed(done)));
+  const createChange = (title: string, change: (client: own.MemberClient) => Promise<own.OwnStatus>) =>
+    createTask(title, async (reporting) => describeOwnStatus(await change(reporting)));
+  const readStatusInTime = () =>
+    withTimeLimit(API_TIMEOUT_SECONDS, undefined, () => own.readOwnStatus(client)).catch((error: unknown) => {
+      if (!(error instanceof CheckTimedOut)) throw error;
+      const message = `${client.api} has not answered within ${API_TIMEOUT_SECONDS} s`;
+      throw new MemberApiUnreachable(message, 'Check the network. The console keeps trying.');
+    });
   const verify = createTask('Verify my copy', async (reporting) => {
     const at = ctx.clock.now().toISOString();
     const request = {
@@ -59,12 +72,21 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
     verification = null;
     const result = await verifyOwnCopy({ ...ctx, report: reporting.report }, reporting, request);
     const outcome = describeVerification(result);
-    verification = { at, status: result.report.status, message: outcome.message };
-    return outcome;
+    const { status } = result.report;
+    const remedy = VERIFICATION_REMEDIES[status];
+    verification = {
+      at,
+      status,
+      message: outcome.message,
+      details: [...remedy, ...outcome.details.slice(0, MAX_FINDINGS)],
+    };
+    return { ...outcome, details: [...remedy, ...outcome.details] };
   });
 
-  const source: ConsoleSource = {
-    secrets: await listKnownSecrets(ctx.childEnv),
+  const secrets = await listKnownSecrets(ctx.childEnv);
+  const createSource = (readStatus: () => Promise<own.OwnStatus>): ConsoleSource => ({
+    secrets,
+    renderAdvice: (text) => text,
     maxAgeMs: POLL_MS.idle,
     readState: async () => ({
       network: null,
@@ -74,23 +96,36 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
       fault: null,
       nodes: [],
     }),
-    readVersion: async () => '',
+    async readVersion() {
+      const { status } = await readStatus();
+      return JSON.stringify([status?.n, status?.totals, status?.behind]);
+    },
     firstView: 'copy',
     views: {
       async copy() {
-        const { status, needsAttention, next } = await own.readOwnStatus(client);
+        const { status, standing, needsAttention, next } = await readStatus();
         const keyFiles = publicKey.length === 0 ? ['KEY_FILE'] : publicKey.map(quoteShellPath);
         const memory = remember === undefined ? [] : ['--remember', quoteShellPath(remember)];
         if (checkpoint !== undefined) memory.push('--checkpoint', quoteShellPath(checkpoint));
+        const isOnAws = status === null || isAwsBucketDestination(status.destination);
+        const verifyFolder = ctx.formatCommand([
+          'verify',
+          '--all',
+          '--vault',
+          'YOUR_COPY',
+          '--public-key',
+          ...keyFiles,
+        ]);
         return {
           status,
+          standing,
           needsAttention,
           next: next && { text: next.text, command: next.argv && formatCommand(...next.argv) },
           verification,
           commands: {
             status: formatCommand('member', 'status'),
             register: formatCommand('member', 'register', '--bucket', 'NAME', '--region', 'REGION'),
-            verify: formatCommand('member', 'verify', '--public-key', ...keyFiles, ...memory),
+            verify: isOnAws ? formatCommand('member', 'verify', '--public-key', ...keyFiles, ...memory) : verifyFolder,
           },
         };
       },
@@ -114,25 +149,41 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
           return describeCheck(await own.waitForOwnCheck(reporting, registered));
         }),
       'check-copy': () =>
-        createTask('Check my bucket', async (reporting) =>
+        createTask('Check my storage', async (reporting) =>
           describeCheck(await own.waitForOwnCheck(reporting, await own.requestOwnCheck(reporting))),
         ),
-      'pause-copy': () => createChange('Pause deliveries', own.pauseOwnDeliveries, 'Deliveries are paused'),
-      'resume-copy': () =>
-        createChange('Start deliveries', own.resumeOwnDeliveries, 'You receive all missing files, then new ones'),
-      leave: () => createChange('Leave the network', own.leaveNetwork, 'You keep your files, and receive no more'),
+      'pause-copy': () => createChange('Pause deliveries', own.pauseOwnDeliveries),
+      'resume-copy': () => createChange('Start deliveries', own.resumeOwnDeliveries),
+      leave: () => createChange('Leave the network', own.leaveNetwork),
       ...(publicKey.length > 0 && { 'verify-copy': () => verify }),
     },
-  };
-  return createConsoleService(ctx, options, () => source);
+  });
+  const reuse = { maxAgeMs: POLL_MS.idle, failureMs: POLL_MS.idle };
+  return createConsoleService(ctx, options, ({ cache }) =>
+    createSource(() => cache.read('status', reuse, readStatusInTime)),
+  );
 }
 
-function describeCheck({ status }: own.OwnStatus): OutcomeJson {
-  if (status === null || status.checkWanted || status.check === null) {
-    const details = status?.fault ? [`${status.fault.message}. ${status.fault.remedy}`] : [];
-    return { severity: 'warn', message: 'The check has not run yet. This page will show its result', details };
-  }
-  const details = status.check.faults.map(({ message, remedy }) => `${message}. ${remedy}`);
-  if (details.length > 0) return { severity: 'fail', message: 'The bucket failed the check', details };
-  return succeed('The bucket passed the check');
+function describeOwnStatus({ member, standing }: own.OwnStatus, events: readonly string[] = []): OutcomeJson {
+  if (standing === null) return { severity: 'warn', message: `${member} is not registered yet`, details: [] };
+  return describeStanding(member, standing, events);
 }
+
+function describeCheck(result: own.OwnStatus): OutcomeJson {
+  const { checkWanted, check, destination } = result.status ?? {};
+  const passed = `The ${destination?.kind === 'folder' ? 'folder' : 'bucket'} passed the check`;
+  if (checkWanted !== true) return describeOwnStatus(result, check?.faults.length === 0 ? [passed] : []);
+
+  const outcome = describeOwnStatus(result, ['The check has not ended yet. This page will show its result']);
+  return outcome.severity === 'ok' ? { ...outcome, severity: 'warn' } : outcome;
+}
+
+const VERIFICATION_REMEDIES = {
+  proven: [],
+  violated: [
+    'Find out who changed the bucket, and move the changed files away. Then register it with “Deliver everything again”, and verify again. If no file was changed, tell the operator.',
+  ],
+  unknown: [
+    'Check that the console has the operator’s current public key, and may read the bucket. Then verify again.',
+  ],
+};

@@ -1,6 +1,8 @@
+import { randomUUID } from 'node:crypto';
 import type * as z from 'zod';
 import { defineError } from '../../core/errors.ts';
 import { type Cache, createCache } from '../../io/async/cache.ts';
+import { sha256 } from '../../io/crypto/digest.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { describeError } from '../shared/errors/describe-error.ts';
 import { UsageError } from '../shared/usage-error.ts';
@@ -8,6 +10,7 @@ import {
   Action,
   type CachedView,
   ChainFileQuery,
+  COSTLY_VIEWS,
   ConsoleState,
   type ConsoleStateJson,
   type JobJson,
@@ -53,9 +56,11 @@ export interface ConsoleOptions {
 /** What a console shows and does: a vault for its operator, or the members' API for a member. */
 export interface ConsoleSource {
   readonly secrets: readonly string[];
-  readState(): Promise<Omit<ConsoleStateJson, 'now' | 'pollMs' | 'person' | 'actions' | 'jobs'>>;
+  readState(): Promise<Omit<ConsoleStateJson, 'now' | 'version' | 'pollMs' | 'person' | 'actions' | 'jobs'>>;
   /** Changes when the views must be read again at once. Rejects if the source is unreachable. */
   readVersion(): Promise<string>;
+  /** Makes the commands in a message fit for pasting. */
+  readonly renderAdvice: (text: string) => string;
   /** How long a view is reused while the version is the same. */
   readonly maxAgeMs: number;
   readonly firstView: ViewName;
@@ -89,20 +94,32 @@ export function createConsoleService(
   const { clock } = ctx;
   // All polls and browsers share the results, so that the vault is read no more often with many of them.
   const cache = createCache(clock, MAX_CACHED_RESULTS);
-  const jobs = createJobRunner(ctx, cache.clear);
+  let generation = randomUUID();
+  const forgetResults = (): void => {
+    cache.clear();
+    generation = randomUUID();
+  };
+  const jobs = createJobRunner(ctx, forgetResults);
   const getPollMs: SourceTools['getPollMs'] = (nodes) => {
     if (nodes.some(({ run }) => run !== null)) return POLL_MS.run;
     return jobs.list().some(({ outcome }) => outcome === null) ? POLL_MS.action : POLL_MS.idle;
   };
   const source = createSource({ cache, getPollMs });
   const redact = <Value>(value: Value) => redactJson(value, source.secrets);
+  const withAdvice = (job: JobJson): JobJson => ({
+    ...job,
+    outcome: job.outcome && { ...job.outcome, details: job.outcome.details.map(source.renderAdvice) },
+  });
   const service: ConsoleService = {
     async readState(person) {
       // First the jobs: the state of a finished one must already show its effect.
-      const listed = jobs.list();
-      const state = await source.readState();
+      const listed = jobs.list().map(withAdvice);
+      const stateGeneration = generation;
+      // The state, or a view, says why the source is unreachable.
+      const [state, sourceVersion] = await Promise.all([source.readState(), source.readVersion().catch(() => null)]);
+      const version = sha256(Buffer.from(JSON.stringify([stateGeneration, sourceVersion])));
       const actions = allowActions && person?.role !== 'viewer' ? Object.keys(source.actions) : [];
-      const timing = { now: clock.now().toISOString(), pollMs: getPollMs(state.nodes) };
+      const timing = { now: clock.now().toISOString(), version, pollMs: getPollMs(state.nodes) };
       return redact(ConsoleState.parse({ ...state, ...timing, person: person ?? null, actions, jobs: listed }));
     },
     async readView(name, request) {
@@ -117,7 +134,7 @@ export function createConsoleService(
         const readAt = clock.now().toISOString();
         const data = redact(VIEWS[view].data.parse(await read(query)));
         const staleAt = new Date(clock.now().getTime() + maxAgeMs + STALE_AFTER_MS).toISOString();
-        return { data, readAt, staleAt };
+        return { data, readAt, staleAt: COSTLY_VIEWS.includes(view) ? null : staleAt };
       });
     },
     startAction(request, person) {
@@ -145,9 +162,12 @@ export function createConsoleService(
     preload: () => void service.readView(source.firstView, {}).catch(() => {}),
     refresh(person) {
       assertNotViewer(person);
-      cache.clear();
+      forgetResults();
     },
-    describeProblem: (error) => redact(toProblem(error)),
+    describeProblem(error) {
+      const problem = toProblem(error);
+      return redact({ ...problem, remedy: source.renderAdvice(problem.remedy) });
+    },
     waitUntilIdle: jobs.waitUntilIdle,
   };
   return service;
@@ -162,10 +182,24 @@ export function toProblem(error: unknown): ProblemJson {
   return { name, message, remedy };
 }
 
+/** What the page calls the fields that a person fills in. */
+const FIELD_LABELS: ReadonlyMap<string, string> = new Map([
+  ['member', 'the member’s name'],
+  ['bucket', 'the bucket’s name'],
+  ['region', 'the Region'],
+  ['kmsKey', 'the KMS key'],
+  ['reason', 'the reason'],
+  ['from', 'the date “From”'],
+  ['to', 'the date “To”'],
+]);
+
 function parseRequest<Schema extends z.ZodType>(schema: Schema, request: unknown): z.infer<Schema> {
   const parsed = schema.safeParse(request);
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   const field = issue?.path.length ? String(issue.path.at(-1)) : 'the request';
-  throw new UsageError(`${field} is not valid: ${issue?.message}`, 'Correct it and try again.');
+  throw new UsageError(
+    `${FIELD_LABELS.get(field) ?? field} is not valid: ${issue?.message}`,
+    'Correct it and try again.',
+  );
 }

@@ -5,9 +5,13 @@ import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { withRequestLimit } from '../../vault/access/request-limit.ts';
 import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
 import { readRunbook } from '../shared/advice/runbook.ts';
+import { detectSetup } from '../shared/advice/setup.ts';
 import { createContext, type VaultContext } from '../shared/context.ts';
 import { listKnownNodes, readNodeActivity, readVaultCondition, toVaultFault } from './activity.ts';
+import { createAdviceRenderer, renderRunbook } from './advice.ts';
 import { openChainDownload } from './chain-file.ts';
+import { readChangeMarks } from './change-marks.ts';
+import type { NodeActivityJson } from './contract.ts';
 import { listKnownSecrets } from './redact.ts';
 import {
   type ConsoleOptions,
@@ -31,6 +35,8 @@ import { readTrend } from './views/trend.ts';
 
 /** How long a view is reused while no run starts or ends. Requests to a bucket cost money. */
 const MAX_AGE_MS = { folder: POLL_MS.idle, bucket: 60_000 };
+/** How often the nodes are listed, and the vault is searched for changes other than runs. */
+const INVENTORY_MS = { folder: 2 * POLL_MS.idle, bucket: 60_000 };
 /** The S3 client retries for minutes, but the page should say soon that the vault is unreachable. */
 const VAULT_TIMEOUT_SECONDS = 20;
 
@@ -62,18 +68,24 @@ function createVaultSource(
   isOffline: boolean,
   { cache, getPollMs }: SourceTools,
 ): Omit<ConsoleSource, 'secrets' | 'actions'> {
-  const maxAgeMs = vault.url.startsWith('file:') ? MAX_AGE_MS.folder : MAX_AGE_MS.bucket;
+  const store = vault.url.startsWith('file:') ? 'folder' : 'bucket';
+  const setup = detectSetup(ctx);
+  /** While the vault is unreachable, the page keeps showing these in grey. */
+  let lastKnown: { nodes: readonly NodeActivityJson[]; keys: string[] } = { nodes: [], keys: [] };
 
   const readInventory = async () => {
     const [known, keys] = await Promise.all([listKnownNodes(vault, configured), ctx.readTrustedKeys().catch(() => [])]);
-    return { known, trust: await resolveTrustedKeys(vault, keys) };
+    const names = known.map(({ name }) => name);
+    const [trust, marks] = await Promise.all([resolveTrustedKeys(vault, keys), readChangeMarks(vault, names)]);
+    return { known, trust, marks };
   };
   const readActivity = async () => {
     const condition = await readVaultCondition(vault);
     const version = JSON.stringify(condition);
-    const { known, trust } = await cache.read('inventory', { maxAgeMs, graceMs: GRACE_MS, version }, readInventory);
+    const reuse = { maxAgeMs: INVENTORY_MS[store], graceMs: GRACE_MS, version };
+    const { known, trust, marks } = await cache.read('inventory', reuse, readInventory);
     const nodes = await mapConcurrent(known, (node) => readNodeActivity(vault, configured, node, ctx.clock.now()));
-    return { ...condition, nodes, trust };
+    return { ...condition, nodes, trust, marks };
   };
   const readActivityInTime = () =>
     withTimeLimit(VAULT_TIMEOUT_SECONDS, undefined, readActivity).catch((error: unknown) => {
@@ -102,16 +114,19 @@ function createVaultSource(
       const configuredNetwork = configured?.config.network ?? null;
       try {
         const { network, fault, nodes, trust } = await readSharedActivity();
-        return { ...common, network: network ?? configuredNetwork, fault, nodes, keys: [...trust.keys()] };
+        lastKnown = { nodes: nodes.map((node) => ({ ...node, run: null })), keys: [...trust.keys()] };
+        return { ...common, network: network ?? configuredNetwork, fault, nodes, keys: lastKnown.keys };
       } catch (error) {
-        return { ...common, network: configuredNetwork, fault: toVaultFault(error), nodes: [], keys: [] };
+        return { ...common, network: configuredNetwork, fault: toVaultFault(error), ...lastKnown };
       }
     },
     async readVersion() {
-      const { fault, nodes } = await readSharedActivity();
-      return JSON.stringify([fault, nodes.map(({ name, newest, lastFailure }) => [name, newest, lastFailure?.at])]);
+      const { fault, nodes, marks } = await readSharedActivity();
+      const runs = nodes.map(({ name, newest, lastFailure }) => [name, newest, lastFailure?.at]);
+      return JSON.stringify([fault, runs, marks]);
     },
-    maxAgeMs,
+    renderAdvice: createAdviceRenderer(setup),
+    maxAgeMs: MAX_AGE_MS[store],
     firstView: 'overview',
     views: {
       overview: withReader(createOverviewReader(ctx, isOffline)),
@@ -126,9 +141,9 @@ function createVaultSource(
       failures: withReader(readFailures),
       members: withReader(readMembersView),
       recovery: withReader(readRecovery),
-      steps: (query) => readRecoverySteps(isOffline ? undefined : configured, query),
+      steps: (query) => readRecoverySteps(ctx, isOffline ? undefined : configured, query),
       report: withReader(readReport),
-      runbook: readRunbook,
+      runbook: async (query) => ({ markdown: renderRunbook((await readRunbook(query)).markdown, setup) }),
     },
     openChainFile: withReader(openChainDownload),
   };

@@ -1,7 +1,7 @@
 import { isAwsBucketDestination } from '../../core/members/destination.ts';
 import { OperatorAccountMissing } from '../../core/members/destinations-on-aws.ts';
 import { MemberId } from '../../core/members/members.ts';
-import { runDestinationCheck } from '../../vault/members/check.ts';
+import { runRequestedCheck } from '../../vault/members/check.ts';
 import { readMember, registerDestination } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
@@ -39,7 +39,7 @@ export async function addCheckedMember(ctx: Context, request: AddMemberRequest):
     if (deliver === true) member = await enableDeliveries(registry, member);
     return toCheckStartedResult(registry, member, await deployed.start(member));
   }
-  member = await runDestinationCheck(registry, member);
+  member = await runRequestedCheck(registry, member);
   if (deliver === true && hasPassedCheck(member)) member = await enableDeliveries(registry, member);
   return toMemberResult(registry, member);
 }

@@ -1,6 +1,6 @@
 import { LedgerholdError } from '../../core/errors.ts';
 import type { Member } from '../../core/members/members.ts';
-import { runDestinationCheck } from '../../vault/members/check.ts';
+import { runRequestedCheck } from '../../vault/members/check.ts';
 import { readMembers, type UnreadableMember } from '../../vault/members/members.ts';
 import type { Context } from '../shared/context.ts';
 import { openAwsDeliveryIfDeployed } from './deployed-delivery.ts';
@@ -31,7 +31,7 @@ export async function testMemberDestinations(ctx: Context, id?: string): Promise
   const unreachable: UnreadableMember[] = [];
   for (const member of registered.filter((each) => !onAws.includes(each))) {
     try {
-      checked.push(await runDestinationCheck(registry, member));
+      checked.push(await runRequestedCheck(registry, member));
     } catch (error) {
       if (id !== undefined || !(error instanceof LedgerholdError)) throw error;
       unreachable.push({ id: member.member, fault: error });

@@ -73,5 +73,6 @@ function getWorstDeliveryStatus({ results, unreadable, damages }: LocalDelivery)
   const outcomes = results.map(({ outcome }) => outcome).filter((outcome) => outcome !== 'off');
   if (outcomes.includes('suspended')) return 'MEMBER_SUSPENDED';
   if (outcomes.some((outcome) => outcome !== 'whole')) return 'MEMBER_FAILED';
-  return outcomes.length > 0 ? 'DELIVERED' : 'NOBODY_TO_DELIVER_TO';
+  // A member may be turned off after it has received some files.
+  return outcomes.length > 0 || results.some(({ objects }) => objects > 0) ? 'DELIVERED' : 'NOBODY_TO_DELIVER_TO';
 }

@@ -3,17 +3,18 @@ import { ChainLag } from '../../core/members/api.ts';
 import { DeliveryReceipt, toMemberFault, wantsChainFiles } from '../../core/members/delivery.ts';
 import { Member, MemberFault } from '../../core/members/members.ts';
 import { ReadBack } from '../../core/members/read-back.ts';
+import { Standing } from '../../core/members/standing.ts';
 import { Sha256 } from '../../core/names.ts';
 import { DeliveryTotals } from '../../core/verify/delivery-totals.ts';
 import type { SignedDocument } from '../../vault/members/documents.ts';
 import type { UnreadableMember } from '../../vault/members/members.ts';
-import type { MemberStatus } from '../../vault/members/status.ts';
 import type { Json } from '../shared/json.ts';
 import type { MemberChecks } from './check.ts';
 import type { DeliverResult } from './deliver.ts';
 import type { MemberList } from './list.ts';
 import type { MemberResult } from './member-result.ts';
 import type { MemberReceipts } from './receipts.ts';
+import type { JudgedMember } from './standing.ts';
 
 const MemberJson = z.object({
   ...Member.pick({ member: true, at: true, by: true, state: true, destination: true, chains: true }).shape,
@@ -53,11 +54,16 @@ export const MemberStatusJson = MemberJson.extend({
   progress: z.number().nullable(),
   estimateSeconds: z.number().nullable(),
   readBack: ReadBack.nullable(),
+  standing: Standing,
 });
 
-export const toMemberStatusJson = ({ member, ...status }: MemberStatus): Json<typeof MemberStatusJson> => ({
+export const toMemberStatusJson = ({
+  status: { member, ...status },
+  standing,
+}: JudgedMember): Json<typeof MemberStatusJson> => ({
   ...toMemberJson(member),
   ...status,
+  standing,
 });
 
 export const UnreadableMemberJson = z.object({
@@ -80,10 +86,7 @@ export const MemberListJson = z.object({
 
 export const toMemberListJson = (list: MemberList): Json<typeof MemberListJson> => ({
   vault: list.vault,
-  members: [
-    ...list.members.map(({ status }) => toMemberStatusJson(status)),
-    ...list.unreadable.map(toUnreadableMemberJson),
-  ],
+  members: [...list.members.map(toMemberStatusJson), ...list.unreadable.map(toUnreadableMemberJson)],
   unregistered: list.unregistered,
 });
 

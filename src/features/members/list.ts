@@ -1,15 +1,14 @@
 import type { UnreadableMember } from '../../vault/members/members.ts';
-import type { MemberStatus } from '../../vault/members/status.ts';
 import type { Context } from '../shared/context.ts';
-import { isMemberDisabled } from './disabled.ts';
 import { listUnregisteredMembers, readMembersOverview } from './overview.ts';
 import { openRegistryVault } from './registry.ts';
+import { type JudgedMember, judgeMembers } from './standing.ts';
 
 export interface MemberList {
   readonly status: 'MEMBERS' | 'NO_MEMBERS' | 'DAMAGED';
   /** The vault's URL. */
   readonly vault: string;
-  readonly members: readonly { readonly status: MemberStatus; readonly isDisabled: boolean }[];
+  readonly members: readonly JudgedMember[];
   readonly unreadable: readonly UnreadableMember[];
   /** One warning for each chain whose history is damaged. */
   readonly warnings: readonly string[];
@@ -26,7 +25,7 @@ export async function listMembers(ctx: Context): Promise<MemberList> {
   return {
     status: isDamaged ? 'DAMAGED' : statuses.length === 0 ? 'NO_MEMBERS' : 'MEMBERS',
     vault: vault.url,
-    members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(ctx.config, status.member) })),
+    members: await judgeMembers(ctx, overview, ctx.clock.now()),
     unreadable,
     warnings,
     unregistered: listUnregisteredMembers(ctx.config, overview).map(({ id }) => id),

@@ -1,5 +1,5 @@
 import { isSecondVaultCopiedOnAws } from '../../config/from-aws.ts';
-import { ignoreError, type LedgerholdError } from '../../core/errors.ts';
+import type { LedgerholdError } from '../../core/errors.ts';
 import type { Deliverable } from '../../core/members/delivery.ts';
 import { isAwaited, type Member } from '../../core/members/members.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
@@ -57,7 +57,8 @@ export async function deliverLocally(
   const limit = findBackgroundRateLimit(registry.ctx);
   const source = limit === undefined ? registry.vault : limitReadAhead(registry.vault, limit);
   await using shared = hasCommonDownloads ? await openSharedDownloads(source, report) : undefined;
-  const ports = { ...registry, ...shared, signer, signal, onObject: createProgressReporter(report), ...callbacks };
+  const onObject = createProgressReporter(report);
+  const ports = { ...registry, ...shared, signer, signal, onObject, confirmsIdleCopies: true, ...callbacks };
   const limited = limit === undefined ? ports : { ...ports, readFile: limitDeliveredFiles(ports, limit) };
 
   const { results, failures } = await deliverToMembers(limited, selected, { now });
@@ -87,8 +88,12 @@ async function findRunsOnlyInSecondVault({ vault, ctx }: OpenRegistry): Promise<
   const second = await openVault(secondVault, ctx);
   const chains = await listVaultSubfolderNames(vault, 'chain');
   const comparing = mapConcurrent(chains, (node) => compareLog(vault, second, getNodeLogs(node).chain));
-  const compared = await waitAtMost(comparing, SECOND_VAULT_TIMEOUT_MS, () => []).catch(ignoreError(VaultUnavailable));
-  const ahead = compared?.find(isBehindOrForked);
+  const compared = await waitAtMost(comparing, SECOND_VAULT_TIMEOUT_MS, () => []).catch((error: unknown) => {
+    if (!(error instanceof VaultUnavailable)) throw error;
+    ctx.report({ type: 'progress', message: `not checked whether the second vault has newer runs: ${error.message}` });
+    return [];
+  });
+  const ahead = compared.find(isBehindOrForked);
   return ahead && new VaultOutdated(second.url, ahead.key);
 }
 
@@ -105,7 +110,7 @@ export async function recheckWaitingMembers(
 
 /** The members that this machine delivers to: those that are enabled and that the deployed workflow does not serve. */
 export async function listMembersServedByThisMachine(
-  registry: OpenRegistry,
+  registry: Pick<OpenRegistry, 'ctx' | 'clock'>,
   members: readonly { readonly value: Member }[],
 ): Promise<Member[]> {
   const deployed = await openAwsDeliveryIfDeployed(registry);

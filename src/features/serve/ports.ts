@@ -16,6 +16,7 @@ import type { ServeContext } from './context.ts';
 import type { FailureRecorder } from './failures.ts';
 import { createAuditJob } from './jobs/audit.ts';
 import { createMembersJob } from './jobs/delivery.ts';
+import { createDeliveryWatch } from './jobs/delivery-watch.ts';
 import { createLockRenewal } from './jobs/locks.ts';
 import { readBackServedNode } from './jobs/read-back.ts';
 import { createRestoreTests } from './jobs/restore-tests.ts';
@@ -71,6 +72,7 @@ export async function prepareServe(base: Context, recordFailure?: FailureRecorde
     ...(recordFailure && { recordFailure }),
     onAttemptEnded: (node) => void queued.delete(node),
     deliver: serveMembers,
+    deliveryWatch: createDeliveryWatch(ctx),
     // The test comes before the read-back, because it reads the new backup too.
     gatherEvidence: async (node, signal) =>
       [

@@ -10,6 +10,7 @@ import {
   type MemberFault,
 } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
+import { FORMAT_KEY } from '../layout/layout.ts';
 import { type RegistryPorts, updateMember } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
@@ -62,6 +63,42 @@ export async function checkMemberOrMarkDegraded(
     if (isAlreadyRecorded || member.state === 'suspended') return { member, unanswered: error };
     const action = { what: 'degrade', since: member.since, fault: toMemberFault(error) } as const;
     return { member: (await updateMember(ports, member.member, action)).value, unanswered: error };
+  }
+}
+
+/**
+ * Like `runDestinationCheck`, for a check that a person has asked for. If the store does not answer, that is recorded
+ * before this rejects, and the check stays due: the last passed one must not stand for the present.
+ */
+export async function runRequestedCheck(ports: CheckPorts, member: Member): Promise<Member> {
+  try {
+    return await runDestinationCheck(ports, member);
+  } catch (error) {
+    if (!(error instanceof MemberUnavailable)) throw error;
+    const asked = (await updateMember(ports, member.member, { what: 'ask' })).value;
+    if (asked.state !== 'suspended')
+      await updateMember(ports, member.member, { what: 'degrade', since: member.since, fault: toMemberFault(error) });
+    throw error;
+  }
+}
+
+/**
+ * A delivery with nothing to send shows nothing about the destination. This looks for a delivered file in a folder or
+ * store, and checks the destination if the file is gone. Resolves to the member after that.
+ */
+export async function confirmIdleCopy(ports: CheckPorts, member: Member): Promise<Member> {
+  if (member.destination?.kind === 'bucket' || (await hasFormatFile(ports, member))) return member;
+  return (await checkMemberOrMarkDegraded(ports, member)).member;
+}
+
+async function hasFormatFile({ openDestination, signal }: CheckPorts, member: Member): Promise<boolean> {
+  try {
+    const bytes = await openDestination(member).read?.(FORMAT_KEY, signal ?? AbortSignal.any([]));
+    return bytes !== undefined && (await Array.fromAsync(bytes)).length > 0;
+  } catch (error) {
+    // The check records the reason.
+    if (error instanceof MemberRefused || error instanceof MemberUnavailable) return false;
+    throw error;
   }
 }
 

@@ -10,6 +10,7 @@ import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getChainManifestKey } from '../layout/layout.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';
+import { checkMemberOrMarkDegraded, confirmIdleCopy } from './check.ts';
 import { VaultOutdated } from './compare-logs.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type DeliverySessionPorts, MemberDeliverySession } from './delivery-session.ts';
@@ -23,6 +24,8 @@ export type { DeliverBounds } from './delivery-walk.ts';
 export interface DeliverPorts extends DeliverySessionPorts, RegistryPorts {
   /** Returns the destination for a member's files. Makes no network call. */
   readonly openDestination: (member: Member) => Destination;
+  /** Whether to look at the copy of a member that lacks nothing. See `confirmIdleCopy`. */
+  readonly confirmsIdleCopies?: boolean;
   /** Called when the delivery to one member has ended. */
   readonly onArrived?: (member: string, end: DeliveryResult | undefined) => void;
 }
@@ -148,7 +151,10 @@ async function recordDeliveryOutcome(ports: DeliverPorts, session: MemberDeliver
   if (session.isWithdrawn) return { ...end, outcome: 'off' };
   try {
     if (refusal === undefined) {
-      if (state === 'degraded') await updateMember(ports, member, { what: 'recover', since });
+      if (count === 0 && (state === 'degraded' || ports.confirmsIdleCopies === true)) {
+        const { state: found, fault } = await checkWithoutDelivery(ports, session.member);
+        if (fault !== null) return { ...end, outcome: found === 'suspended' ? 'suspended' : 'failed', fault };
+      } else if (state === 'degraded') await updateMember(ports, member, { what: 'recover', since });
       return { ...end, outcome: (await isMemberUpToDate(ports, session)) ? 'whole' : 'more' };
     }
     const fault = toMemberFault(refusal);
@@ -160,6 +166,12 @@ async function recordDeliveryOutcome(ports: DeliverPorts, session: MemberDeliver
     if (error instanceof MemberActRefused) return { ...end, outcome: 'off' };
     throw error;
   }
+}
+
+/** A delivery that has sent nothing is no evidence that a fault has ended, or that the copy is still there. */
+async function checkWithoutDelivery(ports: DeliverPorts, member: Member): Promise<Member> {
+  if (member.state !== 'degraded') return confirmIdleCopy(ports, member);
+  return (await checkMemberOrMarkDegraded(ports, member)).member;
 }
 
 /** Returns the member's newest version, or `member` unchanged if the member has registered again since. */

@@ -25,11 +25,17 @@ export const toProblem = (error: unknown): ProblemJson => (error instanceof Requ
 /** The console may be below a path, so addresses start where the script is. */
 export const toUrl = (path: string): string => new URL(path, import.meta.url).href;
 
-async function request(method: string, path: string, body?: unknown): Promise<Response> {
+async function request(
+  method: string,
+  path: string,
+  body?: unknown,
+  signal: AbortSignal | null = null,
+): Promise<Response> {
   // A shared console has a cookie instead.
   const token = localStorage.getItem(TOKEN_KEY);
   const response = await fetch(toUrl(`api/${path}`), {
     method,
+    signal,
     headers: { ...(token !== null && { authorization: `Bearer ${token}` }), 'content-type': 'application/json' },
     ...(body !== undefined && { body: JSON.stringify(body) }),
   });
@@ -41,6 +47,9 @@ async function request(method: string, path: string, body?: unknown): Promise<Re
 
 export const callApi = async <Answer>(method: string, path: string, body?: unknown): Promise<Answer> =>
   (await request(method, path, body)).json() as Promise<Answer>;
+
+export const readApi = async <Answer>(path: string, signal: AbortSignal): Promise<Answer> =>
+  (await request('GET', path, undefined, signal)).json() as Promise<Answer>;
 
 export type Query = Readonly<Record<string, string | number | undefined>>;
 

@@ -1,15 +1,16 @@
 import { computed, type Signal, signal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import type {
   ActionJson,
   CachedView,
   ConsoleStateJson,
   JobJson,
+  OutcomeJson,
   ProblemJson,
   ViewData,
   ViewName,
 } from '../../features/console/contract.ts';
-import { callApi, formatViewPath, type Query, signedOut, toProblem } from './api.ts';
+import { callApi, formatViewPath, type Query, readApi, signedOut, toProblem } from './api.ts';
 
 const RETRY_MS = 5000;
 /** Without an answer for this long, what the page shows counts as stale. */
@@ -37,79 +38,135 @@ export const isOutOfTouch = computed(() => {
 /** The jobs that this page has started or seen running, until the user dismisses them. */
 export const shownJobs = signal<readonly ShownJob[]>([]);
 
+/**
+ * The one rule for freshness: a view is current if it was requested in the current epoch. A new epoch begins with
+ * "Read again", and when the server's version changes.
+ */
+const epoch = signal({ number: 0, since: 0 });
+
+/** A view has this long to be renewed before it turns grey, so that it does not flicker. */
+const RENEWAL_MS = 2000;
+
+export interface View<Data> extends Resource<CachedView<Data>> {
+  /** Whether the value may no longer be true. */
+  readonly isStale: boolean;
+}
+
+interface ViewEntry {
+  readonly answer: Signal<Resource<CachedView<unknown>> & { readonly epoch?: number }>;
+  /** The components that show it. */
+  users: number;
+  openedAt: number;
+  loading?: { readonly done: Promise<void>; readonly request: AbortController } | undefined;
+}
+
 let clockOffset = 0;
 let timer: number | undefined;
 let newestPoll = 0;
 let lastLocalId = 0;
-const views = new Map<string, Signal<Resource<CachedView<unknown>>>>();
-const polledPaths = new Set<{ readonly path: string }>();
-const loading = new Map<string, Promise<void>>();
+const views = new Map<string, ViewEntry>();
 
-function getView(path: string): Signal<Resource<CachedView<unknown>>> {
-  const view = views.get(path) ?? signal({});
-  views.set(path, view);
-  return view;
+function getEntry(path: string): ViewEntry {
+  const entry = views.get(path) ?? { answer: signal({}), users: 0, openedAt: 0 };
+  views.set(path, entry);
+  return entry;
 }
 
 /** Keeps the previous answer if the request fails. */
-const fetchResource = <Data>(path: string, previous: Signal<Resource<Data>>): Promise<Resource<Data>> =>
-  callApi<Data>('GET', path).then(
+const fetchResource = <Data>(path: string, previous: Resource<Data>, abort: AbortSignal): Promise<Resource<Data>> =>
+  readApi<Data>(path, abort).then(
     (value) => ({ value }),
-    (error: unknown) => ({ value: previous.peek().value, problem: toProblem(error) }),
+    (error: unknown) => ({ value: previous.value, problem: toProblem(error) }),
   );
 
 function loadView(path: string): Promise<void> {
-  const view = getView(path);
-  const request =
-    loading.get(path) ??
-    fetchResource(path, view).then((resource) => {
-      loading.delete(path);
-      view.value = resource;
-    });
-  loading.set(path, request);
-  return request;
+  const entry = getEntry(path);
+  if (entry.loading !== undefined) return entry.loading.done;
+
+  const request = new AbortController();
+  const requestedIn = epoch.peek().number;
+  const done = fetchResource(path, entry.answer.peek(), request.signal).then((resource) => {
+    entry.loading = undefined;
+    if (!request.signal.aborted) entry.answer.value = { ...resource, epoch: requestedIn };
+    if (entry.users > 0 && requestedIn !== epoch.peek().number) void loadView(path);
+  });
+  entry.loading = { done, request };
+  return done;
+}
+
+function renewViews(): void {
+  for (const [path, { answer, users }] of views) {
+    const { value, problem, epoch: answeredIn } = answer.peek();
+    const isCurrent = answeredIn === epoch.peek().number && problem === undefined && value?.staleAt === null;
+    if (users > 0 && !isCurrent) void loadView(path);
+  }
+}
+
+function beginEpoch(): void {
+  epoch.value = { number: epoch.peek().number + 1, since: now.peek() };
+  // A request to a vault that hangs may never end.
+  if (isOutOfTouch.peek()) for (const { loading } of views.values()) loading?.request.abort();
 }
 
 /** Loads a view before it is opened. */
 export const prefetchView = (name: ViewName, query?: Query): Promise<void> => loadView(formatViewPath(name, query));
 
 /** Returns a view's data, and keeps it current while the component is shown. */
-export function useView<Name extends ViewName>(
-  name: Name,
-  query?: Query,
-  { isPolled = true } = {},
-): Resource<CachedView<ViewData<Name>>> {
+export function useView<Name extends ViewName>(name: Name, query?: Query): View<ViewData<Name>> {
   const path = formatViewPath(name, query);
+  const entry = getEntry(path);
   useEffect(() => {
-    const subscription = { path };
-    if (isPolled) polledPaths.add(subscription);
+    entry.users += 1;
+    entry.openedAt = now.peek();
     void loadView(path);
-    return () => void polledPaths.delete(subscription);
-  }, [path, isPolled]);
-  return getView(path).value as Resource<CachedView<ViewData<Name>>>;
+    return () => void (entry.users -= 1);
+  }, [path]);
+
+  const { value, problem, epoch: answeredIn } = entry.answer.value;
+  const staleAt = value?.staleAt ?? null;
+  const expiresAt = staleAt === null ? Infinity : Math.max(Date.parse(staleAt), entry.openedAt + RENEWAL_MS);
+  const outdatedAt = answeredIn === epoch.value.number ? Infinity : epoch.value.since + RENEWAL_MS;
+  // Only a change of this signal renders the component again, not every tick of the clock.
+  const deadline = Math.min(expiresAt, outdatedAt);
+  const isOverdue = useMemo(() => computed(() => now.value > deadline), [deadline]).value;
+  const isStale = problem !== undefined || isOutOfTouch.value || isOverdue;
+  return { value, problem, isStale } as View<ViewData<Name>>;
+}
+
+const LOST: OutcomeJson = {
+  severity: 'warn',
+  message: 'The console has been restarted, and no longer knows this action',
+  details: ['The views show what it has done. If it is not finished, start it again.'],
+};
+
+function updateJobs(known: readonly JobJson[]): void {
+  const shown = shownJobs.peek();
+  shownJobs.value = [
+    ...shown.map((job) => known.find(({ id }) => id === job.id) ?? { ...job, outcome: job.outcome ?? LOST }),
+    ...known.filter((job) => job.outcome === null && !shown.some(({ id }) => id === job.id)),
+  ];
 }
 
 /** Reads the state and the shown views now, and again after a while. A hidden tab costs no requests. */
-export async function poll(): Promise<void> {
+export async function poll({ renewsAll = false } = {}): Promise<void> {
   clearTimeout(timer);
   if (signedOut.value !== undefined) return;
   newestPoll += 1;
   const thisPoll = newestPoll;
-  const resource = await fetchResource('state', state);
+  const before = state.peek();
+  const resource = await fetchResource('state', before, AbortSignal.timeout(MAX_SILENCE_MS));
   if (thisPoll !== newestPoll) return;
-  const { jobs = [], pollMs = RETRY_MS } = resource.value ?? {};
-  if (resource.problem === undefined && resource.value !== undefined) {
-    clockOffset = Date.parse(resource.value.now) - Date.now();
+
+  const { value, problem } = resource;
+  if (value !== undefined && problem === undefined) {
+    clockOffset = Date.parse(value.now) - Date.now();
     now.value = Date.now() + clockOffset;
+    updateJobs(value.jobs);
   }
   state.value = resource;
-  const shown = shownJobs.peek();
-  shownJobs.value = [
-    ...shown.map((job) => jobs.find(({ id }) => id === job.id) ?? job),
-    ...jobs.filter((job) => job.outcome === null && !shown.some(({ id }) => id === job.id)),
-  ];
-  for (const { path } of polledPaths) void loadView(path);
-  if (!document.hidden) timer = setTimeout(() => void poll(), pollMs);
+  if (renewsAll || value?.version !== before.value?.version) beginEpoch();
+  renewViews();
+  if (!document.hidden) timer = setTimeout(() => void poll(), value?.pollMs ?? RETRY_MS);
 }
 
 export function startPolling(): void {
@@ -122,7 +179,7 @@ export function startPolling(): void {
 
 export async function refresh(): Promise<void> {
   if (!isViewer()) await callApi('POST', 'refresh').catch(() => {});
-  await poll();
+  await poll({ renewsAll: true });
 }
 
 function showJob(job: ShownJob): void {
@@ -133,13 +190,26 @@ function showJob(job: ShownJob): void {
 /** Shows a failed request among the results of actions. */
 export function showFailure(title: string, error: unknown): void {
   const { message, remedy } = toProblem(error);
-  lastLocalId -= 1;
-  showJob({ id: lastLocalId, title, progress: null, outcome: { severity: 'fail', message, details: [remedy] } });
+  lastLocalId += 1;
+  showJob({
+    id: `local-${lastLocalId}`,
+    title,
+    progress: null,
+    outcome: { severity: 'fail', message, details: [remedy] },
+  });
 }
 
-export async function startAction(action: ActionJson, title: string): Promise<void> {
-  await callApi<JobJson>('POST', 'actions', action).then(showJob, (error: unknown) => showFailure(title, error));
-  await poll();
+/** Resolves to false if the server has refused the action. */
+export async function startAction(action: ActionJson, title: string): Promise<boolean> {
+  try {
+    showJob(await callApi<JobJson>('POST', 'actions', action));
+    return true;
+  } catch (error) {
+    showFailure(title, error);
+    return false;
+  } finally {
+    await poll();
+  }
 }
 
 export const isViewer = (): boolean => state.value.value?.person?.role === 'viewer';

@@ -7,7 +7,7 @@ import { ADD_MEMBER, buildFaultRows, formatIndentedLabelTable, formatUnreadableM
 const OUTCOME_LABELS: Readonly<Record<DeliveryResult['outcome'], string>> = {
   whole: 'is up to date',
   more: 'does not have all files yet: run `ledgerhold deliver` again',
-  failed: 'did not get its files; the delivery will be retried',
+  failed: 'did not get its files; a scheduler retries the delivery, and `deliver --member ID` does so now',
   later: 'waits for a retry after a failed delivery; `deliver --member ID` retries now',
   suspended: 'is suspended; when the cause is fixed, run `ledgerhold members resume ID`',
   off: 'was skipped: its deliveries are off',
@@ -39,7 +39,7 @@ export function formatDelivery(result: DeliverResult, isVerbose: boolean, render
     ...(status === 'NOBODY_TO_DELIVER_TO' ? [render(results.length === 0 ? ADD_MEMBER : SEE_MEMBERS)] : []),
     ...shown.flatMap(({ member, outcome, fault }) => [
       `${member} ${render(OUTCOME_LABELS[outcome].replace('ID', member))}`,
-      ...formatIndentedLabelTable(buildFaultRows({ fault: fault ?? null, check: null }, render)),
+      ...formatIndentedLabelTable(buildFaultRows(fault === undefined ? [] : [fault], render)),
     ]),
     ...unreadable.flatMap((each) => formatUnreadableMember(each, render)),
     ...damages.flatMap(({ name, message, remedy }) => [`${name}: ${message}`, `  ${render(remedy)}`]),

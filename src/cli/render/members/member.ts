@@ -1,4 +1,5 @@
 import type { StatusView } from '../../../core/members/api.ts';
+import type { Standing } from '../../../core/members/standing.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
@@ -10,6 +11,7 @@ import {
   buildDeliveredRow,
   buildFaultRows,
   buildLagRows,
+  buildNextDeliveryRows,
   buildReadBackRows,
   formatDestination,
   formatIndentedLabelTable,
@@ -17,49 +19,44 @@ import {
 
 /** The verdict, what is wrong or missing, and the next step. */
 export function formatOwnStatus(
-  { member, api, status, next }: OwnStatus,
+  { member, api, status, standing, next }: OwnStatus,
   now: Date,
   isVerbose: boolean,
   render: RenderAdvice,
 ): string[] {
   const address = ['--api', api, '--member', member];
   const command = next?.argv && `  ledgerhold ${[...next.argv, ...address].map(quoteShellArg).join(' ')}`;
+  const rows = status === null || standing === null ? [] : buildStatusRows(status, standing, now, isVerbose, render);
   return [
-    `${member} ${status === null ? 'is not registered yet' : describeState(status)}.`,
-    ...(status === null ? [] : formatIndentedLabelTable(buildStatusRows(status, now, isVerbose, render))),
+    `${member} ${standing?.summary ?? 'is not registered yet'}.`,
+    ...formatIndentedLabelTable(rows),
     next?.text ?? 'To check the files themselves, run `ledgerhold member verify --public-key OPERATOR.pem`.',
     ...(command ? [command] : []),
   ];
 }
 
-function describeState(status: StatusView): string {
-  const { state, environmentBackupTarget, checkWanted, check, behind, chains, chainFiles } = status;
-  if (state === 'left') return 'has left the network';
-  if (state === 'suspended') return 'is suspended, and gets no files';
-  if (state === 'degraded') return 'gets no files at the moment: the last delivery failed';
-  if (state === 'invited')
-    return `is registered, but ${checkWanted || !check ? 'not checked yet' : 'failed the check'}`;
-  const which = chains === null ? 'all chains' : chains.join(', ') || 'no chain';
-  const backups = `the backups of ${which}${chainFiles ? '' : ' (without chain files)'}`;
-  if (!environmentBackupTarget) return `is ready to receive ${backups}, but deliveries are off`;
-  return `receives ${backups}${behind.some(({ manifests }) => manifests > 0) ? '' : ', and is up to date'}`;
-}
-
-function buildStatusRows(status: StatusView, now: Date, isVerbose: boolean, render: RenderAdvice): string[][] {
-  const { retry, behind, readBack, environmentBackupTarget: isOn } = status;
+function buildStatusRows(
+  status: StatusView,
+  standing: Standing,
+  now: Date,
+  isVerbose: boolean,
+  render: RenderAdvice,
+): string[][] {
+  const { behind, readBack, environmentBackupTarget: isOn } = status;
   const lag = isVerbose || isOn ? buildLagRows(status, { ...status, chains: behind }, now) : [];
   return [
     ['destination', formatDestination(status)],
     ...(isVerbose ? [buildCheckRow(status, now)] : []),
-    ...buildFaultRows(status, render),
-    ...(retry === null ? [] : [['next retry', `at ${retry.at}`]]),
+    ...buildFaultRows(standing.faults, render),
+    ...buildNextDeliveryRows(standing),
     ...(isVerbose || (isOn && lag.length === 0) ? [buildDeliveredRow(status, now)] : []),
     ...(isVerbose || readBack?.fault ? buildReadBackRows(status, now) : []),
     ...lag,
   ];
 }
 
-export function formatOwnFiles({ chains }: OwnFiles): string[] {
+export function formatOwnFiles({ chains, hasLeft }: OwnFiles): string[] {
+  if (hasLeft) return ['You have left the network, so no files are listed. You keep those that you have.'];
   if (chains.length === 0) return ['None of your chains has a backup yet.'];
   return chains.flatMap(({ node, files }) => [
     `${node}: ${formatCount(files.length, 'file')}, ${files.filter(({ delivered }) => delivered).length} delivered`,

@@ -1,13 +1,14 @@
 import type { ReadBackView } from '../../../core/members/api.ts';
-import { wantsChainFiles } from '../../../core/members/delivery.ts';
-import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member } from '../../../core/members/members.ts';
+import { isAwaited, MANUAL_SUSPENSION_FAULT, type Member, type MemberFault } from '../../../core/members/members.ts';
 import { isReadBackBehind } from '../../../core/members/read-back.ts';
+import { judgeMember, type Standing } from '../../../core/members/standing.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { MemberChecks } from '../../../features/members/check.ts';
 import type { MemberList } from '../../../features/members/list.ts';
 import { hasPassedCheck, type MemberResult } from '../../../features/members/member-result.ts';
 import type { MemberReceipts } from '../../../features/members/receipts.ts';
+import { createPlainViewpoint, type JudgedMember, toMemberFacts } from '../../../features/members/standing.ts';
 import { formatSeconds, formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
 import type { MemberStatus } from '../../../vault/members/status.ts';
@@ -21,13 +22,9 @@ export const formatDestination = ({ destination }: Pick<Member, 'destination'>):
     : `s3://${destination.bucket}, ${destination.region}, account ${destination.account}`;
 };
 
-/** Whether a member receives deliveries, lacks nothing, and has no error. */
-export function isUpToDate({ status, isDisabled }: MemberList['members'][number]): boolean {
-  const { member, chains, readBack } = status;
-  const isReceiving = member.state === 'active' && member.environmentBackupTarget && !isDisabled;
-  const hasErrors = buildProblemRows(member, (advice) => advice).length > 0 || (readBack?.fault ?? null) !== null;
-  return isReceiving && !hasErrors && chains.every(({ manifests }) => manifests === 0);
-}
+/** Whether a member receives deliveries, and is known to lack nothing. */
+export const isUpToDate = ({ standing: { phase, copy } }: JudgedMember): boolean =>
+  phase === 'active' && (copy === 'complete' || copy === 'nothing-due');
 
 function hasUnreadFiles({ status: { totals, readBack } }: MemberList['members'][number]): boolean {
   const isReadBackIncomplete = readBack !== null && (readBack.unread > 0 || isReadBackBehind(readBack));
@@ -49,7 +46,7 @@ export function formatMemberList(list: MemberList, now: Date, isVerbose: boolean
     ),
     ...list.members
       .filter((each) => !brief.includes(each))
-      .flatMap(({ status, isDisabled }) => ['', ...formatMemberStatus(status, now, isDisabled, render)]),
+      .flatMap(({ status, standing }) => ['', ...formatMemberStatus(status, standing, now, render)]),
     ...list.unreadable.flatMap((each) => ['', ...formatUnreadableMember(each, render)]),
     ...list.warnings,
     ...list.unregistered.map((id) =>
@@ -74,7 +71,7 @@ export const formatMemberResult = (
   now: Date,
   render: RenderAdvice,
 ): string[] => [
-  ...formatMemberDetails(member, now, render, isDisabled),
+  ...formatMemberDetails(member, judgeRecord(member, isDisabled, now), now, render),
   ...(execution === undefined ? [] : [render(remedy ?? formatCheckStarted(member.member))]),
 ];
 
@@ -94,7 +91,7 @@ export function formatMemberChecks(
   const verdict = `${checked.filter(hasPassedCheck).length} of ${formatCount(total, 'destination')} passed the check.`;
   return [
     ...(total === 0 ? [] : [verdict]),
-    ...shown.flatMap((member) => formatMemberDetails(member, now, render)),
+    ...shown.flatMap((member) => formatMemberDetails(member, judgeRecord(member, false, now), now, render)),
     ...unchecked.flatMap(({ id, fault }) => [`${id} was not checked: ${fault.message}`, `  ${render(fault.remedy)}`]),
     ...started.map(formatCheckStarted).map(render),
   ];
@@ -109,19 +106,23 @@ export function formatReceiptCountSummary({ member, receipts, objects, proofs, f
   ];
 }
 
+/** For a command that reads neither the member's receipts nor the scheduler's heartbeat. */
+const judgeRecord = (member: Member, isDisabled: boolean, now: Date): Standing =>
+  judgeMember(toMemberFacts(member, isDisabled), createPlainViewpoint(now));
+
 const formatMemberDetails = (
   member: Member,
+  standing: Standing,
   now: Date,
   render: RenderAdvice,
-  isDisabled = false,
   more: string[][] = [],
 ): string[] => [
-  formatMemberStateHeading(member, isDisabled, render),
+  `${member.member} ${standing.summary}`,
   ...formatIndentedLabelTable([
     ['destination', formatDestination(member)],
     ...(member.chains === null ? [] : [['chains', member.chains.join(', ') || 'none']]),
     ...(isAwaited(member) ? [] : [buildCheckRow(member, now)]),
-    ...buildProblemRows(member, render),
+    ...buildProblemRows(standing, render),
     ...more,
   ]),
 ];
@@ -131,71 +132,48 @@ export const buildCheckRow = ({ check }: Pick<Member, 'check'>, now: Date): stri
   check === null ? 'none yet' : `${check.faults.length === 0 ? 'passed' : 'failed'} ${formatTimeAgo(check.at, now)}`,
 ];
 
-const STATE_LABELS: Readonly<Record<Member['state'], string>> = {
-  invited: 'gets no files until its destination passes a check (a test upload)',
-  checked: 'is ready',
-  active: 'receives the backups',
-  degraded: 'gets no files at the moment: the last delivery failed',
-  suspended: 'is suspended, and gets no files',
-  left: 'is removed: it gets no more files, and keeps those it has',
-};
-
-function formatMemberStateHeading(member: Member, isDisabled: boolean, render: RenderAdvice): string {
-  const { member: id, state } = member;
-  const label = `${id} ${STATE_LABELS[state]}${wantsChainFiles(member) ? '' : ' (manifests only: no blocks to restore from)'}`;
-  if (state === 'left') return `${id} ${STATE_LABELS[state]}`;
-  if (isDisabled) return `${id} gets no files: it is disabled in the config`;
-  if (state === 'invited' && isAwaited(member)) return `${id} is invited: deliveries begin when its bucket exists`;
-  return state === 'checked'
-    ? render(`${label}, but gets no files until you run \`ledgerhold members resume ${id}\``)
-    : label;
-}
-
 export const formatIndentedLabelTable = (rows: readonly string[][]): string[] =>
   formatTable(rows.map(([a = '', b = '']) => [`  ${a}`, b]));
 
-export const buildFaultRows = ({ check, fault }: Pick<Member, 'check' | 'fault'>, render: RenderAdvice): string[][] =>
-  [...(fault === null ? [] : [fault]), ...(check?.faults ?? []).filter(({ name }) => name !== fault?.name)].flatMap(
-    ({ name, message, remedy }) => [
-      [name, message],
-      ['', render(remedy)],
-    ],
-  );
+export const buildFaultRows = (faults: readonly MemberFault[], render: RenderAdvice): string[][] =>
+  faults.flatMap(({ name, message, remedy }) => [
+    [name, message],
+    ['', render(remedy)],
+  ]);
 
-function buildProblemRows(member: Member, render: RenderAdvice): string[][] {
-  const { state, fault, retry } = member;
-  // Until the member has deployed its invitation, this is the expected answer.
-  if (isAwaited(member) && fault?.name === 'NO_SUCH_BUCKET') return [];
-  const faults = buildFaultRows(member, render);
+export const buildNextDeliveryRows = ({ phase, nextDeliveryAt }: Standing): string[][] =>
+  nextDeliveryAt === null ? [] : [[phase === 'failing' ? 'next retry' : 'next delivery', `by ${nextDeliveryAt}`]];
+
+function buildProblemRows(standing: Standing, render: RenderAdvice): string[][] {
+  const { faults, next } = standing;
+  const rows = [...buildFaultRows(faults, render), ...buildNextDeliveryRows(standing)];
   // The remedy of a suspension by an operator names the command already.
-  const isStopped = (state === 'suspended' || state === 'invited') && fault?.name !== MANUAL_SUSPENSION_FAULT;
-  const command = `ledgerhold members ${state === 'invited' ? 'check' : 'resume'} ${member.member}`;
-  return [
-    ...faults,
-    ...(retry ? [['next retry', `at ${retry.at}, after ${formatCount(retry.failures, 'failure')} in a row`]] : []),
-    ...(isStopped && faults.length > 0 ? [['next step', render(`when that is fixed, run \`${command}\``)]] : []),
-  ];
+  if (next === null || faults.some(({ name }) => name === MANUAL_SUSPENSION_FAULT)) return rows;
+
+  const command = next.argv === null ? '' : ` Run \`ledgerhold ${next.argv.join(' ')}\`.`;
+  return [...rows, ['next step', render(next.text + command)]];
 }
 
 /** Formats a member's delivery progress for the `status` command, which does not show the member's destination. */
-export const formatMemberDeliverySummary = (
-  status: MemberStatus,
+export function formatMemberDeliverySummary(
+  { status, standing }: JudgedMember,
   now: Date,
-  isDisabled: boolean,
   render: RenderAdvice,
-): string[] => [
-  formatMemberStateHeading(status.member, isDisabled, render),
-  ...formatIndentedLabelTable([
-    ...buildProblemRows(status.member, render),
-    buildDeliveredRow(status, now),
-    ...buildLagRows(status.member, status, now),
-  ]),
-];
+): string[] {
+  return [
+    `${status.member.member} ${standing.summary}`,
+    ...formatIndentedLabelTable([
+      ...buildProblemRows(standing, render),
+      buildDeliveredRow(status, now),
+      ...buildLagRows(status.member, status, now),
+    ]),
+  ];
+}
 
-function formatMemberStatus(status: MemberStatus, now: Date, isDisabled: boolean, render: RenderAdvice): string[] {
+function formatMemberStatus(status: MemberStatus, standing: Standing, now: Date, render: RenderAdvice): string[] {
   const { member, totals } = status;
   const unverified = `${formatCount(totals.unproven, 'file')} found there before delivery, and not compared`;
-  return formatMemberDetails(member, now, render, isDisabled, [
+  return formatMemberDetails(member, standing, now, render, [
     buildDeliveredRow(status, now),
     ...(totals.unproven === 0 ? [] : [['not verified', unverified]]),
     ...buildReadBackRows(status, now),
@@ -240,5 +218,5 @@ export function buildReadBackRows({ readBack }: { readonly readBack: ReadBackVie
 
 export const formatUnreadableMember = ({ id, fault }: UnreadableMember, render: RenderAdvice): string[] => [
   `${id}: its records in the vault cannot be read`,
-  ...formatIndentedLabelTable(buildFaultRows({ fault, check: null }, render)),
+  ...formatIndentedLabelTable(buildFaultRows([fault], render)),
 ];

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { explainUntestable } from '../../../config/restore/restore-tests.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
@@ -14,7 +15,9 @@ import { readRestoresNewestFirst } from '../../../vault/records/restores.ts';
 import { listFallsOfStates } from '../../../vault/sets/falls.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { isDrilledOnAws } from '../../restore/drill/drill-on-aws.ts';
-import type { Context } from '../../shared/context.ts';
+import { detectSetup } from '../../shared/advice/setup.ts';
+import type { Context, VaultContext } from '../../shared/context.ts';
+import { createAdviceRenderer } from '../advice.ts';
 import type { ViewData, ViewQuery } from '../contract.ts';
 import {
   checkSignature,
@@ -59,22 +62,40 @@ export async function readRecovery(reader: VaultReader, { node }: ViewQuery<'rec
   };
 }
 
-/** Planning asks the node and its servers, so an offline console passes no context. */
+/** Planning asks the node and its servers, so an offline console passes no `configured`. */
 export async function readRecoverySteps(
-  ctx: Context | undefined,
+  ctx: VaultContext,
+  configured: Context | undefined,
   { node }: ViewQuery<'steps'>,
 ): Promise<ViewData<'steps'>> {
-  const none = { summary: [], steps: [] };
-  if (ctx === undefined)
-    return { ...none, problem: 'This console is offline, or has no config. The dry run prints the steps.' };
   try {
+    if (configured === undefined) return await planByVault(ctx, node);
     const { previewRecovery } = await import('../../restore/run/preview.ts');
-    const { summary, facts, steps } = await previewRecovery(ctx, node);
+    const { summary, facts, steps } = await previewRecovery(configured, node);
     return { summary: [...summary, ...facts], steps: steps.map(toListedStep), problem: null };
   } catch (error) {
-    if (!(error instanceof LedgerholdError)) throw error;
-    return { ...none, problem: `No plan can be made now: ${error.message}. ${error.remedy}` };
+    // An outage is no answer, so the page asks again.
+    if (!(error instanceof LedgerholdError) || error.kind === 'external') throw error;
+    const remedy = createAdviceRenderer(detectSetup(ctx))(error.remedy);
+    return { summary: [], steps: [], problem: `No plan can be made now: ${error.message}. ${remedy}` };
   }
+}
+
+/** Names the backup that `restore plan --vault` chooses. */
+async function planByVault(base: VaultContext, node: string): Promise<ViewData<'steps'>> {
+  const [{ planNodeRestore }, { withScratchFolder }] = await Promise.all([
+    import('../../restore/plan/node/plan.ts'),
+    import('../../restore/run/plans.ts'),
+  ]);
+  const ctx = { ...base, findConfig: () => undefined, report: () => {} };
+  const { plan, recoveryPoint } = await withScratchFolder('ledgerhold-plan-', (folder) =>
+    planNodeRestore(ctx, { node, out: join(folder, 'plan.json') }),
+  );
+  const summary = [
+    `By the vault alone, a recovery restores ${plan.set}, which has the data as of ${recoveryPoint}.`,
+    'This console does not ask the node or its servers. The first command above prints the steps.',
+  ];
+  return { summary, steps: [], problem: null };
 }
 
 const getIdentity = ({ configured }: VaultReader): string => {

@@ -3,9 +3,10 @@ import * as z from 'zod';
 import { ignoreError } from '../../../core/errors.ts';
 import { DestinationRequest, type HistoryPage, MemberChange, StatusView } from '../../../core/members/api.ts';
 import { MemberApiUnreachable, MemberNotRegistered } from '../../../core/members/api-client.ts';
+import { ADVICE_BEFORE_REGISTRATION, NextStep } from '../../../core/members/next-step.ts';
+import { judgeMember, Standing } from '../../../core/members/standing.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import type { MemberClient } from './client.ts';
-import { findNextStep, NextStep } from './next-step.ts';
 
 export { type MemberClient, openMemberClient } from './client.ts';
 
@@ -14,6 +15,7 @@ export const OwnStatus = z.object({
   member: z.string(),
   api: z.string(),
   status: StatusView.nullable(),
+  standing: Standing.nullable(),
   needsAttention: z.boolean(),
   next: NextStep.nullable(),
 });
@@ -21,7 +23,10 @@ export type OwnStatus = z.infer<typeof OwnStatus>;
 
 export async function readOwnStatus({ member, api, call, clock }: MemberClient): Promise<OwnStatus> {
   const status = (await call('getMember').catch(ignoreError(MemberNotRegistered))) ?? null;
-  return { member, api, status, ...findNextStep(status, clock.now()) };
+  if (status === null) return { member, api, status, standing: null, ...ADVICE_BEFORE_REGISTRATION };
+
+  const standing = judgeMember(status, { reader: 'member', now: clock.now(), isDeployed: true });
+  return { member, api, status, standing, needsAttention: standing.needsAttention, next: standing.next };
 }
 
 /** Registers a bucket. The operator then checks it; deliveries start with `resumeOwnDeliveries`. */
@@ -92,7 +97,11 @@ const OwnFile = z.object({
   delivered: z.boolean(),
 });
 
-export const OwnFiles = z.object({ chains: z.array(z.object({ node: z.string(), files: z.array(OwnFile) })) });
+export const OwnFiles = z.object({
+  chains: z.array(z.object({ node: z.string(), files: z.array(OwnFile) })),
+  /** No files are listed for a member that has left. */
+  hasLeft: z.boolean(),
+});
 export type OwnFiles = z.infer<typeof OwnFiles>;
 
 /** Lists the files of the member's chains, oldest first. */
@@ -100,7 +109,7 @@ export async function listOwnFiles(
   client: MemberClient,
   { chain }: { readonly chain?: string | undefined } = {},
 ): Promise<OwnFiles> {
-  const { behind, chainFiles } = await client.call('getMember');
+  const { behind, chainFiles, state } = await client.call('getMember');
   const wanted = behind.filter(({ node }) => chain === undefined || node === chain);
   if (chain !== undefined && wanted.length === 0) {
     const names = behind.map(({ node }) => node).join(', ');
@@ -118,7 +127,7 @@ export async function listOwnFiles(
     );
     chains.push({ node, files });
   }
-  return { chains };
+  return { chains, hasLeft: state === 'left' };
 }
 
 async function readAllManifests({ call }: MemberClient, node: string): Promise<HistoryPage['manifests']> {

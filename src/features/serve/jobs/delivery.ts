@@ -30,19 +30,18 @@ interface Round extends Required<Omit<RoundPorts, 'open'>> {
   readonly inFlight: Map<string, boolean>;
 }
 
+/** An extra round reads nothing back, because that has a budget for each hour. */
+export type MembersJob = (signal: AbortSignal, options?: { readonly isExtra: boolean }) => Promise<void>;
+
 /**
- * The work of `serve` for the members, every hour and after each sealed run: deliveries and checks. A member with a
+ * One round of the work of `serve` for the members: deliveries and checks. A member with a
  * running delivery is skipped, and gets another one afterwards. So nobody waits for a slow member.
  */
-export function createMembersJob({
-  open,
-  ctx,
-  recordFailure = () => {},
-}: RoundPorts): (signal: AbortSignal) => Promise<void> {
+export function createMembersJob({ open, ctx, recordFailure = () => {} }: RoundPorts): MembersJob {
   const inFlight = new Map<string, boolean>();
   const serially = pLimit(1);
   let isReading = false;
-  return (signal) =>
+  return (signal, options) =>
     tryStep({ ctx, signal, recordFailure }, 'delivery', 'the members cannot be served', async () => {
       const round = { registry: await open(), ctx, signal, inFlight, recordFailure };
       await deliverToDueMembers(round, () => true);
@@ -50,7 +49,7 @@ export function createMembersJob({
       await serially(() =>
         tryStep(round, 'member-check', 'not every destination was checked', () => checkDueMemberDestinations(round)),
       );
-      if (!isReading) {
+      if (!isReading && options?.isExtra !== true) {
         isReading = true;
         await tryStep(round, 'read-back', 'what members have was not read back', () =>
           verifyDeliveredObjectsByReadBack(round),

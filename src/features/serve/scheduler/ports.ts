@@ -1,5 +1,7 @@
 import type { Clock } from '../../../core/ports.ts';
 import type { MonitorPorts } from '../alarms/monitor.ts';
+import type { MembersJob } from '../jobs/delivery.ts';
+import type { DeliveryWatch } from '../jobs/delivery-watch.ts';
 import type { RetiredNodeCare } from '../jobs/retired.ts';
 import type { SlotPorts } from '../slots/slot-work.ts';
 
@@ -7,7 +9,8 @@ import type { SlotPorts } from '../slots/slot-work.ts';
 export interface ServePorts extends SlotPorts, MonitorPorts {
   readonly clock: Clock;
   /** Delivers to the members. May be called again while it runs. Rejects only when `signal` aborts. */
-  readonly deliver?: (signal: AbortSignal) => Promise<void>;
+  readonly deliver?: MembersJob;
+  readonly deliveryWatch?: DeliveryWatch | undefined;
   /** Tests and reads back what is due of a node. Resolves to true if it has learned anything. Rejects like `deliver`. */
   readonly gatherEvidence?: (node: string, signal: AbortSignal) => Promise<boolean>;
   readonly retired?: RetiredNodeCare;

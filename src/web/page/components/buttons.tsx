@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useId, useRef, useState } from 'preact/hooks';
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { ActionJson } from '../../../features/console/contract.ts';
 import { fetchView, type Query, saveFile } from '../api.ts';
 import { type Fields, handleSubmit } from '../form.ts';
@@ -42,29 +42,36 @@ export function ActionButton({ action, ...button }: LabelProps & { action: Actio
 interface ConfirmButtonProps extends LabelProps {
   question: string;
   onConfirm: (fields: Fields) => void;
+  /** False if the dialog only explains why the action is not possible. */
+  canConfirm?: boolean;
   children: ComponentChildren;
 }
 
-/** Asks before an action that starts or stops deliveries. */
-export function ConfirmButton({ label, subject, question, onConfirm, isPrimary, children }: ConfirmButtonProps) {
+/** Asks before an action that cannot be undone, or that overrides a choice. Its fields are empty each time it opens. */
+export function ConfirmButton(props: ConfirmButtonProps) {
+  const { label, subject, question, onConfirm, canConfirm = true, isPrimary, children } = props;
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
+  const [openings, setOpenings] = useState(0);
+  useLayoutEffect(() => void (openings > 0 && dialog.current?.showModal()), [openings]);
   const confirm = handleSubmit((fields) => {
     dialog.current?.close();
     onConfirm(fields);
   });
   return (
     <>
-      <Button label={label} subject={subject} onClick={() => dialog.current?.showModal()} />
+      <Button label={label} subject={subject} onClick={() => setOpenings(openings + 1)} />
       <dialog ref={dialog} aria-labelledby={id}>
-        <form class="stack" onSubmit={confirm}>
+        <form key={openings} class="stack" onSubmit={confirm}>
           <h2 id={id}>{question}</h2>
           {children}
           <div class="buttons">
             <Button label="Cancel" onClick={() => dialog.current?.close()} />
-            <button type="submit" class={isPrimary === true ? 'primary' : 'danger'}>
-              {label}
-            </button>
+            {canConfirm && (
+              <button type="submit" class={isPrimary === true ? 'primary' : 'danger'}>
+                {label}
+              </button>
+            )}
           </div>
         </form>
       </dialog>

@@ -1,15 +1,19 @@
 import { formatCount } from '../../../core/text/format-count.ts';
-import type { NodeActivityJson } from '../../../features/console/contract.ts';
+import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { abbreviate, formatTime } from '../format.ts';
 import { useView } from '../store.ts';
-import { Notice, Panel } from './layout.tsx';
+import { Loaded, Notice, Panel } from './layout.tsx';
 import { RunSteps } from './run.tsx';
 import { Ago, BasisLabel, Note, Sentence } from './text.tsx';
 
 /** The failed runs among a node's newest. One that no backup has followed is shown open. */
-export function FailedRuns({ node }: { node: NodeActivityJson }) {
-  const runs = useView('failures', { node: node.name }).value?.data ?? [];
-  if (runs.length === 0) return null;
+export const FailedRuns = ({ node }: { node: NodeActivityJson }) => (
+  <Loaded view={useView('failures', { node: node.name })} isSecondary>
+    {(runs) => (runs.length === 0 ? null : <RunList node={node} runs={runs} />)}
+  </Loaded>
+);
+
+function RunList({ node, runs }: { node: NodeActivityJson; runs: ViewData<'failures'> }) {
   return (
     <Panel title={formatCount(runs.length, 'failed run')} basis={<BasisLabel kind="recorded" />}>
       {runs.map((run, n) => (

@@ -2,7 +2,7 @@ import { shownJobs } from '../store.ts';
 import { Icon } from './icon.tsx';
 import { Note, Sentence } from './text.tsx';
 
-function dismiss(id: number): void {
+function dismiss(id: string): void {
   shownJobs.value = shownJobs.value.filter((job) => job.id !== id);
 }
 

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useState } from 'preact/hooks';
-import type { CachedView, NodeActivityJson, ProblemJson } from '../../../features/console/contract.ts';
+import type { NodeActivityJson, ProblemJson } from '../../../features/console/contract.ts';
 import { linkTo, route } from '../route.ts';
-import { isOutOfTouch, now, type Resource, state } from '../store.ts';
+import { isOutOfTouch, state, type View } from '../store.ts';
 import { Icon } from './icon.tsx';
 import { Ago, Command, capitalize, Sentence, Text, type Tone } from './text.tsx';
 
@@ -116,40 +116,46 @@ export const Loading = ({ text = 'Loading' }: { text?: string }) => (
 );
 
 interface LoadedProps<Data> {
-  view: Resource<CachedView<Data>>;
-  /** For what is not polled, and so cannot go stale. */
-  isStatic?: boolean;
+  view: View<Data>;
+  /** For an addition to a view: it takes no space while it loads, and gives no age of its own. */
+  isSecondary?: boolean;
   loadingText?: string;
   children: (data: Data) => ComponentChildren;
 }
 
-/** A view that is opened again has this long to be renewed, so that it does not flicker. */
-const RELOAD_MS = 2000;
-
-/** Shows a view's data, or that it is loading or has failed. Data that could not be renewed stays, in grey. */
-export function Loaded<Data>({ view: { value, problem }, isStatic, loadingText, children }: LoadedProps<Data>) {
-  const [openedAt] = useState(now.peek());
-  // The shell already says why nothing can be read.
-  const isExplained = isOutOfTouch.value || problem?.message === state.value.value?.fault?.message;
-  const notice = problem !== undefined && !isExplained && <ProblemNotice problem={problem} />;
+/** Shows a view's data and its age, or that it is loading or has failed. Data that could not be renewed stays, in grey. */
+export function Loaded<Data>({ view, isSecondary = false, loadingText = 'Loading', children }: LoadedProps<Data>) {
+  const { value, problem, isStale } = view;
+  const notice = explainProblem(problem);
   if (value === undefined) {
-    if (problem === undefined) return <Loading {...(loadingText !== undefined && { text: loadingText })} />;
-    return notice || <Unreadable />;
+    if (isSecondary || notice !== null) return notice;
+    return problem === undefined && !isOutOfTouch.value ? <Loading text={loadingText} /> : <Unreadable />;
   }
-  const isOld =
-    isStatic !== true && (isOutOfTouch.value || now.value > Math.max(Date.parse(value.staleAt), openedAt + RELOAD_MS));
-  const isStale = problem !== undefined || isOld;
+
+  const content = children(value.data);
+  if (isSecondary && content === null) return notice;
   return (
     <>
       {notice}
-      {isStale && (
+      {isStale && !isSecondary && (
         <p class="note">
           Stale: this was read <Ago at={value.readAt} />, and may no longer be true.
         </p>
       )}
-      <div class={isStale ? 'stack stale' : 'stack'}>{children(value.data)}</div>
+      <div class={isStale ? 'stack stale' : 'stack'}>{content}</div>
+      {!isStale && !isSecondary && (
+        <p class="note age">
+          Read <Ago at={value.readAt} />
+        </p>
+      )}
     </>
   );
+}
+
+/** Null if there is no problem, or the shell already says why nothing can be read. */
+function explainProblem(problem: ProblemJson | undefined) {
+  if (problem === undefined || isOutOfTouch.value) return null;
+  return problem.message === state.value.value?.fault?.message ? null : <ProblemNotice problem={problem} />;
 }
 
 const Unreadable = () => (

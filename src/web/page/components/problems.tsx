@@ -6,7 +6,7 @@ import { linkTo, linkToNode } from '../route.ts';
 import { isAllowed, state, useView } from '../store.ts';
 import { STATE_LABELS } from '../verdict.ts';
 import { ActionButton } from './buttons.tsx';
-import { Panel, Snippet } from './layout.tsx';
+import { Loaded, Panel, Snippet } from './layout.tsx';
 import { Badge, Sentence } from './text.tsx';
 
 const LEVEL_NOTES = { page: 'alerts the person on call', notify: 'sends a notification' };
@@ -96,7 +96,12 @@ interface SubjectProblemsProps {
 
 /** The Overview's problems that concern these nodes or members. */
 export function SubjectProblems({ subjects, except }: SubjectProblemsProps) {
-  const { assessment, command } = useView('overview').value?.data ?? {};
-  const problems = assessment === undefined ? [] : listProblemsOf(assessment, subjects);
-  return <Problems problems={problems.filter(({ main }) => main.problem !== except)} command={command} />;
+  return (
+    <Loaded view={useView('overview')} isSecondary>
+      {({ assessment, command }) => {
+        const problems = listProblemsOf(assessment, subjects).filter(({ main }) => main.problem !== except);
+        return problems.length === 0 ? null : <Problems problems={problems} command={command} />;
+      }}
+    </Loaded>
+  );
 }

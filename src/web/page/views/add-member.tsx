@@ -1,49 +1,75 @@
 import { useState } from 'preact/hooks';
+import type { ViewData } from '../../../features/console/contract.ts';
 import { ConfirmButton } from '../components/buttons.tsx';
+import { Snippet } from '../components/layout.tsx';
+import { Text } from '../components/text.tsx';
 import type { Fields } from '../form.ts';
 import { isAllowed, startAction } from '../store.ts';
 
-/** The fields of each kind of destination: name, label, and whether it is required. */
-const DESTINATIONS = {
-  'As in the config': [],
-  'A bucket in the member’s AWS account': [
-    ['bucket', 'Bucket', true],
-    ['region', 'Region', true],
-    ['kmsKey', 'ARN of the bucket’s KMS key, if it has one', false],
-  ],
-} as const;
+type Candidates = ViewData<'members'>['candidates'];
 
-function addMember({ member = '', ...destination }: Fields): void {
-  void startAction({ kind: 'add-member', member, ...destination }, `Add ${member}`);
+function addMember({ member, ...destination }: Fields): void {
+  if (member !== undefined) void startAction({ kind: 'add-member', member, ...destination }, `Add ${member}`);
 }
 
-export function AddMemberButton() {
-  const [kind, setKind] = useState<keyof typeof DESTINATIONS>('As in the config');
+export function AddMemberButton({ candidates }: { candidates: Candidates }) {
   if (!isAllowed('add-member')) return null;
   return (
-    <ConfirmButton label="Add member" question="Add a member" onConfirm={addMember} isPrimary>
-      <p>
-        The config must list it. Its destination is checked. Then it receives every file of the chain, which cannot be
-        taken back.
-      </p>
-      <label>
-        Name: lower-case letters, digits and hyphens
-        <input name="member" required maxLength={40} pattern="[a-z0-9\-]+" />
-      </label>
-      <label>
-        Destination
-        <select value={kind} onChange={({ currentTarget }) => setKind(currentTarget.value as typeof kind)}>
-          {Object.keys(DESTINATIONS).map((each) => (
-            <option key={each}>{each}</option>
-          ))}
-        </select>
-      </label>
-      {DESTINATIONS[kind].map(([name, label, isRequired]) => (
-        <label key={name}>
-          {label}
-          <input name={name} required={isRequired} />
-        </label>
-      ))}
+    <ConfirmButton
+      label="Add member"
+      question="Add a member"
+      onConfirm={addMember}
+      isPrimary
+      canConfirm={candidates.length > 0}
+    >
+      <MemberFields candidates={candidates} />
     </ConfirmButton>
   );
 }
+
+function MemberFields({ candidates }: { candidates: Candidates }) {
+  const [name, setName] = useState<string | undefined>(undefined);
+  const chosen = candidates.find(({ member }) => member === name) ?? candidates[0];
+  if (chosen === undefined) {
+    return (
+      <p>
+        <Text text="The config has no member that is not added yet. List one under `members`, and restart the console." />
+      </p>
+    );
+  }
+
+  return (
+    <>
+      <p>Its destination is checked. Then it receives every file of the chain, which cannot be taken back.</p>
+      <label>
+        Name
+        <select name="member" value={chosen.member} onChange={({ currentTarget }) => setName(currentTarget.value)}>
+          {candidates.map(({ member }) => (
+            <option key={member}>{member}</option>
+          ))}
+        </select>
+      </label>
+      {chosen.hasLeft && <p>It has left the network. If that was its own choice, adding it overrides that choice.</p>}
+      {chosen.inviteCommand !== null && <BucketFields key={chosen.member} inviteCommand={chosen.inviteCommand} />}
+    </>
+  );
+}
+
+const BucketFields = ({ inviteCommand }: { inviteCommand: string }) => (
+  <>
+    <p>The config has only its AWS account. Name a bucket in that account. If it has none yet, invite it instead:</p>
+    <Snippet text={inviteCommand} />
+    <label>
+      Bucket
+      <input name="bucket" required />
+    </label>
+    <label>
+      Region
+      <input name="region" placeholder="eu-central-1" required />
+    </label>
+    <label>
+      ARN of the bucket’s KMS key, if it has one
+      <input name="kmsKey" />
+    </label>
+  </>
+);

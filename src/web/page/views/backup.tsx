@@ -13,9 +13,13 @@ import { CheckCell, Consistency, RetentionCell } from './backups.tsx';
 type Backup = ViewData<'backup'>;
 type Comparison = Backup['positions']['comparisons'][number];
 
+const isUnusable = ({ read, signature, verdict }: Backup): boolean =>
+  read.state === 'bad' || signature === 'wrong' || signature === 'missing' || verdict === 'violated';
+
 export function BackupView({ node, seq }: { node: string; seq: string }) {
   const view = useView('backup', { node, seq });
-  const retention = useView('retention', { node }, { isPolled: false });
+  const retention = useView('retention', { node });
+  const decisions = retention.isStale ? undefined : retention.value?.data.decisions;
   const id = `${node}/${seq}`;
   const isKept = view.value?.data.expiredBecause === null;
   return (
@@ -27,6 +31,13 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
       <Loaded view={view}>
         {(backup) => (
           <>
+            {isKept && isUnusable(backup) && (
+              <Notice tone="fail" title="This backup cannot be restored">
+                <p>
+                  The <a href={linkTo('recovery', node)}>Recovery view</a> shows which backup a recovery would use.
+                </p>
+              </Notice>
+            )}
             <Panel title="Summary" basis={<CheckCell backup={backup} />} command={backup.commands.verify}>
               <Facts>
                 <Fact label="Data as of">
@@ -44,7 +55,7 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                 </Fact>
                 <Fact label="Size">{formatBytes(backup.bytes)}</Fact>
                 <Fact label="Retention">
-                  <RetentionCell backup={backup} decisions={retention.value?.data.decisions ?? {}} />
+                  <RetentionCell backup={backup} decisions={decisions ?? {}} />
                 </Fact>
                 {backup.lock !== null && (
                   <Fact label="Locked until">
@@ -75,7 +86,7 @@ export function BackupView({ node, seq }: { node: string; seq: string }) {
                 ))}
               </dl>
             </details>
-            {isKept && (
+            {isKept && !isUnusable(backup) && (
               <Panel title="To restore this backup" command={backup.commands.restore}>
                 <p class="padded muted">This command writes the plan, and prints the next steps. It changes nothing.</p>
               </Panel>

@@ -48,8 +48,8 @@ export const BackUpButton = ({ node }: { node: NodeActivityJson }) =>
 function BackupList({ node }: { node: NodeActivityJson }) {
   const [from, setFrom] = useState<number | undefined>(undefined);
   const view = useView('backups', { node: node.name, from });
-  const retention = useView('retention', { node: node.name, newest: node.newest }, { isPolled: false });
-  const { decisions = {}, refused = null } = retention.value?.data ?? {};
+  const retention = useView('retention', { node: node.name });
+  const { decisions = {}, refused = null } = (retention.isStale ? undefined : retention.value?.data) ?? {};
   const unexplained = refused ?? retention.problem?.message;
   const pageButton = (label: string, target: number | null) => (
     <button

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { listNodesWithReason } from '../../../core/checks/verdict.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { downloadChainFile } from '../api.ts';
@@ -9,9 +10,10 @@ import { SubjectProblems } from '../components/problems.tsx';
 import { RunPanel } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
 import { Ago, Badge, BasisLabel, Confirmed, Hash, Note, Sentence, Text, TextNote, When } from '../components/text.tsx';
-import { handleSubmit } from '../form.ts';
+import { handleSubmit, useEdits } from '../form.ts';
 import { formatFrequency, formatNumber, formatNumberRange, formatTime } from '../format.ts';
 import { isAllowed, isViewer, startAction, useView } from '../store.ts';
+import { describeMissingScheduler } from '../verdict.ts';
 import { BackUpButton } from './backups.tsx';
 import { TrendPanel } from './trend.tsx';
 
@@ -133,6 +135,7 @@ function SchedulePanel({ node, chain: { schedule, commands } }: { node: NodeActi
         <Fact label="Scheduled backups">
           <span class="figure">{schedule.enabled ? formatFrequency(schedule.timesADay) : 'Off'}</span>
         </Fact>
+        {schedule.enabled && <NextRun node={node.name} />}
         <Fact label="Set by">
           <Text text={schedule.by ?? 'The config'} />
           <Note>{schedule.at !== null && <Ago at={schedule.at} />}</Note>
@@ -143,28 +146,46 @@ function SchedulePanel({ node, chain: { schedule, commands } }: { node: NodeActi
   );
 }
 
+function NextRun({ node }: { node: string }) {
+  const assessment = useView('overview').value?.data.assessment;
+  const { nextRunAt, schedulerSeenAt } = assessment?.recovery.find((each) => each.node === node) ?? {};
+  if (assessment === undefined || nextRunAt === undefined) return null;
+  return (
+    <Fact label="Next run">
+      <When at={nextRunAt} />
+      {listNodesWithReason(assessment, 'NO_SCHEDULER').includes(node) && (
+        <Badge tone="warn">{describeMissingScheduler(schedulerSeenAt)}</Badge>
+      )}
+    </Fact>
+  );
+}
+
 const FREQUENCIES = [1, 2, 3, 4] as const;
 
 function ScheduleForm({ node, schedule }: { node: string; schedule: Schedule }) {
-  const [changes, setChanges] = useState<Partial<Schedule>>({});
-  const { enabled, timesADay } = { ...schedule, ...changes };
-  const save = () => void startAction({ kind: 'schedule', node, enabled, timesADay }, 'Save the schedule');
+  const { values, changes, edit, reset } = useEdits({ enabled: schedule.enabled, timesADay: schedule.timesADay });
+  const { enabled, timesADay } = values;
+  const isUnchanged = Object.keys(changes).length === 0;
+  const save = () => {
+    if (isUnchanged) return;
+    void startAction({ kind: 'schedule', node, ...changes }, 'Save the schedule').then(
+      (isStarted) => isStarted && reset(),
+    );
+  };
   return (
     <form class="padded fields" onSubmit={handleSubmit(save)}>
       <label class="choice">
         <input
           type="checkbox"
           checked={enabled}
-          onChange={({ currentTarget }) => setChanges({ ...changes, enabled: currentTarget.checked })}
+          onChange={({ currentTarget }) => edit('enabled', currentTarget.checked)}
         />
         Enabled
       </label>
       <select
         aria-label="Frequency"
         value={timesADay}
-        onChange={({ currentTarget }) =>
-          setChanges({ ...changes, timesADay: FREQUENCIES[currentTarget.selectedIndex] ?? timesADay })
-        }
+        onChange={({ currentTarget }) => edit('timesADay', FREQUENCIES[currentTarget.selectedIndex] ?? timesADay)}
       >
         {FREQUENCIES.map((each) => (
           <option key={each} value={each}>
@@ -172,7 +193,9 @@ function ScheduleForm({ node, schedule }: { node: string; schedule: Schedule }) 
           </option>
         ))}
       </select>
-      <button type="submit">Save</button>
+      <button type="submit" aria-disabled={isUnchanged}>
+        Save
+      </button>
     </form>
   );
 }

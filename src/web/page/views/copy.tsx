@@ -1,53 +1,65 @@
 import { useState } from 'preact/hooks';
+import { isAwsBucketDestination } from '../../../core/members/destination.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton, DownloadButton } from '../components/buttons.tsx';
 import { Empty, Fact, Facts, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, BasisLabel, Note, Text, When } from '../components/text.tsx';
-import { handleSubmit } from '../form.ts';
+import { Ago, Badge, BasisLabel, Note, Sentence, Text, When } from '../components/text.tsx';
+import { handleSubmit, useEdits } from '../form.ts';
 import { formatNumber, formatNumberRange } from '../format.ts';
 import { isAllowed, startAction, state, useView } from '../store.ts';
-import { Faults, formatDestination, formatTotals, MemberBacklog, MemberState } from './members.tsx';
+import { formatDestination, formatTotals, MemberBacklog, MemberState, StandingNotice } from './members.tsx';
 
 type Copy = ViewData<'copy'>;
 type OwnStatus = NonNullable<Copy['status']>;
 
+type Standing = NonNullable<Copy['standing']>;
+
 export function CopyView() {
-  const view = useView('copy');
   return (
     <Page title="My copy">
-      <Loaded view={view}>
-        {(copy) => {
-          const { status, next, needsAttention } = copy;
-          const isRegistered = status !== null && status.destination !== null;
-          return (
-            <>
-              {status !== null && <Faults member={status} />}
-              {next !== null && (
-                <Notice tone={needsAttention ? 'warn' : 'info'} title={next.text}>
-                  {next.command !== null && <Snippet text={next.command} />}
-                </Notice>
-              )}
-              {isRegistered && <Deliveries status={status} command={copy.commands.status} />}
-              {isRegistered && <Verification copy={copy} />}
-              {isRegistered && (
-                <Files version={`${status.totals.objects} ${status.behind.map(({ head }) => head).join()}`} />
-              )}
-              <Bucket copy={copy} />
-            </>
-          );
-        }}
-      </Loaded>
+      <Loaded view={useView('copy')}>{(copy) => <CopyDetails copy={copy} />}</Loaded>
     </Page>
   );
 }
 
-function Deliveries({ status, command }: { status: OwnStatus; command: string }) {
+function CopyDetails({ copy }: { copy: Copy }) {
+  const { status, standing, next } = copy;
+  if (status === null || standing === null || status.destination === null) {
+    return (
+      <>
+        {next !== null && (
+          <Notice tone="info" title={next.text}>
+            {next.command !== null && <Snippet text={next.command} />}
+          </Notice>
+        )}
+        {status?.mayReturn !== false && <Bucket copy={copy} />}
+      </>
+    );
+  }
+
+  // Only the operator can register any other destination, or let a suspended or removed member register.
+  const isOnAws = isAwsBucketDestination(status.destination);
+  const mayRegister = isOnAws && standing.phase !== 'suspended' && status.mayReturn !== false;
+  return (
+    <>
+      <StandingNotice member={status.member} standing={standing} nextCommand={next?.command ?? null} />
+      <Deliveries status={status} standing={standing} command={copy.commands.status} />
+      <Verification copy={copy} isOnAws={isOnAws} />
+      {standing.phase !== 'left' && <Files />}
+      {mayRegister && <Bucket copy={copy} />}
+    </>
+  );
+}
+
+function Deliveries({ status, standing, command }: { status: OwnStatus; standing: Standing; command: string }) {
   const { destination, check, checkWanted, totals, lastReceiptAt, environmentBackupTarget } = status;
+  const isBucket = destination?.kind !== 'folder';
+  const mayReturn = standing.phase !== 'suspended' && isAwsBucketDestination(destination);
   const tools = status.state !== 'left' && (
     <>
-      <ActionButton action={{ kind: 'check-copy' }} label="Check bucket" />
+      <ActionButton action={{ kind: 'check-copy' }} label={isBucket ? 'Check bucket' : 'Check folder'} />
       {environmentBackupTarget ? (
         <ActionButton action={{ kind: 'pause-copy' }} label="Pause deliveries" />
       ) : (
@@ -59,7 +71,10 @@ function Deliveries({ status, command }: { status: OwnStatus; command: string })
           question="Leave the network?"
           onConfirm={() => void startAction({ kind: 'leave' }, 'Leave')}
         >
-          <p>You keep your files, and receive no more. You can register again.</p>
+          <p>
+            You keep your files, and receive no more.{' '}
+            {mayReturn ? 'You can register again.' : 'Only the operator can let you return.'}
+          </p>
         </ConfirmButton>
       )}
     </>
@@ -69,16 +84,18 @@ function Deliveries({ status, command }: { status: OwnStatus; command: string })
     <Panel title="Deliveries" basis={<BasisLabel kind="recorded" />} tools={tools} command={command}>
       <Facts>
         <Fact label="State">
-          <MemberState state={status.state} />
+          <MemberState standing={standing} />
         </Fact>
-        <Fact label="Bucket">
+        <Fact label={isBucket ? 'Bucket' : 'Folder'}>
           <Text text={formatDestination(destination)} />
         </Fact>
         <Fact label="Last check">
           {checkWanted || check === null ? <Badge tone="active">Waiting</Badge> : checkResult}
           <Note>{check !== null && <Ago at={check.at} />}</Note>
         </Fact>
-        <Fact label="Backlog">{status.state === 'left' ? '–' : <MemberBacklog {...status} />}</Fact>
+        <Fact label="Backlog">
+          <MemberBacklog {...status} standing={standing} />
+        </Fact>
         <Fact label="Delivered">
           {formatTotals(totals)}
           <Note>{lastReceiptAt !== null && <Ago at={lastReceiptAt} />}</Note>
@@ -95,31 +112,33 @@ function VerificationBasis({ verification }: Pick<Copy, 'verification'>) {
   return <BasisLabel kind={verification?.status === 'proven' ? 'verified' : 'unknown'} at={verification?.at} />;
 }
 
-function Verification({ copy: { verification, commands } }: { copy: Copy }) {
+function Verification({ copy: { verification, commands }, isOnAws }: { copy: Copy; isOnAws: boolean }) {
   const hasKey = (state.value.value?.keys.length ?? 0) > 0;
   return (
     <Panel
       title="Verification"
       basis={<VerificationBasis verification={verification} />}
-      tools={<ActionButton action={{ kind: 'verify-copy' }} label="Verify my copy" />}
+      tools={isOnAws && <ActionButton action={{ kind: 'verify-copy' }} label="Verify my copy" />}
       command={commands.verify}
     >
       <div class="padded">
         {verification !== null && <Badge tone={VERIFICATION_TONES[verification.status]}>{verification.message}</Badge>}
+        {verification?.details.map((text) => (
+          <Sentence key={text} text={text} />
+        ))}
         <p class="muted">
-          Everything else on this page is the operator’s word. Verifying reads every file in your bucket, and checks it
+          Everything else on this page is the operator’s word. Verifying reads every file of your copy, and checks it
           against the operator’s public key.{' '}
-          {!hasKey && <Text text="Give that key with `--public-key`. Do not take it from the bucket." />}
+          {!hasKey && <Text text="Give that key with `--public-key`. Do not take it from the copy." />}
         </p>
       </div>
     </Panel>
   );
 }
 
-/** Listing reads the whole history, so it is repeated only when `version` changes. */
-function Files({ version }: { version: string }) {
+function Files() {
   return (
-    <Loaded view={useView('files', { version }, { isPolled: false })} isStatic>
+    <Loaded view={useView('files')}>
       {({ files, total, command }) => (
         <Panel
           title="Files"
@@ -134,7 +153,7 @@ function Files({ version }: { version: string }) {
           command={command}
         >
           {files.length === 0 ? (
-            <Empty title="No files yet">The operator has not backed up any block of your chains.</Empty>
+            <Empty title="No files yet">No block of the chains that you receive is backed up.</Empty>
           ) : (
             <Table
               rows={files}
@@ -171,10 +190,18 @@ const TEMPLATES = {
 function Bucket({ copy: { status, commands } }: { copy: Copy }) {
   const registered = status?.destination?.kind === 'bucket' ? status.destination : undefined;
   const [kind, setKind] = useState('cloudformation');
-  const [bucket, setBucket] = useState(registered?.bucket ?? '');
-  const register = handleSubmit(({ region = '', kmsKey, again }) => {
-    const destination = { bucket, region, kmsKey, ...(again !== undefined && { again: true }) };
-    void startAction({ kind: 'register-copy', destination }, 'Register the bucket');
+  const { values, edit, reset } = useEdits({
+    bucket: registered?.bucket ?? '',
+    region: registered?.region ?? '',
+    kmsKey: registered?.kmsKey ?? '',
+    again: false,
+  });
+  const { bucket, region, kmsKey, again } = values;
+  const register = handleSubmit(() => {
+    const destination = { bucket, region, kmsKey: kmsKey || undefined, again };
+    void startAction({ kind: 'register-copy', destination }, 'Register the bucket').then(
+      (isStarted) => isStarted && reset(),
+    );
   });
   return (
     <Panel title={registered === undefined ? 'Set up your bucket' : 'Change your bucket'} command={commands.register}>
@@ -185,7 +212,11 @@ function Bucket({ copy: { status, commands } }: { copy: Copy }) {
             <div class="fields">
               <label>
                 Bucket name
-                <input value={bucket} onInput={({ currentTarget }) => setBucket(currentTarget.value.trim())} required />
+                <input
+                  value={bucket}
+                  onInput={({ currentTarget }) => edit('bucket', currentTarget.value.trim())}
+                  required
+                />
               </label>
               <label>
                 Template for
@@ -206,15 +237,25 @@ function Bucket({ copy: { status, commands } }: { copy: Copy }) {
               <div class="fields">
                 <label>
                   Region
-                  <input name="region" defaultValue={registered?.region ?? ''} placeholder="eu-central-1" required />
+                  <input
+                    value={region}
+                    onInput={({ currentTarget }) => edit('region', currentTarget.value.trim())}
+                    placeholder="eu-central-1"
+                    required
+                  />
                 </label>
                 <label>
                   KMS key ARN, if it has one
-                  <input name="kmsKey" defaultValue={registered?.kmsKey ?? ''} />
+                  <input value={kmsKey} onInput={({ currentTarget }) => edit('kmsKey', currentTarget.value.trim())} />
                 </label>
                 {registered !== undefined && (
                   <label class="choice">
-                    <input type="checkbox" name="again" /> Deliver everything again
+                    <input
+                      type="checkbox"
+                      checked={again}
+                      onChange={({ currentTarget }) => edit('again', currentTarget.checked)}
+                    />{' '}
+                    Deliver everything again
                   </label>
                 )}
                 <button type="submit" class={registered === undefined ? 'primary' : undefined}>

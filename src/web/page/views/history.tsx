@@ -1,7 +1,7 @@
 import { BOUNDARY_WORDS, describeHistoryStatus, formatRange } from '../../../core/history/describe.ts';
 import type { ComponentHistory, StretchHistory } from '../../../core/history/json.ts';
-import type { NodeActivityJson } from '../../../features/console/contract.ts';
-import { Panel } from '../components/layout.tsx';
+import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
+import { Loaded, Panel } from '../components/layout.tsx';
 import { Badge, BasisLabel, capitalize, Note } from '../components/text.tsx';
 import { formatPercent } from '../format.ts';
 import { createHistoryAxis, type HistoryAxis } from '../history-axis.ts';
@@ -10,10 +10,13 @@ import { useView } from '../store.ts';
 const STATUS_TONES = { connected: 'good', gaps: 'warn', unknown: 'unknown' } as const;
 
 /** The ranges and gaps of a node that prunes its history. */
-export function HistoryPanel({ node }: { node: NodeActivityJson }) {
-  const view = useView('ranges', { node: node.name, newest: node.newest }, { isPolled: false });
-  const { history = null, command } = view.value?.data ?? {};
-  if (history === null) return null;
+export const HistoryPanel = ({ node }: { node: NodeActivityJson }) => (
+  <Loaded view={useView('ranges', { node: node.name })} isSecondary>
+    {({ history, command }) => history && <Ranges history={history} command={command} />}
+  </Loaded>
+);
+
+function Ranges({ history, command }: { history: NonNullable<ViewData<'ranges'>['history']>; command: string }) {
   const basis = <BasisLabel kind={history.isVerified ? 'verified' : 'recorded'} />;
   const createAxis = (unit: ComponentHistory['unit']): HistoryAxis =>
     createHistoryAxis(history.components.filter((each) => each.unit === unit).flatMap(({ stretches }) => stretches));

@@ -1,16 +1,17 @@
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
+import { formatAge } from '../../../core/time/format-seconds.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
-import { ActionButton, ConfirmButton } from '../components/buttons.tsx';
+import { ActionButton } from '../components/buttons.tsx';
 import { Empty, Loaded, Notice, Page, Panel, Snippet } from '../components/layout.tsx';
 import { SubjectProblems } from '../components/problems.tsx';
 import { Meter } from '../components/run.tsx';
 import { Table } from '../components/table.tsx';
-import { Ago, Badge, BasisLabel, Note, Sentence, Text, TimeNote } from '../components/text.tsx';
-import type { Fields } from '../form.ts';
+import { Ago, Badge, BasisLabel, Note, Sentence, Text, TimeNote, type Tone } from '../components/text.tsx';
 import { formatDuration, formatNumber } from '../format.ts';
-import { isAllowed, startAction, useView } from '../store.ts';
+import { isAllowed, now, useView } from '../store.ts';
 import { AddMemberButton } from './add-member.tsx';
+import { MemberActions } from './member-actions.tsx';
 
 type Member = ViewData<'members'>['members'][number];
 
@@ -22,7 +23,7 @@ export function MembersView() {
       title="Members"
       tools={
         <>
-          <AddMemberButton />
+          {view.value !== undefined && <AddMemberButton candidates={view.value.data.candidates} />}
           {hasMembers && <ActionButton action={{ kind: 'deliver' }} label="Deliver now" isPrimary />}
         </>
       }
@@ -40,10 +41,10 @@ export function MembersView() {
               <Notice key={warning} tone="warn" title={warning} />
             ))}
             <SubjectProblems
-              subjects={members.filter((each) => listFaults(each).length === 0).map(({ member }) => member)}
+              subjects={members.filter((each) => each.standing.next === null).map(({ member }) => member)}
             />
             {members.map((member) => (
-              <Faults key={member.member} member={member} />
+              <StandingNotice key={member.member} {...member} />
             ))}
             <Panel
               title={formatCount(members.length, 'member')}
@@ -51,9 +52,7 @@ export function MembersView() {
               command={command}
             >
               {members.length === 0 ? (
-                <Empty title="No members yet">
-                  <Text text="A member receives the chain’s files in its own bucket or folder: `ledgerhold members add`." />
-                </Empty>
+                <Empty title="No members yet">A member receives the chain’s files in its own bucket or folder.</Empty>
               ) : (
                 <MemberTable members={members} />
               )}
@@ -80,7 +79,7 @@ const MemberTable = ({ members }: { members: readonly Member[] }) => (
         title: 'State',
         cell: (member) => (
           <>
-            {member.isDisabled ? <Badge tone="neutral">Disabled in the config</Badge> : <MemberState {...member} />}
+            <MemberState standing={member.standing} />
             {member.check === null ? <Note>never checked</Note> : <TimeNote label="checked" at={member.check.at} />}
             <details class="note">
               <summary>
@@ -91,7 +90,7 @@ const MemberTable = ({ members }: { members: readonly Member[] }) => (
           </>
         ),
       },
-      { title: 'Backlog', cell: (member) => (member.state === 'left' ? '–' : <MemberBacklog {...member} />) },
+      { title: 'Backlog', cell: (member) => <MemberBacklog {...member} /> },
       {
         title: 'Delivered',
         kind: 'wide',
@@ -123,89 +122,89 @@ export function formatDestination(destination: Member['destination']): string {
   return destination.kind === 'folder' ? destination.path : `s3://${destination.bucket}, ${destination.region}`;
 }
 
-const STATES = {
-  invited: ['unknown', 'Not ready'],
-  checked: ['neutral', 'Paused'],
-  active: ['good', 'Active'],
-  degraded: ['warn', 'Failing'],
-  suspended: ['fail', 'Suspended'],
-  left: ['neutral', 'Left'],
-} as const;
+type Standing = Member['standing'];
 
-export const MemberState = ({ state }: Pick<Member, 'state'>) => (
-  <Badge tone={STATES[state][0]}>{STATES[state][1]}</Badge>
+const PHASES: Readonly<Record<Standing['phase'], readonly [Tone, string]>> = {
+  unregistered: ['unknown', 'Not ready'],
+  invited: ['unknown', 'Invited'],
+  checking: ['unknown', 'Not checked yet'],
+  'check-failed': ['fail', 'Check failed'],
+  paused: ['neutral', 'Paused'],
+  active: ['good', 'Active'],
+  failing: ['warn', 'Failing'],
+  stopped: ['fail', 'Suspended'],
+  repaired: ['warn', 'Suspended, check passed'],
+  suspended: ['warn', 'Suspended'],
+  disabled: ['neutral', 'Disabled in the config'],
+  left: ['neutral', 'Left'],
+};
+
+export const MemberState = ({ standing: { phase } }: { standing: Standing }) => (
+  <Badge tone={PHASES[phase][0]}>{PHASES[phase][1]}</Badge>
 );
 
-export function MemberBacklog({
-  behind,
-  progress,
-  estimateSeconds,
-}: Pick<Member, 'behind' | 'progress' | 'estimateSeconds'>) {
-  if (progress === null) return <span class="muted">Nothing to deliver</span>;
+const COPIES = {
+  complete: 'Has everything',
+  'manifests-only': 'Has only the manifests, no blocks',
+  unconfirmed: 'Not confirmed',
+  'nothing-due': 'Nothing to deliver',
+};
+
+export function MemberBacklog(member: Pick<Member, 'standing' | 'behind' | 'progress' | 'estimateSeconds'>) {
+  const { standing, behind, progress, estimateSeconds } = member;
+  if (standing.phase === 'left') return <>–</>;
+
   const blocks = behind.reduce((sum, chain) => sum + chain.blocks, 0);
   const [since] = behind.flatMap(({ behindSince }) => behindSince ?? []).toSorted();
   const lacking =
     blocks === 0 ? 'Records are missing' : `${formatNumber(blocks)} ${blocks === 1 ? 'block' : 'blocks'} behind`;
+  const hasMeter = progress !== null && (standing.copy === 'behind' || standing.copy === 'complete');
   return (
     <>
-      {since === undefined ? 'Has everything' : lacking}
-      <Meter fraction={progress} label={`${Math.floor(progress * 100)} % delivered`} />
+      {standing.copy === 'behind' ? lacking : COPIES[standing.copy]}
+      {hasMeter && <Meter fraction={progress} label={`${Math.floor(progress * 100)} % delivered`} />}
       {since !== undefined && (
         <Note>
           oldest from <Ago at={since} />
           {estimateSeconds !== null && `, about ${formatDuration(estimateSeconds)} left`}
         </Note>
       )}
+      <NextDelivery standing={standing} />
     </>
   );
 }
 
-type MemberFaults = Pick<Member, 'member' | 'state' | 'fault' | 'check' | 'retry'>;
+function NextDelivery({ standing: { phase, nextDeliveryAt } }: { standing: Standing }) {
+  if (nextDeliveryAt === null) return null;
+  const subject = phase === 'failing' ? 'Next try' : 'Next delivery';
+  const seconds = (Date.parse(nextDeliveryAt) - now.value) / 1000;
+  return <Note>{seconds > 0 ? `${subject} within ${formatAge(Math.ceil(seconds))}` : `${subject} is due`}</Note>;
+}
 
-const listFaults = ({ state, fault, check }: MemberFaults) =>
-  state === 'left' ? [] : [fault ?? [], check?.faults.filter(({ name }) => name !== fault?.name) ?? []].flat();
+interface NoticeProps {
+  member: string;
+  standing: Standing;
+  nextCommand: string | null;
+}
 
-const describeFault = ({ member, state }: MemberFaults): string =>
-  state === 'suspended' ? `Deliveries to ${member} are suspended` : `Deliveries to ${member} have a problem`;
+/** A member's open faults, and its next step. */
+export function StandingNotice({ member, standing, nextCommand }: NoticeProps) {
+  const { phase, summary, faults, needsAttention, next } = standing;
+  if (next === null && faults.length === 0) return null;
 
-export function Faults({ member }: { member: MemberFaults }) {
-  const { state, retry } = member;
+  const calmTone = needsAttention ? 'warn' : 'info';
+  const tone = faults.length > 0 && phase !== 'failing' ? 'fail' : calmTone;
   return (
-    <>
-      {listFaults(member).map(({ name, message, remedy }) => (
-        <Notice key={name} tone={state === 'degraded' ? 'warn' : 'fail'} title={describeFault(member)}>
+    <Notice tone={tone} title={`${member} ${summary}`}>
+      {faults.map(({ name, message, remedy }) => (
+        <div key={name}>
           <Sentence text={message} />
-          <Sentence text={remedy} />
-          <Note>Error code: {name}</Note>
-          {retry !== null && (
-            <Note>
-              Next try <Ago at={retry.at} />, after {formatCount(retry.failures, 'failure')} in a row
-            </Note>
-          )}
-        </Notice>
+          {name !== 'SUSPENDED' && <Sentence text={remedy} />}
+          {name !== 'SUSPENDED' && <Note>Error code: {name}</Note>}
+        </div>
       ))}
-    </>
-  );
-}
-
-function MemberActions({ member: { member, state, destination } }: { member: Member }) {
-  if (state === 'left' || destination === null) return <>–</>;
-  const isReceiving = state === 'active' || state === 'degraded';
-  const suspend = ({ reason }: Fields) => void startAction({ kind: 'suspend', member, reason }, `Suspend ${member}`);
-  return (
-    <div class="buttons">
-      <ActionButton action={{ kind: 'check', member }} label="Check" subject={member} />
-      {isReceiving && <ActionButton action={{ kind: 'deliver', member }} label="Deliver" subject={`to ${member}`} />}
-      {!isReceiving && <ActionButton action={{ kind: 'resume', member }} label="Resume" subject={member} />}
-      {state !== 'suspended' && (
-        <ConfirmButton label="Suspend" subject={member} question={`Suspend ${member}?`} onConfirm={suspend}>
-          <p>It receives nothing until you resume it. Its files stay.</p>
-          <label>
-            Reason, which the member sees
-            <input name="reason" maxLength={300} />
-          </label>
-        </ConfirmButton>
-      )}
-    </div>
+      {next !== null && <Sentence text={next.text} />}
+      {nextCommand !== null && <Snippet text={nextCommand} />}
+    </Notice>
   );
 }

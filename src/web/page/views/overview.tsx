@@ -51,7 +51,7 @@ function useOverview({ nodes }: ConsoleStateJson) {
   }, []);
   const full = useView('overview');
   const isWaiting = isSlow && (full.value ?? full.problem) === undefined && nodes.some((node) => node.isConfigured);
-  return useView('overview', isWaiting ? { partial: 'true' } : {}, { isPolled: false });
+  return useView('overview', isWaiting ? { partial: 'true' } : {});
 }
 
 export function OverviewView({ current }: { current: ConsoleStateJson }) {
@@ -122,6 +122,7 @@ function Nodes({ overview, nodes }: { overview: Overview; nodes: readonly NodeAc
       maintenanceUntil: maintenance.find((each) => each.node === node.name)?.until,
       isPaused: listPausedNodes(assessment).includes(node.name),
     }));
+  if (rows.length === 0 && recovery.length > 0) return <Empty title="The nodes cannot be read" />;
   if (rows.length === 0)
     return <Empty title="No nodes">A node appears here with its config, or its first backup.</Empty>;
   return (

@@ -11,7 +11,7 @@ import { OpenRecovery } from './open-recovery.tsx';
 
 export const RecoveryView = ({ nodes }: { nodes: readonly NodeActivityJson[] }) => (
   <NodePage title="Recovery" nodes={nodes} empty={<Empty title="Nothing to restore">The vault has no node yet.</Empty>}>
-    {({ name }) => <NodeRecovery node={name} />}
+    {({ name }) => <NodeRecovery key={name} node={name} />}
   </NodePage>
 );
 
@@ -75,11 +75,10 @@ const NewRecovery = ({ node, steps }: { node: string } & Pick<ViewData<'recovery
   </>
 );
 
-/** Read once, because planning asks the node. */
 const RecoverySteps = ({ node }: { node: string }) => (
-  <Loaded view={useView('steps', { node }, { isPolled: false })} isStatic loadingText="Planning the recovery">
+  <Loaded view={useView('steps', { node })} loadingText="Planning the recovery">
     {({ summary, steps, problem }) => (
-      <Panel title="Steps of the recovery" tools={<Note>As planned when you opened this view.</Note>}>
+      <Panel title="Steps of the recovery">
         <div class="padded">
           {[...summary, ...(problem === null ? [] : [problem])].map((text) => (
             <p key={text}>

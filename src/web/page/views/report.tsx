@@ -1,70 +1,46 @@
-import { useState } from 'preact/hooks';
-import { sortWorstFirst } from '../../../core/reports/order.ts';
-import type { ViewData } from '../../../features/console/contract.ts';
-import { type Query, saveFile } from '../api.ts';
+import { saveFile } from '../api.ts';
 import { Button } from '../components/buttons.tsx';
-import { Icon } from '../components/icon.tsx';
-import { Empty, Loaded, Page, Panel, Snippet } from '../components/layout.tsx';
-import { Table } from '../components/table.tsx';
-import { Ago, Badge, BasisLabel, Hash, Note, Sentence, Text } from '../components/text.tsx';
-import { handleSubmit } from '../form.ts';
-import { formatTime } from '../format.ts';
+import { Loaded, Page, Panel } from '../components/layout.tsx';
+import { ReportDocument } from '../components/report-document.tsx';
+import { type Fields, handleSubmit } from '../form.ts';
+import { linkTo, route } from '../route.ts';
 import { useView } from '../store.ts';
 
-type Control = ViewData<'report'>['report']['controls'][number];
+/** Stands in the address for a date that is not given. */
+const NO_DATE = '-';
 
-const RESULTS = {
-  met: ['ok', 'Met', 'Every requirement was met'],
-  'not-met': ['fail', 'Not met', 'Not every requirement was met'],
-  unknown: ['unknown', 'Unknown', 'It is not known whether every requirement was met'],
-  'not-applicable': ['neutral', 'Not applicable', ''],
-} as const;
+function showPeriod({ from = NO_DATE, to = NO_DATE }: Fields): void {
+  location.assign(linkTo('report', from, to));
+}
 
 export function ReportView() {
-  const [period, setPeriod] = useState<Query>({});
-  const view = useView('report', period, { isPolled: false });
-  const form = (
-    <form class="fields" onSubmit={handleSubmit(setPeriod)}>
-      <label class="choice">
-        From <input type="date" name="from" />
-      </label>
-      <label class="choice">
-        To <input type="date" name="to" />
-      </label>
-      <button type="submit">Show</button>
-    </form>
+  const [from, to] = route.value.slice(1).map((date) => (date === NO_DATE ? undefined : date));
+  const view = useView('report', { from, to });
+  const html = view.value?.data.html;
+  const tools = (
+    <>
+      <form key={`${from} ${to}`} class="fields" onSubmit={handleSubmit(showPeriod)}>
+        <label class="choice">
+          From <input type="date" name="from" defaultValue={from ?? ''} />
+        </label>
+        <label class="choice">
+          To <input type="date" name="to" defaultValue={to ?? ''} />
+        </label>
+        <button type="submit">Show</button>
+      </form>
+      {html !== undefined && <Button label="Print" onClick={() => print()} />}
+      {html !== undefined && <Button label="Download, unsigned" icon="download" onClick={() => saveFile(html)} />}
+    </>
   );
+
   return (
-    <Page title="Report" tools={form}>
-      <Loaded view={view} isStatic loadingText="Verifying the period’s manifests">
-        {({ report, html, command }) => (
+    <Page title="Report" tools={tools}>
+      <Loaded view={view} loadingText="Verifying the period’s manifests">
+        {(data) => (
           <>
-            <div class={`summary ${RESULTS[report.result][0]}`}>
-              <Icon name={RESULTS[report.result][0]} />
-              <div>
-                <strong>{RESULTS[report.result][2]}</strong>
-                <p>
-                  {formatTime(report.from)} to {formatTime(report.to)} · made <Ago at={report.createdAt} />
-                </p>
-              </div>
-              <Button label="Download, unsigned" icon="download" onClick={() => saveFile(html)} />
-            </div>
-            {sortWorstFirst(report.controls).map((control) => (
-              <ControlPanel key={control.id} control={control} />
-            ))}
-            <Panel title="For an auditor">
-              <div class="padded">
-                <p>This command writes the report and its JSON. With the config, it also signs them.</p>
-                <Snippet text={command} />
-                <strong>What the report cannot show</strong>
-                <ul>
-                  {report.limits.map((limit) => (
-                    <li key={limit}>
-                      <Text text={limit} />
-                    </li>
-                  ))}
-                </ul>
-              </div>
+            <ReportDocument html={data.html.text} />
+            <Panel title="For an auditor" command={data.command}>
+              <p class="padded">This command writes the report and its JSON. With the config, it also signs them.</p>
             </Panel>
           </>
         )}
@@ -72,52 +48,3 @@ export function ReportView() {
     </Page>
   );
 }
-
-const Result = ({ result }: Pick<Control, 'result'>) => <Badge tone={RESULTS[result][0]}>{RESULTS[result][1]}</Badge>;
-
-const ControlPanel = ({ control: { title, criterion, result, rows } }: { control: Control }) => (
-  <Panel title={title} basis={<Result result={result} />}>
-    <p class="lead">{criterion}</p>
-    {rows.length === 0 ? (
-      <Empty title="Nothing to assess" />
-    ) : (
-      <div class="report">
-        <Table
-          rows={sortWorstFirst(rows)}
-          getKey={({ subject, text }) => subject + text}
-          columns={[
-            { title: 'Subject', cell: ({ subject }) => <strong>{subject}</strong> },
-            {
-              title: 'Result',
-              cell: (row) => <Result result={row.result} />,
-              note: (row) => row.result !== 'not-applicable' && <BasisLabel kind={row.basis} />,
-            },
-            {
-              title: 'Finding',
-              kind: 'wide',
-              cell: ({ text, details }) => (
-                <>
-                  <Sentence text={text} />
-                  {details.map((detail) => (
-                    // A detail may quote a user, as for a hold, so nothing in it is shown as a command.
-                    <Note key={detail}>{detail}</Note>
-                  ))}
-                </>
-              ),
-            },
-            {
-              title: 'Evidence',
-              kind: 'wide',
-              cell: ({ evidence }) =>
-                evidence.map(({ key, sha256 }) => (
-                  <Note key={key}>
-                    {key} <Hash value={sha256} />
-                  </Note>
-                )),
-            },
-          ]}
-        />
-      </div>
-    )}
-  </Panel>
-);

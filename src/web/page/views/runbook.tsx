@@ -5,11 +5,11 @@ import { linkTo } from '../route.ts';
 import { useView } from '../store.ts';
 
 export function RunbookView({ name }: { name: string }) {
-  const view = useView('runbook', { name }, { isPolled: false });
+  const view = useView('runbook', { name });
   const [, title = name] = /^# (.*)/.exec(view.value?.data.markdown ?? '') ?? [];
   return (
     <Page title={`Runbook: ${title}`} above={<a href={linkTo('overview')}>Overview</a>}>
-      <Loaded view={view} isStatic>
+      <Loaded view={view}>
         {({ markdown }) => <article class="panel prose">{renderBlocks(markdown.replace(/^# .*/, ''))}</article>}
       </Loaded>
     </Page>

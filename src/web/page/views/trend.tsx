@@ -19,7 +19,7 @@ const MIN_SHARE_FOR_LIMITS = 0.1;
 /** How the size and duration of a node's backups grow. */
 export function TrendPanel({ node: { name, newest } }: { node: NodeActivityJson }) {
   const [backups, setBackups] = useState<number | undefined>(undefined);
-  const view = useView('trend', { node: name, newest, backups }, { isPolled: false });
+  const view = useView('trend', { node: name, backups });
   if (newest === 0) return null;
 
   const periods = PERIODS.filter((count) => count < newest);
@@ -35,7 +35,7 @@ export function TrendPanel({ node: { name, newest } }: { node: NodeActivityJson 
   return (
     <Panel title="Trend" basis={<BasisLabel kind="recorded" />} tools={tools}>
       <div class="padded trend">
-        <Loaded view={view} isStatic>
+        <Loaded view={view}>
           {(trend) => (
             <>
               <Fit trend={trend} />
