@@ -62,7 +62,7 @@ export function formatNetworkSections(result: NetworkStatus, isVerbose: boolean,
   const upToDate = current.length - members.length;
 
   return [
-    ...members.map(({ status, isDisabled }) => formatMemberDeliverySummary(status, now, isDisabled, render)),
+    ...members.map((member) => formatMemberDeliverySummary(member, now, render)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member, render)),
     upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
     assessment.retired === undefined ? [] : [`Retired: ${assessment.retired.join(', ')}.`],

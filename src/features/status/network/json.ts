@@ -127,10 +127,7 @@ export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => 
   onOneMachine: result.isOnOneMachine,
   nodes: result.nodes.map(toNodeStatusJson),
   chains: result.chains.map(toChainStatusJson),
-  members: [
-    ...result.members.map(({ status }) => toMemberStatusJson(status)),
-    ...result.unreadableMembers.map(toUnreadableMemberJson),
-  ],
+  members: [...result.members.map(toMemberStatusJson), ...result.unreadableMembers.map(toUnreadableMemberJson)],
   warnings: result.assessment.findings
     .filter(isStatusWarning)
     .map(({ message, remedy }) => (remedy === undefined ? message : `${message}. ${remedy}`)),

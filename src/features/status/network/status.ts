@@ -2,10 +2,9 @@ import { isChainNode } from '../../../config/order.ts';
 import type { Assessment } from '../../../core/checks/findings.ts';
 import { isColdFinding } from '../../../core/verify/cold.ts';
 import type { UnreadableMember } from '../../../vault/members/members.ts';
-import type { MemberStatus } from '../../../vault/members/status.ts';
 import { createAssessor } from '../../checks/assess.ts';
 import { createVaultReads } from '../../checks/vault-reads.ts';
-import { isMemberDisabled } from '../../members/disabled.ts';
+import { type JudgedMember, judgeMembers } from '../../members/standing.ts';
 import type { Context } from '../../shared/context.ts';
 import { areVaultsOnThisMachine, isNetworkMount } from '../../shared/inventory/vault-place.ts';
 import { type ChainStatus, readChainStatus } from './chain-status.ts';
@@ -25,7 +24,7 @@ export interface NetworkStatus {
   readonly now: Date;
   readonly nodes: readonly NodeStatus[];
   readonly chains: readonly ChainStatus[];
-  readonly members: readonly { readonly status: MemberStatus; readonly isDisabled: boolean }[];
+  readonly members: readonly JudgedMember[];
   readonly unreadableMembers: readonly UnreadableMember[];
   /** A message for each damaged chain, on which the members' progress is unknown. */
   readonly unknownProgress: readonly string[];
@@ -52,7 +51,8 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
     const chains = await Promise.all(
       config.nodes.filter(isChainNode).map((node) => readChainStatus(ctx, node, assessment, reads)),
     );
-    const { statuses, unreadable, warnings: unknownProgress } = await reads.readMembersOverview();
+    const overview = await reads.readMembersOverview();
+    const { unreadable, warnings: unknownProgress } = overview;
     const isDamaged =
       unreadable.length + unknownProgress.length > 0 ||
       assessment.findings.some(({ alarm }) => alarm === 'SET_DAMAGED');
@@ -65,7 +65,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       now,
       nodes,
       chains,
-      members: statuses.map((status) => ({ status, isDisabled: isMemberDisabled(config, status.member) })),
+      members: await judgeMembers(ctx, overview, now),
       unreadableMembers: unreadable,
       unknownProgress,
       assessment,
