@@ -12,6 +12,8 @@ nodes:
   - name: synchronizer-1
     protocol: canton
     every: 4 hours
+    # The snapshots of three instances. To keep more, first raise the account's quota (docs/snapshot-quota.md).
+    retention: { keepLast: 12, daily: 7, weekly: 2 }
     # Identifiers of RDS instances. For Aurora, write rdsCluster instead of rds.
     components:
       participant: { rds: put-your-participant-database-here }

@@ -12,6 +12,8 @@ nodes:
   - name: sv-1
     protocol: splice-sv
     every: 4 hours
+    # The snapshots of four instances. To keep more, first raise the account's quota (docs/snapshot-quota.md).
+    retention: { keepLast: 6, daily: 7 }
     identities:
       url: https://put-your-sv-host-here.example.com/api/sv
       auth:

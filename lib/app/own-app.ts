@@ -5,6 +5,7 @@ import { getDrilledNodes } from '../../src/config/aws/drilled-nodes.ts';
 import { groupNodesIntoStacks } from '../../src/config/aws/node-groups.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
+import { addRefusal } from '../refusals.ts';
 import type { Storage } from '../storage/storage.ts';
 
 /** A construct that a config needs beside its first `LedgerBackup`. */
@@ -13,6 +14,8 @@ export interface RequiredPart {
   readonly id: string;
   /** What is lost without it, and how to add it. */
   readonly warning: string;
+  /** An enabled node has no backups without it, so `cdk` refuses the app. */
+  readonly takesBackups?: boolean;
 }
 
 const addedParts = new WeakMap<Storage, Set<string>>();
@@ -28,15 +31,20 @@ export function listRequiredParts(config: Config): RequiredPart[] {
     id,
     warning: `${loss}: add \`${construct}\` with the props of \`${props}\`, or use \`createStacks\``,
   });
+  const enabled = new Set<string>(config.nodes.filter((node) => node.enabled).map(({ name }) => name));
+  const groups = groupNodesIntoStacks(config).map(({ captures }, index) => {
+    const names = Object.keys(captures);
+    const part = describe(`group-${index + 1}`, `no backup of ${names.join(', ')}`, 'LedgerBackup', 'backupsOf');
+    return { ...part, takesBackups: names.some((name) => enabled.has(name)) };
+  });
+  const chains = config.nodes.filter(isChainNode).map(({ name }) => {
+    const part = describe(`chain-${name}`, `no backup of the chain ${name}`, 'ChainBackup', 'chainsOf');
+    return { ...part, takesBackups: enabled.has(name) };
+  });
+
   return [
-    ...groupNodesIntoStacks(config)
-      .map(({ captures }, index) =>
-        describe(`group-${index + 1}`, `no backup of ${Object.keys(captures).join(', ')}`, 'LedgerBackup', 'backupsOf'),
-      )
-      .slice(1),
-    ...config.nodes
-      .filter(isChainNode)
-      .map(({ name }) => describe(`chain-${name}`, `no backup of the chain ${name}`, 'ChainBackup', 'chainsOf')),
+    ...groups.slice(1),
+    ...chains,
     ...(hasAccounts ? [describe('delivery', 'no deliveries to members', 'Delivery', 'deliveryOf')] : []),
     ...(hasAccounts && config.aws !== undefined
       ? [describe('member-api', 'no API for members', 'MemberApi', 'memberApiOf')]
@@ -47,14 +55,17 @@ export function listRequiredParts(config: Config): RequiredPart[] {
   ];
 }
 
-/** Warns at synthesis, when the app is complete, of each part that it lacks. No alarm would report that. */
-export function warnOfMissingParts(scope: Construct, storage: Storage, parts: readonly RequiredPart[]): void {
+/** Reports at synthesis, when the app is complete, each part that it lacks. No alarm would report that. */
+export function checkRequiredParts(scope: Construct, storage: Storage, parts: readonly RequiredPart[]): void {
   Aspects.of(scope).add({
     visit: (node) => {
       if (node !== scope) return;
-      for (const { id, warning } of parts) {
+      for (const { id, warning, takesBackups } of parts) {
         if (addedParts.get(storage)?.has(id) === true) continue;
-        Annotations.of(scope).addWarningV2(`ledgerhold:missing-${id}`, `this app has ${warning}`);
+
+        const text = `this app has ${warning}`;
+        if (takesBackups === true) addRefusal(scope, `ledgerhold:missing-${id}`, text);
+        else Annotations.of(scope).addWarningV2(`ledgerhold:missing-${id}`, text);
       }
     },
   });

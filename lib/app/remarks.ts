@@ -14,24 +14,35 @@ import {
   type SnapshotNode,
 } from '../../src/core/retention/snapshot-budget.ts';
 import { formatRetention, type RetentionPolicy } from '../../src/core/sets/retention-policy.ts';
+import { refuseAtSynthesis } from '../refusals.ts';
 
-/** A note or warning that `cdk` prints. With `--strict`, a warning fails the synthesis. */
+/** A note, warning or refusal that `cdk` prints. With `--strict`, a warning fails the synthesis. */
 export interface Remark {
   /** The id with which an app can acknowledge the remark. */
   readonly id: string;
   readonly text: string;
   readonly warns: boolean;
+  /** Makes a warning an error, unless the stack has adopted a vault. */
+  readonly refuses?: boolean;
 }
 
 export function addRemarks(scope: Construct, remarks: readonly Remark[]): void {
-  for (const { id, text, warns } of remarks) Annotations.of(scope)[warns ? 'addWarningV2' : 'addInfoV2'](id, text);
+  for (const { id, text, warns, refuses } of remarks) {
+    if (refuses === true) refuseAtSynthesis(scope, id, () => text);
+    else Annotations.of(scope)[warns ? 'addWarningV2' : 'addInfoV2'](id, text);
+  }
 }
 
-/** Never an error, which would block the deployment of the other nodes too. */
-export const toRemark = ({ id, message, remedy }: Pick<AwsProblem, 'id' | 'message' | 'remedy'>): Remark => ({
+export const toRemark = ({
+  id,
+  message,
+  remedy,
+  isRefused = false,
+}: Omit<AwsProblem, 'subject' | 'severity'>): Remark => ({
   id: `ledgerhold:${id}`,
   text: `${message}. ${remedy}`,
   warns: true,
+  refuses: isRefused,
 });
 
 /** A warning if parts of the config need the account and Region in `aws`, and are not deployed without them. */
@@ -57,26 +68,30 @@ export function listMissingProbeRemarks({ nodes }: Config): Remark[] {
   return [{ ...toRemark({ id: 'no-probe', ...describeMissingProbe(names.join(', ')) }), warns: false }];
 }
 
-/** Reports the expected number of snapshots, as a warning if it exceeds the account's quota. */
-export const listSnapshotQuotaRemarks = (
+/** Reports the expected number of snapshots, and refuses a number that exceeds the account's quota. */
+export function listSnapshotQuotaRemarks(
   { retention, aws }: Pick<Config, 'retention' | 'aws'>,
   nodes: readonly SnapshotNode[],
   effectiveRetention: RetentionPolicy | undefined,
-): Remark[] =>
-  computeSnapshotBudgets(nodes, effectiveRetention, toSnapshotLimits(aws?.snapshotQuota)).map((budget) => {
-    const usesDefault = retention === undefined && effectiveRetention !== undefined;
-    const by = usesDefault
-      ? `. The config has no \`retention\`, so it is { ${formatRetention(effectiveRetention)} }`
-      : '';
-    if (budget.failsOnDay === undefined) {
-      const request = findQuotaRequest(budget, aws?.region);
-      const advice = request === undefined ? '' : `. ${describeQuotaRequest(request)}`;
-      return {
-        id: `ledgerhold:${budget.kind}-snapshots`,
-        text: `${describeSnapshotBudget(budget)}${by}${advice}`,
-        warns: false,
-      };
+): Remark[] {
+  const limits = toSnapshotLimits(aws?.snapshotQuota);
+  const usesDefault = retention === undefined && effectiveRetention !== undefined;
+  const by = usesDefault
+    ? `. The config has no \`retention\`, so it is { ${formatRetention(effectiveRetention)} }`
+    : '';
+
+  return computeSnapshotBudgets(nodes, effectiveRetention, limits).map((budget) => {
+    if (budget.failsOnDay !== undefined) {
+      const { text, remedy } = describeBudgetOverrun(budget, nodes, limits, aws?.region);
+      return toRemark({ id: `${budget.kind}-snapshot-quota`, message: `${text}${by}`, remedy, isRefused: true });
     }
-    const { text, remedy } = describeBudgetOverrun(budget, nodes, aws?.region);
-    return { id: `ledgerhold:${budget.kind}-snapshot-quota`, text: `${text}. ${remedy}`, warns: true };
+
+    const request = findQuotaRequest(budget, aws?.region);
+    const advice = request === undefined ? '' : `. ${describeQuotaRequest(request)}`;
+    return {
+      id: `ledgerhold:${budget.kind}-snapshots`,
+      text: `${describeSnapshotBudget(budget)}${by}${advice}`,
+      warns: false,
+    };
   });
+}

@@ -1,8 +1,10 @@
 import { Annotations, Resource } from 'aws-cdk-lib';
 import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, SecretTargetAttachment } from 'aws-cdk-lib/aws-secretsmanager';
+import type { Construct } from 'constructs';
 import type { ComponentProps, Database, NodeProps, PositionsProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import { refuseAtSynthesis } from '../refusals.ts';
 import { type AnyNodeProps, isChain, isDatabase, isPlainObject, isSecret } from './prop-values.ts';
 
 /** Converts the nodes' `components` to those of the config, and collects the resources that they name. */
@@ -10,9 +12,11 @@ export class Components {
   /** The secrets with which a restore reads positions and sets passwords. */
   readonly logins = new Set<ISecret>();
   readonly databases = new Set<Database>();
+  readonly #scope: Construct;
   readonly #all: readonly ComponentProps[];
 
-  constructor(nodes: readonly AnyNodeProps[]) {
+  constructor(scope: Construct, nodes: readonly AnyNodeProps[]) {
+    this.#scope = scope;
     this.#all = nodes.flatMap(listComponents);
   }
 
@@ -35,7 +39,8 @@ export class Components {
     // A secret names one database, so it cannot stand for two components.
     const isAlone = this.#all.filter((each) => each.database === database).length === 1;
     const login = toPositions(database, positions, (vpc ?? probe ?? archive) !== undefined && isAlone);
-    if ((probe ?? archive) !== undefined) warnOfUnnamedDatabase(database, login);
+    if ((probe ?? archive) !== undefined && lacksDatabaseName(database, login))
+      this.#reportUnnamed(database, archive !== undefined);
     if (isSecret(login?.['url'])) this.logins.add(login['url']);
 
     const master = findOwnSecret(database);
@@ -46,6 +51,16 @@ export class Components {
     return 'clusterIdentifier' in database
       ? { ...common, rdsCluster: database.clusterIdentifier }
       : { ...common, rds: database.instanceIdentifier };
+  }
+
+  /** Snapshots are taken without the probe, but an archive has nothing to dump. */
+  #reportUnnamed(database: Database, isArchived: boolean): void {
+    const id = 'ledgerhold:database-name';
+    const describe = (consequence: string) =>
+      `the secret of ${database.node.path} names no database, so ${consequence}. Give its component \`positions: { databaseName }\`.`;
+
+    if (isArchived) refuseAtSynthesis(this.#scope, id, () => describe('every dump of its archive fails'));
+    else Annotations.of(database).addWarningV2(id, describe('Ledgerhold cannot read its positions'));
   }
 }
 
@@ -73,16 +88,14 @@ const findOwnSecret = (database: Database): ISecret | undefined =>
   'secret' in database && isSecret(database.secret) ? database.secret : undefined;
 
 /** The secret of an instance or cluster names a database only if that was created with one. An imported one is not known. */
-function warnOfUnnamedDatabase(database: Database, login: Settings | undefined): void {
-  if (login === undefined || login['databaseName'] !== undefined || login['url'] !== findOwnSecret(database)) return;
+function lacksDatabaseName(database: Database, login: Settings | undefined): boolean {
+  if (login === undefined || login['databaseName'] !== undefined || login['url'] !== findOwnSecret(database))
+    return false;
   const { defaultChild: resource } = database.node;
-  const isUnnamed =
+  return (
     (resource instanceof CfnDBInstance && (resource.dbName ?? resource.dbSnapshotIdentifier) === undefined) ||
-    (resource instanceof CfnDBCluster && (resource.databaseName ?? resource.snapshotIdentifier) === undefined);
-  if (!isUnnamed) return;
-  const text =
-    'its secret names no database, so Ledgerhold cannot read its positions. Give its component `positions: { databaseName }`.';
-  Annotations.of(database).addWarningV2('ledgerhold:database-name', text);
+    (resource instanceof CfnDBCluster && (resource.databaseName ?? resource.snapshotIdentifier) === undefined)
+  );
 }
 
 function toPositions(database: Database, given: PositionsProps | undefined, isImplied: boolean): Settings | undefined {

@@ -1,5 +1,6 @@
 import { Duration, Token } from 'aws-cdk-lib';
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
+import type { Construct } from 'constructs';
 import type { SetNode } from '../../src/config/nodes.ts';
 import type { Database, LedgerholdProps, Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
@@ -19,12 +20,13 @@ export interface ConfigDocument {
 
 /** `placeNode` gives a node's network and stack group, and `vpcs` those of the other functions and of tests. Throws `PropsInvalid`. */
 export function toConfigDocument(
+  scope: Construct,
   written: LedgerholdProps,
   placeNode: (node: AnyNodeProps) => Pick<SetNode, 'vpc' | 'probe' | 'stackGroup'> & { readonly archive?: Settings },
   vpcs: { readonly functions?: Settings | undefined; readonly tests?: Settings | undefined } = {},
 ): ConfigDocument {
   const props = sortFields(written) as LedgerholdProps;
-  const components = new Components(props.nodes);
+  const components = new Components(scope, props.nodes);
   const nodes = props.nodes.map((node) => {
     const keys = merge(toNodeKeys(node, components), placeNode(node));
     return merge(keys, node.settings);

@@ -22,6 +22,7 @@ import { createSecondVaultStack, type SecondVaultStack } from '../copies/second-
 import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
 import { type GrantContext, grantOperator } from '../operator/grants.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
+import { listRestoreLogins } from '../operator/restore-logins.ts';
 import { admitRestorer } from '../operator/second-vault.ts';
 import { inheritPermissionsBoundary } from '../permissions/roles.ts';
 import { allowDecryptingSecrets } from '../permissions/secret-keys.ts';
@@ -30,7 +31,7 @@ import { PropsInvalid } from '../props-invalid.ts';
 import { createParts } from '../stacks/parts.ts';
 import { enforceTemplateLimits } from '../stacks/template-limits.ts';
 import { trackUsedKeys } from '../stacks/unused-keys.ts';
-import { warnOfWeakDatabases } from '../stacks/weak-references.ts';
+import { refuseWeakDatabases } from '../stacks/weak-references.ts';
 import { createSchedulesLast } from '../steps/first-deployment.ts';
 import { getSecondVaultLocation } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';
@@ -45,10 +46,10 @@ import {
   allowDecryptingSecret,
   assertSameEnvironment,
   assertUsableResources,
+  checkTransactionLogs,
   explainLifecycleRules,
   explainRemovalPolicies,
   shareDatabaseKey,
-  warnOfLosableLog,
 } from './own-resources.ts';
 import { checkOwnVpcs, placeFunctions, placeRestoreTests } from './own-vpc.ts';
 import { isChain, isPlainObject, merge } from './prop-values.ts';
@@ -106,7 +107,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const scopes = [...new Set([this, tests ?? this, ...stacks.values()])];
     const foreign = new Set(scopes.flatMap(({ node }) => node.children));
     const networks = new NodeNetworks(this, 'Networks');
-    const placeNode: Parameters<typeof toConfigDocument>[1] = (node) => {
+    const placeNode: Parameters<typeof toConfigDocument>[2] = (node) => {
       const vpc = networks.place(node);
       const other = isChain(node) ? undefined : stacks.get(node.name);
       const probe = isChain(node) ? undefined : networks.placeProbe(node);
@@ -120,7 +121,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       };
     };
     const vpcs = { functions: placeFunctions(this, props), tests: placeRestoreTests(this, props) };
-    const { document, secrets, logins, databases } = toConfigDocument(props, placeNode, vpcs);
+    const { document, secrets, logins, databases } = toConfigDocument(this, props, placeNode, vpcs);
     const { bucket, encryptionKey, signingKey, alarmTopic, pagerTopic } = props;
     const services = props.nodes.flatMap(listServiceConstructs);
     const given = [bucket, encryptionKey, signingKey, alarmTopic, pagerTopic, ...secrets, ...databases, ...services];
@@ -162,11 +163,11 @@ export class Ledgerhold extends Construct implements IConnectable {
       document: pinGroups(omitGenesisPaths(document, props), parsed.config),
     });
     this.#storage = storage;
-    networks.warnOfDeadEnds(parsed.config);
+    networks.checkRoutesOut(parsed.config);
     checkOwnVpcs(this, props, parsed.config);
     allowDecryptingSecrets([this, ...stacks.values()], config.aws?.secretKeys ?? []);
     for (const secret of secrets) allowDecryptingSecret([this, ...stacks.values()], secret);
-    for (const database of databases) warnOfLosableLog(database);
+    checkTransactionLogs(this, databases);
     const second = getSecondVaultLocation(config);
     if (second !== undefined) for (const database of databases) shareDatabaseKey(database, storage, second);
     const secondStack = createSecondVaultStack(Stage.of(this) as App, config);
@@ -184,13 +185,14 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.pagerTopic = watch.topics.pages as ITopic;
     this.connections = networks.connections;
     const parts = scopes.flatMap(({ node }) => node.children).filter((each) => !foreign.has(each));
-    this.#grants = { ...grants, parts, secondVault: second };
+    const ofNodes = listRestoreLogins(parsed.restoreTokens(parsed.config.nodes), logins, secrets);
+    this.#grants = { ...grants, ...ofNodes, parts, secondVault: second };
     const created = parts.flatMap(({ node }) => node.findAll());
     this.alarms = created.filter((each) => each instanceof Alarm);
     this.pagingAlarms = created.flatMap((each) => (each instanceof Alarms ? each.paging : []));
     this.stateMachines = created.filter((each) => each instanceof StateMachine);
     createSchedulesLast(this);
-    warnOfWeakDatabases(this, databases, stacks.values());
+    refuseWeakDatabases(this, databases, stacks.values());
     enforceStackLimits(stack, stacks.values(), tests, [...secrets, ...databases, ...services]);
     this.node.addValidation({ validate: () => explainLifecycleRules(bucket, network) });
     this.node.addValidation({ validate: () => explainRemovalPolicies(props, databases) });
@@ -218,8 +220,9 @@ export class Ledgerhold extends Construct implements IConnectable {
 
   /**
    * Like `grantBackup`, and allows decrypting backups, signing records, and restoring and renaming the nodes' databases.
-   * It also allows reading their secrets and those of `positions`, scaling their ECS services, starting and stopping
-   * the recovery workflow, and reading the dashboard, the logs, and both vaults with their versions. It cannot deploy.
+   * It also allows reading their secrets and those of `positions` and of dumped databases, scaling their ECS services,
+   * starting and stopping the recovery workflow, and reading the dashboard, the logs, and both vaults with their
+   * versions. It cannot deploy.
    */
   grantRestore(grantee: IGrantable): Grant {
     const grant = grantOperator(grantee, this.#storage, 'restore', this.#grants);

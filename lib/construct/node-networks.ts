@@ -24,6 +24,7 @@ import { listMissingEndpoints } from '../network/api-routes.ts';
 import { listCaptureVpcEndpoints, listChainVpcEndpoints } from '../network/private-network.ts';
 import type { CommonNodeProps, Database, NodeProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import { addRefusal } from '../refusals.ts';
 import { toComponentProps } from './components.ts';
 import { assertSameEnvironment } from './own-resources.ts';
 import { isDatabase } from './prop-values.ts';
@@ -111,8 +112,8 @@ export class NodeNetworks extends Construct {
     return { id: vpc.vpcId, subnets: subnetIds, securityGroups: groupIds };
   }
 
-  /** Warns at synthesis, because an app may add routes and endpoints until then. */
-  warnOfDeadEnds(config: Config): void {
+  /** Checks at synthesis, because an app may add routes and endpoints until then. */
+  checkRoutesOut(config: Config): void {
     const validate = (): string[] => {
       const all = this.node.root.node
         .findAll()
@@ -125,7 +126,11 @@ export class NodeNetworks extends Construct {
           : listCaptureVpcEndpoints(node.fargate !== undefined);
         const missing = listMissingEndpoints(all, vpc.vpcId, services);
         const text = `${node.name} runs in subnets without a route out, and this app has no VPC endpoint for ${missing.join(', ')}: without them every backup fails. Add them, or choose other \`vpcSubnets\`. Snapshots in RDS need no \`vpc\`.`;
-        if (missing.length > 0) Annotations.of(this).addWarningV2('ledgerhold:no-way-out', text);
+        // An imported VPC may have endpoints that the app does not know.
+        const isCertain = node.enabled && subnets.every((subnet) => subnet instanceof Subnet);
+        if (missing.length > 0 && isCertain) addRefusal(this, 'ledgerhold:no-way-out', text);
+        else if (missing.length > 0) Annotations.of(this).addWarningV2('ledgerhold:no-way-out', text);
+
         const forTask = listMissingEndpoints(all, vpc.vpcId, ['ecr.api', 'ecr.dkr', 'logs']);
         const untested = `the restore test of ${node.name} cannot start in subnets without a route out: add VPC endpoints for ${forTask.join(', ')}.`;
         if (forTask.length > 0 && isDrilledInFargate(config, node.name))

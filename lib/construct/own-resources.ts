@@ -6,11 +6,13 @@ import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { Construct } from 'constructs';
 import { DEFAULT_KEY_REMEDY, UNENCRYPTED_REMEDY } from '../../src/core/copies/database-keys.ts';
 import { explainHarmfulRules } from '../../src/core/storage/lifecycle-rules.ts';
+import { formatShortList } from '../../src/core/text/format-list.ts';
 import { admitSnapshotCopyRole } from '../copies/snapshot-keeper.ts';
 import { readProperties, warnAtSynthesis } from '../permissions/roles.ts';
 import { allowDecryptingSecrets } from '../permissions/secret-keys.ts';
 import type { Database, ResourceProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import { refuseAtSynthesis } from '../refusals.ts';
 import type { SecondPlace } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';
 
@@ -168,16 +170,39 @@ export function shareDatabaseKey(database: Database, storage: Storage, second: S
   Annotations.of(storage).addWarningV2('ledgerhold:database-key', text);
 }
 
-/** Warns if a database of the app has no transaction log, or would lose it when it is deleted. Changes no setting. */
-export function warnOfLosableLog(database: Database): void {
-  const defined = database.node.defaultChild;
-  if (!(defined instanceof CfnDBInstance || defined instanceof CfnDBCluster)) return;
-  const loss = 'so a recovery would lose everything since the last snapshot';
-  warnAtSynthesis(database, 'ledgerhold:transaction-log', () => {
-    const { BackupRetentionPeriod, DeleteAutomatedBackups, DeletionProtection } = readProperties(defined) ?? {};
-    if (Number(BackupRetentionPeriod) === 0)
-      return `${database.node.path} has no automated backups and no transaction log, ${loss}. Give it a \`backupRetention\` of at least one day.`;
-    if (DeleteAutomatedBackups === false || DeletionProtection === true) return undefined;
-    return `deleting ${database.node.path} would also delete its transaction log, ${loss}. Give it \`deleteAutomatedBackups: false\` or \`deletionProtection: true\`.`;
+const LOG_LOSS = 'so a recovery would lose everything since the last snapshot';
+
+/** The properties of a database that the app defines, as the template will have them. */
+function readDatabaseProperties({ node: { defaultChild: defined } }: Database) {
+  return defined instanceof CfnDBInstance || defined instanceof CfnDBCluster ? readProperties(defined) : undefined;
+}
+
+const hasNoLog = (database: Database): boolean =>
+  Number(readDatabaseProperties(database)?.['BackupRetentionPeriod']) === 0;
+
+function losesLogByDefault(database: Database): boolean {
+  const properties = readDatabaseProperties(database);
+  if (properties === undefined || hasNoLog(database)) return false;
+
+  const { DeleteAutomatedBackups, DeletionProtection = false } = properties;
+  return DeleteAutomatedBackups === undefined && String(DeletionProtection) === 'false';
+}
+
+/**
+ * Refuses the databases of the app whose transaction log RDS would delete with them by default, and warns of those
+ * without a log. Sets no property itself, because CloudFormation would then apply a database's pending modifications.
+ */
+export function checkTransactionLogs(scope: Construct, databases: ReadonlySet<Database>): void {
+  const id = 'ledgerhold:transaction-log';
+  for (const database of databases) {
+    const text = `${database.node.path} has no automated backups and no transaction log, ${LOG_LOSS}. Give it a \`backupRetention\` of at least one day.`;
+    warnAtSynthesis(database, id, () => (hasNoLog(database) ? text : undefined));
+  }
+
+  refuseAtSynthesis(scope, id, () => {
+    const paths = [...databases].filter(losesLogByDefault).map(({ node }) => node.path);
+    if (paths.length === 0) return undefined;
+
+    return `deleting ${formatShortList(paths)} would also delete its transaction log, ${LOG_LOSS}. Give each such database the prop \`deleteAutomatedBackups: false\` or \`deletionProtection: true\`. Deploying either also applies the database’s pending modifications, which can restart it, so check those first.`;
   });
 }

@@ -11,7 +11,7 @@ import {
 import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
 import { TAG } from '../../src/core/snapshots/snapshots.ts';
 import { addRolePermission, listRdsArns } from '../permissions/grants.ts';
-import { formatRoleArn, warnIfArnChanges } from '../permissions/roles.ts';
+import { formatRoleArn, refuseChangedArn } from '../permissions/roles.ts';
 
 /** Where the snapshots come from. */
 export interface SnapshotOrigin {
@@ -38,7 +38,7 @@ export function createSnapshotCopyRole(scope: Construct, key: Key, origin: Snaps
     // A condition instead of a role principal, so that the two stacks can be deployed in any order.
     assumedBy: new AccountPrincipal(account).withConditions({ ArnEquals: { 'aws:PrincipalArn': from } }),
   });
-  warnIfArnChanges(role, roleName, rolePath);
+  refuseChangedArn(role, roleName, rolePath);
   allowSnapshotCopying(role, origin);
   allowBothKmsKeysViaRds(role, key, origin);
   return role;

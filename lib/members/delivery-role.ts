@@ -5,7 +5,7 @@ import { getDeliveryRoleName } from '../../src/core/aws/deployed-names.ts';
 import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import { addRolePermission } from '../permissions/grants.ts';
-import { formatRoleArn, warnIfArnChanges } from '../permissions/roles.ts';
+import { formatRoleArn, refuseChangedArn } from '../permissions/roles.ts';
 import type { Storage } from '../storage/storage.ts';
 
 /** The ARN is fixed, because members' policies name the role before it exists. */
@@ -31,7 +31,7 @@ export function createDeliveryRole(
     assumedBy: new ArnPrincipal(assumedBy.roleArn),
     maxSessionDuration: Duration.hours(1),
   });
-  warnIfArnChanges(role, roleName, storage.rolePath);
+  refuseChangedArn(role, roleName, storage.rolePath);
   const excludeOwnAccount = createNotOwnAccountConditionBuilder(scope, accounts);
   const buildMemberObjectArn = (key: string) => `arn:${partition}:s3:::*/ledgerhold/${storage.network}/${key}`;
   storage.grantRead(role, ['chain/*', 'keys/*', 'format.json']);

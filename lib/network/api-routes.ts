@@ -9,6 +9,7 @@ import {
   type RouteNeeds,
   type SubnetRoutes,
 } from '../../src/core/aws/vpc-routes.ts';
+import { addRefusal } from '../refusals.ts';
 
 /** The services, such as `rds`, for which none of the given constructs is an endpoint in the VPC. */
 export function listMissingEndpoints(all: readonly Construct[], vpcId: string, services: readonly string[]): string[] {
@@ -51,8 +52,7 @@ export function requireRoutes(
   const validate = (): string[] => {
     const all = listNetworkParts(root);
     const routes = subnetIds.map((id) => findSubnetRoutes(all, id));
-    const copyWarning = describeBlockedCopies(needs, routes);
-    if (copyWarning !== undefined) Annotations.of(scope).addWarningV2('ledgerhold:cross-region-copies', copyWarning);
+    checkCopyRoutes(scope, needs, routes);
 
     const gaps = routes.flatMap((each) => findRouteGap({ ...needs, copyRegions: [] }, each) ?? []);
     const gap = gaps.find(({ isCertain }) => isCertain) ?? gaps[0];
@@ -67,15 +67,21 @@ export function requireRoutes(
   scope.node.addValidation({ validate });
 }
 
-/** Only a warning, because backups work without the copies, and such a stack may be deployed. */
-function describeBlockedCopies(needs: RouteNeeds, routes: readonly (SubnetRoutes | undefined)[]): string | undefined {
+/** Refuses subnets from which copies to another Region are known to fail, and warns if that is unknown. */
+function checkCopyRoutes(scope: Construct, needs: RouteNeeds, routes: readonly (SubnetRoutes | undefined)[]): void {
   const { copyRegions = [] } = needs;
   const canCopy = (each: SubnetRoutes | undefined): boolean =>
     each?.hasDefaultRoute === true && listBlockingEndpoints(needs, each).length === 0;
-  if (copyRegions.length === 0 || routes.every(canCopy)) return undefined;
+  if (copyRegions.length === 0 || routes.every(canCopy)) return;
 
   const endpoints = copyRegions.map((region) => getEndpointName(region, 's3')).join(', ');
-  return `copies to ${copyRegions.join(', ')} do not work through VPC endpoints. The functions’ subnets need a NAT gateway or another default route, and their VPC must not have the endpoint ${endpoints}. See docs/organization.md#copies-to-another-region.`;
+  const text = `copies to ${copyRegions.join(', ')} do not work through VPC endpoints. The functions’ subnets need a NAT gateway or another default route, and their VPC must not have the endpoint ${endpoints}. See docs/organization.md#copies-to-another-region.`;
+  const isCertain = routes.some(
+    (each) => each?.hasOtherRoutes === false || listBlockingEndpoints(needs, each).length > 0,
+  );
+
+  if (isCertain) addRefusal(scope, 'ledgerhold:cross-region-copies', text);
+  else Annotations.of(scope).addWarningV2('ledgerhold:cross-region-copies', text);
 }
 
 /** `requireRoutes` for a probe, or for the step that invokes it. */

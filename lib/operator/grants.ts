@@ -33,6 +33,7 @@ import {
 } from '../permissions/policy-limits.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { listProbeArnPatterns } from '../sets/probe.ts';
+import { listIamLoginArns } from '../sets/rds-logins.ts';
 import type { SecondPlace } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
@@ -75,6 +76,8 @@ export interface GrantContext {
   readonly used: readonly (IResource | undefined)[];
   /** The ARNs of such secrets that only a config names. */
   readonly secretArns?: readonly string[];
+  /** The addresses of the dumped databases with an IAM login. */
+  readonly iamLoginUrls?: readonly string[];
   /** The network has the recovery workflow. */
   readonly hasWorkflow?: boolean;
   /** The grantee is that workflow, which never starts a thaw. */
@@ -416,6 +419,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
       [['states:StopExecution'], ofWorkflow('execution', ':*')],
       [['kms:Decrypt'], [envelopeKey.keyArn]],
       [['kms:Decrypt'], secretKeys, via('secretsmanager')],
+      [['rds-db:connect'], listIamLoginArns(storage, context.iamLoginUrls ?? [])],
       [['cloudformation:GetTemplate'], [...stacks, ...usedStacks]],
       // A restore leaves signed records. The thaw shares their statement, to save space.
       ...writeSigned(['*'], context.isUnattended === true ? [] : [THAW_ACTION]),

@@ -2,6 +2,7 @@ import { Annotations, AspectPriority, Aspects, CfnResource, Lazy, Stack } from '
 import { CfnRole, type Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { buildRoleArn } from '../../src/core/aws/role-path.ts';
+import { refuseAtSynthesis } from '../refusals.ts';
 
 /** The ARN of a role with a fixed name, which need not exist yet. */
 export const formatRoleArn = (scope: Construct, account: string, name: string, path: string | undefined): string =>
@@ -11,9 +12,9 @@ export function applyRolePath(scope: Construct, path: string | undefined): void 
   if (path !== undefined) changeRoles(scope, (role) => role.addPropertyOverride('Path', path));
 }
 
-/** Warns if an aspect of the app changes the ARN of a role that policies elsewhere name. */
-export function warnIfArnChanges(role: Role, name: string, path = '/'): void {
-  warnAtSynthesis(role, 'ledgerhold:role-arn', () => {
+/** Refuses an app whose aspects change the ARN of a role that policies elsewhere name. */
+export function refuseChangedArn(role: Role, name: string, path = '/'): void {
+  refuseAtSynthesis(role, 'ledgerhold:role-arn', () => {
     // A role of `Role.customizeRoles` is in no template.
     const { RoleName = role.roleName, Path = '/' } = readRoleProperties(role) ?? { Path: path };
     const problem = `Policies of other accounts name ${role.node.path} as role${path}${name}, but the app gives it`;

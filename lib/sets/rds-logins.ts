@@ -1,5 +1,6 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
+import type { Construct } from 'constructs';
 import { buildViaServicePattern } from '../../src/core/aws/partitions.ts';
 import type { ProbedDatabase } from '../../src/core/aws/probe.ts';
 import {
@@ -42,11 +43,15 @@ export function allowRdsLogins(role: Role, databases: readonly ProbedDatabase[])
 
 /** Allows RDS's IAM login as the users of these `postgres://` addresses. */
 export function allowIamLogin(role: Role, urls: readonly string[]): void {
-  // `URL` refuses an address with a token of CDK.
-  const users = new Set(urls.map((url) => decodeURIComponent(/\/\/([^:@]*)/.exec(url)?.[1] ?? '')));
   addRolePermission(role, {
     because: 'It logs in with IAM as this database user. A restored database has a new resource id.',
     actions: ['rds-db:connect'],
-    resources: [...users].map((user) => formatArn(role, 'rds-db', `dbuser:*/${user}`)),
+    resources: listIamLoginArns(role, urls),
   });
+}
+
+export function listIamLoginArns(scope: Construct, urls: readonly string[]): string[] {
+  // `URL` refuses an address with a token of CDK.
+  const users = new Set(urls.map((url) => decodeURIComponent(/\/\/([^:@]*)/.exec(url)?.[1] ?? '')));
+  return [...users].map((user) => formatArn(scope, 'rds-db', `dbuser:*/${user}`));
 }

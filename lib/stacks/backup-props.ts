@@ -3,11 +3,13 @@ import { findLongCopyQueues } from '../../src/config/aws/copy-queue.ts';
 import { getRegionIfUsedInNames } from '../../src/config/aws/named-region.ts';
 import { groupNodesIntoStacks } from '../../src/config/aws/node-groups.ts';
 import { findAwsProblems } from '../../src/config/aws/problems.ts';
+import { hasAdoptedVault } from '../../src/config/aws/second-account.ts';
 import { listSharedServers } from '../../src/config/aws/shared-servers.ts';
 import { getDeclaredQuotas, getSnapshotRetention, listRdsNodes } from '../../src/config/aws/snapshots.ts';
 import { getFunctionNeeds } from '../../src/config/aws/vpc-needs.ts';
 import { hasRdsSnapshotSources } from '../../src/config/aws/watched-nodes.ts';
 import { isChainNode } from '../../src/config/order.ts';
+import { isPlaceholder } from '../../src/config/placeholders.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { explainAwsUnsupported, NotOnAws } from '../../src/config/sections/not-on-aws.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';
@@ -101,6 +103,7 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       network,
       timeZone,
       group: index + 1,
+      hasAdoptedVault: hasAdoptedVault(config),
       retention,
       listeners,
       copiedElsewhere: secondVault !== undefined,
@@ -125,14 +128,13 @@ export function buildChainProps(config: Config): Omit<ChainBackupProps, 'storage
   return listChainNodes(config).map((chain, n) => ({ ...shared, chain, group: groups + 1 + n }));
 }
 
-/**
- * The config's age recipients that a Lambda can encrypt to. Any other would fail every backup. It is only a warning,
- * because configs with one have been deployed, and must go on updating.
- */
-function listUsableRecipients({ encryption }: Pick<Config, 'encryption'>): {
+/** The config's age recipients that a Lambda can encrypt to, and a refusal of each other one. */
+function listUsableRecipients({ encryption, secondVault }: Pick<Config, 'encryption' | 'secondVault'>): {
   readonly recipients: readonly string[] | undefined;
   readonly remarks: readonly Remark[];
 } {
+  // The unedited example has no recipient either, and may be synthesized.
+  const isExample = isPlaceholder(secondVault?.s3?.bucket ?? '');
   const usable: string[] = [];
   const remarks: Remark[] = [];
   for (const recipient of encryption === 'none' ? [] : (encryption.recipients ?? [])) {
@@ -140,8 +142,8 @@ function listUsableRecipients({ encryption }: Pick<Config, 'encryption'>): {
       createAgeEncryption([recipient]);
       usable.push(recipient);
     } catch (error) {
-      const text = `${getErrorMessage(error)}, so it will open no backup. Correct \`encryption.recipients\`.`;
-      remarks.push({ id: 'ledgerhold:recipient', text, warns: true });
+      const text = `${getErrorMessage(error)}, so it will open no backup. Correct the prop \`recipients\`, or the config key \`encryption.recipients\`.`;
+      remarks.push({ id: 'ledgerhold:recipient', text, warns: true, refuses: !isExample });
     }
   }
   return { recipients: usable.length === 0 ? undefined : usable, remarks };

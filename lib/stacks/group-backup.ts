@@ -2,24 +2,27 @@ import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { RouteNeeds } from '../../src/core/aws/vpc-routes.ts';
 import { type AwsTarget, addStackOutput } from '../app/aws-target.ts';
-import { markPartAdded, type RequiredPart, warnOfMissingParts } from '../app/own-app.ts';
+import { checkRequiredParts, markPartAdded, type RequiredPart } from '../app/own-app.ts';
 import { addRemarks, type Remark } from '../app/remarks.ts';
 import { formatVpcEndpoints, listCaptureVpcEndpoints } from '../network/private-network.ts';
 import { PublishedConfig } from '../operator/published-config.ts';
 import type { Settings } from '../props.ts';
 import type { RecoveryScope } from '../recovery/scope.ts';
 import { RecoveryWorkflow } from '../recovery/workflow.ts';
+import { markVaultAdopted } from '../refusals.ts';
 import { LedgerBackup, type LedgerBackupProps } from '../sets/ledger-backup.ts';
 import { warnOfManyWeakReferences } from './weak-references.ts';
 
 export interface GroupBackupProps extends LedgerBackupProps {
   /** Notes and warnings about these nodes, which `cdk` prints during synthesis. Default: none. */
   readonly remarks?: readonly Remark[];
+  /** The deployment continues with the vault of a lost one, so `cdk` only warns of what it would refuse. Default: false. */
+  readonly hasAdoptedVault?: boolean;
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
   /** What the functions of all parts call from `aws.vpc`, for the output `Endpoints`. Default: no output. */
   readonly functionNeeds?: RouteNeeds | undefined;
-  /** The other constructs that the config needs. `cdk` warns of each that the app lacks. Default: none. */
+  /** The other constructs that the config needs. `cdk` reports each that the app lacks. Default: none. */
   readonly requiredParts?: readonly RequiredPart[];
   /** The config as it was written, which is published for `--stack` and stored in the vault. Default: none. */
   readonly document?: Settings | undefined;
@@ -37,9 +40,10 @@ const NO_DOCUMENT: Remark = {
 export class GroupBackup extends LedgerBackup {
   constructor(scope: Construct, id: string, props: GroupBackupProps) {
     super(scope, id, props, props.aws);
+    if (props.hasAdoptedVault === true) markVaultAdopted(this);
     addRemarks(this, props.remarks ?? []);
     markPartAdded(this.storage, `group-${props.group ?? 1}`);
-    if (props.requiredParts !== undefined) warnOfMissingParts(this, this.storage, props.requiredParts);
+    if (props.requiredParts !== undefined) checkRequiredParts(this, this.storage, props.requiredParts);
     this.#addEndpointOutputs(props);
     if (props.storage === undefined) {
       this.#addConfigOutputs();

@@ -13,6 +13,7 @@ import { Delivery } from '../members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
 import { UpgradedMemberApi } from '../members/upgraded-api.ts';
 import type { GrantContext } from '../operator/grants.ts';
+import { markVaultAdopted } from '../refusals.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
 import { buildBackupProps, buildChainProps } from './backup-props.ts';
 import { GroupBackup, type GroupBackupProps } from './group-backup.ts';
@@ -38,8 +39,13 @@ export interface PartsOptions extends Pick<GroupBackupProps, 'own' | 'document'>
 
 /** Creates all that a config needs in its first account. Returns the first group, which has the vault. */
 export function createParts(config: Config, options: PartsOptions): GroupBackup {
-  const { place, own = {}, document, restoreTokens = (props) => props } = options;
+  const { own = {}, document, restoreTokens = (props) => props } = options;
   const [first, ...others] = restoreTokens(buildBackupProps(config));
+  const place: PartsOptions['place'] = (part) => {
+    const [scope, id] = options.place(part);
+    if (first.hasAdoptedVault === true) markVaultAdopted(scope);
+    return [scope, id];
+  };
   const placeGroup = (group: number, node?: string) =>
     place({ kind: { group }, id: 'LedgerBackup', title: 'backup of', node });
   // Whoever gives a topic has subscribed to it elsewhere.

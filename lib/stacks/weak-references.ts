@@ -1,17 +1,17 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { warnAtSynthesis } from '../permissions/roles.ts';
+import { formatShortList } from '../../src/core/text/format-list.ts';
 import type { Database } from '../props.ts';
+import { refuseAtSynthesis } from '../refusals.ts';
 import { renderTemplate } from './template-limits.ts';
 
-// These only warn, because an upgrade must not change how a deployed stack refers to another.
+// These change no reference, because an upgrade must not change how a deployed stack refers to another.
 
 const REMEDY =
   'Make the references strong: set "@aws-cdk/core:defaultCrossStackReferences": "strong" in the context of cdk.json, remove any ReferenceStrength.WEAK or BOTH, and deploy all stacks. See docs/aws/set-up.md.';
 
 /** A deployment with this many has failed, because CloudFormation was throttled while it read the other stacks. */
 const MAX_WEAK_REFERENCES = 75;
-const MAX_NAMED_DATABASES = 3;
 
 const countWeakReferences = (resolved: unknown): number =>
   JSON.stringify(resolved).split('{"Fn::GetStackOutput":').length - 1;
@@ -21,7 +21,7 @@ const listWithParents = (stack: Stack): Stack[] =>
   stack.nestedStackParent === undefined ? [stack] : [stack, ...listWithParents(stack.nestedStackParent)];
 
 /** CloudFormation resolves a weak reference only when it deploys the stack that has the reference. */
-export function warnOfWeakDatabases(
+export function refuseWeakDatabases(
   scope: Construct,
   databases: Iterable<Database>,
   others: Iterable<Stack> = [],
@@ -32,13 +32,11 @@ export function warnOfWeakDatabases(
     return stacks.some((stack) => countWeakReferences(stack.resolve(id)) > 0);
   };
 
-  warnAtSynthesis(scope, 'ledgerhold:weak-database-reference', () => {
+  refuseAtSynthesis(scope, 'ledgerhold:weak-database-reference', () => {
     const paths = [...databases].filter(isWeak).map(({ node }) => node.path);
     if (paths.length === 0) return undefined;
 
-    const more = paths.length - MAX_NAMED_DATABASES;
-    const names = paths.slice(0, MAX_NAMED_DATABASES).join(', ') + (more > 0 ? ` and ${more} more` : '');
-    return `the backups have only a weak reference to ${names}. If a deployment replaces a database, they stay on the old one. ${REMEDY}`;
+    return `the backups have only a weak reference to ${formatShortList(paths)}. If a deployment replaces a database, they stay on the old one. ${REMEDY}`;
   });
 }
 

@@ -22,7 +22,7 @@ import { findFunctionVpc } from '../network/function-vpc.ts';
 import { allowVpcAttachment, importVpcPlacement } from '../network/private-network.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { addRolePermission, allowLogging } from '../permissions/grants.ts';
-import { warnIfArnChanges } from '../permissions/roles.ts';
+import { refuseChangedArn } from '../permissions/roles.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { containsToken } from './contains-token.ts';
 import { findFunctionSettings } from './function-settings.ts';
@@ -131,7 +131,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     const named = props.roleName === undefined ? {} : { roleName: props.roleName };
     const role = new Role(this, 'Role', { ...named, assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
     this.role = role;
-    if (props.namedAs && props.roleName) warnIfArnChanges(role, props.roleName, props.namedAs.rolePath);
+    if (props.namedAs && props.roleName) refuseChangedArn(role, props.roleName, props.namedAs.rolePath);
     const logGroup = new LogGroup(this, 'Logs', { retention: RetentionDays.THREE_MONTHS });
     allowLogging(role, logGroup);
     const vpc = props.vpc ?? findFunctionVpc(scope);

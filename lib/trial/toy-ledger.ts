@@ -89,6 +89,8 @@ export class ToyLedger extends Construct {
         databaseName,
         credentials: rds.Credentials.fromPassword(USER, password),
         backupRetention: Duration.days(1),
+        // The trial leaves nothing behind.
+        deleteAutomatedBackups: true,
         removalPolicy: RemovalPolicy.DESTROY,
         vpc,
         vpcSubnets: ISOLATED,

@@ -5,6 +5,8 @@ import { type ConfigProblem, type Path, parseWithSourceMap } from './yaml/source
 /** How the examples mark a value to replace, such as `put-your-host-here` or `PUT_YOUR_VARIABLE_HERE`. */
 const PLACEHOLDER = /\bput[-_](?:your|the|a)[-_][\w-]+[-_]here\b/i;
 
+export const isPlaceholder = (value: string): boolean => PLACEHOLDER.test(value);
+
 /** The sections that a deployment creates, and that `cdk` does not read. */
 const DEPLOYED_SECTIONS: readonly unknown[] = ['vault', 'signing', 'encryption'];
 

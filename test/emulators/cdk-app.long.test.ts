@@ -213,7 +213,7 @@ describeWithEmulator('ministack', 'the life of a team’s stack, from the exampl
       ]);
       example.edit('new App()', `new App({ context: ${JSON.stringify(Object.fromEntries(zones))} })`);
       example.edit("'Ledger', {", `$& env: { account: '${ACCOUNT}', region: '${REGION}' },`);
-      example.edit('retention:', `secondVault: ${JSON.stringify(s3)}, $&`);
+      example.edit('retention:', `secondVault: ${JSON.stringify({ ...s3, retention: { daily: 7 } })}, $&`);
       await deleteStack();
       await example.bootstrap(second);
       await example.runCdk('deploy', 'Ledgerhold-acme-Second', '--exclusively', '--require-approval', 'never');

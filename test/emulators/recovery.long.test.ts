@@ -124,7 +124,12 @@ describeWithEmulator('ministack', 'a network whose first buckets, keys and secre
     const place = PLACES[story];
     const s3 = { bucket: `acme-${story}`, prefix: 'acme', ...place };
     const owner = await openEmulatorSite(emulator, `${story}-stack`, place);
-    await deploy(owner, { ...config, secondVault: { s3 } }, 'Ledgerhold-acme-Second', '--exclusively');
+    await deploy(
+      owner,
+      { ...config, secondVault: { s3, retention: { daily: 7 } } },
+      'Ledgerhold-acme-Second',
+      '--exclusively',
+    );
     await encryptBucket(owner, s3.bucket, getSecondVaultKeyAlias('acme'));
     const site = await openEmulatorSite(emulator, story, place);
     for (const { home } of [owner, site])

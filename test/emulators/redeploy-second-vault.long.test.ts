@@ -14,7 +14,7 @@ const CONFIG = `
 network: acme
 aws: { account: '222222222222', region: ${REGION} }
 vault: { folder: ./vault }
-secondVault: { s3: { bucket: ${Bucket}, prefix: acme, account: '${ACCOUNT}', region: ${REGION} } }
+secondVault: { s3: { bucket: ${Bucket}, prefix: acme, account: '${ACCOUNT}', region: ${REGION} }, retention: { daily: 7 } }
 encryption: none
 signing: { keyFile: ./signing-key.pem }
 nodes:

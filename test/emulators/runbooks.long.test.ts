@@ -50,6 +50,8 @@ describeWithEmulator('ministack', 'an alarm, followed through its runbook in a d
 
   beforeAll(async () => {
     network = await deployNetwork(python, {
+      // Synthesis refuses a run each minute, whose snapshots would exceed the quota within an hour.
+      deployArgs: ['--ignore-errors'],
       config: async (ministack) => {
         const made = await createAwsCli(ministack)<{ ARN: string }>(
           'secretsmanager',

@@ -2,10 +2,6 @@ import { isIP } from 'node:net';
 import type { CaptureSource } from '../../core/aws/capture-sources.ts';
 import { TASK_STANDBY_REMEDY } from '../../core/aws/dump-task.ts';
 import { isUsualRegionName } from '../../core/aws/partitions.ts';
-import { describeShortHistory } from '../../core/retention/snapshot-budget.ts';
-import { formatRetention } from '../../core/sets/retention-policy.ts';
-import { formatQuotaRequest, getQuotaWithRoom } from '../../core/snapshots/quota.ts';
-import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import { canLambdaReadRpcSettings, isSecondVaultCopiedOnAws } from '../from-aws.ts';
 import type { EthereumNode, SetNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
@@ -13,15 +9,9 @@ import { findShortLocks } from '../retention/lock-periods.ts';
 import type { Config } from '../schema.ts';
 import { getCaptureSources } from './capture-sources.ts';
 import { findColdStorageWarning } from './cold-storage.ts';
+import { describeCopyQuotaOverruns } from './copy-quota.ts';
 import { listNodesWithReorderedVpc } from './node-groups.ts';
 import { describeCrowdedServers } from './shared-servers.ts';
-import {
-  computeCopyBudgets,
-  getCopyLimits,
-  getSnapshotRetention,
-  listRdsNodes,
-  toSnapshotLimits,
-} from './snapshots.ts';
 
 /** A problem of a deployment that the config alone shows. */
 export interface AwsProblem {
@@ -31,6 +21,8 @@ export interface AwsProblem {
   readonly subject: string;
   /** `fail`: no run of the node can give a complete backup, neither on AWS nor on this machine. */
   readonly severity: 'warn' | 'fail';
+  /** Backups are certain to be lost, to fail or to be exposed, so synthesis and `doctor` refuse the config. */
+  readonly isRefused?: boolean;
   readonly message: string;
   readonly remedy: string;
 }
@@ -42,14 +34,13 @@ export interface AwsProblem {
 export function findAwsProblems(config: Config, { isDeploying = false } = {}): AwsProblem[] {
   if (config.aws === undefined && !isDeploying) return [];
   const captures = getCaptureSources(config);
-  return [
+  const problems = [
     ...config.nodes
       .filter(({ enabled }) => enabled)
       .flatMap((node) =>
         isChainNode(node) ? findChainProblems(node, isDeploying) : findCaptureProblems(node, captures[node.name] ?? {}),
       ),
     ...findMisspelledRegions(config, isDeploying),
-    ...findShortHistory(config),
     ...findColdStorageProblems(config),
     ...findCrowdedServers(config),
     ...findCopyQuotaOverruns(config),
@@ -58,6 +49,8 @@ export function findAwsProblems(config: Config, { isDeploying = false } = {}): A
       ? [...findReorderedVpcs(config), ...findMissingListeners(config), ...findUnrenewedLocks(config)]
       : []),
   ];
+
+  return problems.map((problem) => (problem.severity === 'fail' ? { ...problem, isRefused: true } : problem));
 }
 
 function findColdStorageProblems(config: Config): AwsProblem[] {
@@ -95,6 +88,7 @@ type Sources = Readonly<Record<string, CaptureSource>>;
 
 const findCaptureProblems = (node: SetNode, sources: Sources): AwsProblem[] => [
   ...findUncapturableComponents(node, sources),
+  ...findUnverifiedDumps(node, sources),
   ...findDumpedVolumes(node, sources),
   ...findUnusableStandbys(node, sources),
   ...findPlainHttp(node, sources),
@@ -110,6 +104,23 @@ const listCalledUrlsOf = (sources: Sources, spliceApps: boolean): string[] =>
   Object.values(sources)
     .filter((source) => isSpliceApp(source) === spliceApps)
     .flatMap(listCalledUrls);
+
+/** The address in a secret is not known here. */
+const asksForVerification = (url = ''): boolean => /[?&]sslmode=verify-(ca|full)(&|$)/.test(url);
+
+/** No default is safe: without verification a dump is exposed, and with it, a private authority fails every backup. */
+function findUnverifiedDumps({ name, fargate }: SetNode, sources: Sources): AwsProblem[] {
+  if (fargate?.verifyTls !== undefined) return [];
+
+  const databases = Object.values(sources).flatMap((source) => ('dump' in source ? [source.dump.database] : []));
+  const logins = databases.flatMap((database) => [database, ...(database.standby ? [database.standby] : [])]);
+  if (logins.every(({ url }) => asksForVerification(url))) return [];
+
+  const message = `the dump tasks of ${name} do not verify the database’s certificate, so anybody in between could read the password and the dump`;
+  const remedy =
+    'Give the node the prop `settings: { fargate: { verifyTls: true } }`, or the config key `fargate: { verifyTls: true }`. That trusts the authorities of RDS and the public ones. For a private authority, write `verifyTls: { secretsManager: ARN }` with its certificate. To leave it to the URL’s `sslmode`, write `verifyTls: false`.';
+  return [{ id: 'verify-tls', subject: name, severity: 'warn', isRefused: true, message, remedy }];
+}
 
 const findDumpedVolumes = ({ name, components }: SetNode, sources: Sources): AwsProblem[] =>
   Object.entries(components)
@@ -222,17 +233,7 @@ function findUnreachableHosts(
 }
 
 const VPC_REMEDY =
-  'Give the node `vpc: { id, subnets, securityGroups }` of the network that reaches it, or write a public host name.';
-
-/** With many databases, the default retention shrinks to fit the quota of snapshots. */
-function findShortHistory(config: Config): AwsProblem[] {
-  const limits = toSnapshotLimits(config.aws?.snapshotQuota);
-  const short = config.retention === undefined ? describeShortHistory(listRdsNodes(config), limits) : undefined;
-  if (short === undefined) return [];
-  return [
-    { id: 'short-history', subject: config.network, severity: 'warn', message: short.text, remedy: short.remedy },
-  ];
-}
+  'Give the node the network that reaches it, as the prop `vpc`, or as the config key `vpc: { id, subnets, securityGroups }`. Or write a public host name.';
 
 const findCrowdedServers = (config: Config): AwsProblem[] =>
   describeCrowdedServers(config).map((texts) => ({
@@ -242,38 +243,28 @@ const findCrowdedServers = (config: Config): AwsProblem[] =>
     ...texts,
   }));
 
-const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
-  computeCopyBudgets(config)
-    .filter(({ failsOnDay }) => failsOnDay !== undefined)
-    .map(({ kind, most, limit, failsOnDay }) => ({
-      id: `${kind}-copy-quota`,
-      subject: config.network,
-      severity: 'warn',
-      message: `from day ${failsOnDay} on no snapshot reaches the second vault: it needs ${most ?? 'ever more'} copies of snapshots of ${kind}s, and the quota there has room for ${limit}`,
-      remedy:
-        most === null
-          ? `Write \`retention: { ${formatRetention(getSnapshotRetention(config) ?? { keepLast: 6, daily: 7 })} }\` into \`secondVault\`, and deploy its stack. Until then no copy is deleted.`
-          : describeCopyQuotaRequest(config, kind, most - limit),
-    }));
+export const findCopyQuotaOverruns = (config: Config): AwsProblem[] =>
+  describeCopyQuotaOverruns(config).map((texts) => ({
+    ...texts,
+    subject: config.network,
+    severity: 'warn',
+    isRefused: true,
+  }));
 
-function describeCopyQuotaRequest(config: Config, kind: SnapshotKind, lacking: number): string {
-  const quota = getQuotaWithRoom(getCopyLimits(config)[kind] + lacking);
-  const command = formatQuotaRequest(kind, quota, config.secondVault?.s3?.region);
-  return `Lower \`secondVault.retention\`, or run \`${command}\` in the second account. Once it is granted, set \`secondVault.snapshotQuota\` to ${quota}.`;
-}
-
-/** Snapshots are copied under a key of the second account, and a chain's files are not encrypted to any key. */
+/** Snapshots are copied under a key of the second account, and the schema demands recipients for a chain's keys. */
 function findMissingRecipients(config: Config, captures: Readonly<Record<string, Sources>>): AwsProblem[] {
   const { network, encryption } = config;
   if (!isSecondVaultCopiedOnAws(config)) return [];
   if (encryption !== 'none' && encryption.recipients !== undefined) return [];
+
   const sources = Object.values(captures).flatMap((each) => Object.values(each));
   if (!sources.some((source) => 'dump' in source || 'identities' in source || 'fetched' in source)) return [];
+
   const message =
     'only a KMS key of the first account and Region opens dumps and identities: if either is lost, so are their copies in the second vault';
   const remedy =
-    'Write `encryption: { recipients: [age1…] }` (in the construct, `recipients`), and deploy. Keep the private key outside the account.';
-  return [{ id: 'no-recipients', subject: network, severity: 'warn', message, remedy }];
+    "Run `age-keygen -o identity.txt`, and keep that file outside the account. Add the public key that it prints as the prop `recipients: ['age1…']`, or as the config key `encryption: { recipients: [age1…] }`. It opens the backups that are taken after you deploy.";
+  return [{ id: 'no-recipients', subject: network, severity: 'warn', isRefused: true, message, remedy }];
 }
 
 const findReorderedVpcs = (config: Config): AwsProblem[] =>

@@ -1,9 +1,9 @@
 import { MIN_COPY_AGE_SECONDS } from '../../core/copies/copy-retention.ts';
 import { getOwnRetentions, getPruningWindows } from '../../core/retention/node-settings.ts';
 import {
-  chooseDefaultRetention,
   computeSnapshotBudgets,
   countMaxSnapshots,
+  DEFAULT_RETENTION,
   LIMITS,
   listSnapshotNodes,
   type SnapshotBudget,
@@ -35,8 +35,10 @@ export function listRdsNodes(config: Config): SnapshotNode[] {
 }
 
 /** The retention of RDS snapshots, for nodes without their own. Undefined if the config neither has nor needs one. */
-export const getSnapshotRetention = (config: Config): RetentionPolicy | undefined =>
-  config.retention ?? chooseDefaultRetention(listRdsNodes(config));
+export function getSnapshotRetention(config: Config): RetentionPolicy | undefined {
+  if (config.retention !== undefined) return config.retention;
+  return listRdsNodes(config).some(({ keep }) => keep === undefined) ? DEFAULT_RETENTION : undefined;
+}
 
 /** The quotas by a `snapshotQuota`, or else AWS's defaults. */
 export function toSnapshotLimits(quota: SnapshotQuota = {}): SnapshotLimits {
@@ -66,14 +68,13 @@ export function getCopyLimits(config: Config): SnapshotLimits {
 }
 
 /** Holds the copies of snapshots against the quota of the second vault's account. Empty if none are made. */
-export function computeCopyBudgets(config: Config): SnapshotBudget[] {
+export function computeCopyBudgets(config: Config, own = config.secondVault?.retention): SnapshotBudget[] {
   const nodes = listRdsNodes(config);
   const keep = getSnapshotRetention(config) ?? {};
   if (!isSecondVaultCopiedOnAws(config) || nodes.length === 0) return [];
   const limits = getCopyLimits(config);
   const getLimit = (kind: SnapshotBudget['kind']) =>
     Math.max(0, limits[kind] - (sharesQuota(config) ? countMaxSnapshots(nodes, keep, kind) : 0));
-  const own = config.secondVault?.retention;
   const tooYoung = Math.ceil(MIN_COPY_AGE_SECONDS / Math.min(...nodes.map(({ everySeconds }) => everySeconds)));
   // A node's own policy does not apply in the second account, and `history` keeps no snapshots.
   const copied = nodes.map((node) => ({ ...node, keep: undefined, hasIntermediateCopies: false }));

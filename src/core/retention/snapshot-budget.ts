@@ -6,6 +6,7 @@ import { formatQuotaRequest, getQuotaWithRoom, type SnapshotNeeds } from '../sna
 import { type SnapshotKind, toRdsRef } from '../snapshots/snapshots.ts';
 import { ASSUMED_TURN_SECONDS } from '../snapshots/turns.ts';
 import { formatCount } from '../text/format-count.ts';
+import { formatShortList } from '../text/format-list.ts';
 import { countMaxSets, countSetsAfterDays, type RetainedSchedule } from './retention-estimate.ts';
 import {
   countLateSets,
@@ -17,6 +18,7 @@ import {
 
 /** A scheduled node, with the number of snapshots that each run takes. */
 export interface SnapshotNode extends Readonly<Record<SnapshotKind, number>>, Omit<TimedNode, 'keep'> {
+  readonly name: string;
   /** Its own policy, which replaces the network's. */
   readonly keep?: RetentionPolicy | undefined;
   readonly maxGapHours?: number | undefined;
@@ -30,11 +32,13 @@ export type SnapshotLimits = Readonly<Record<SnapshotKind, number>>;
 export const LIMITS: SnapshotLimits = { instance: 100, cluster: 100 };
 
 const KINDS = ['instance', 'cluster'] as const;
-const HOUR = 3600;
 
-/** Candidates for the default retention, from the most to the fewest sets. */
-const DEFAULTS: readonly RetentionPolicy[] = [
-  { keepLast: 12, daily: 14, weekly: 4 },
+/** It depends on no setting, so that no change of a config deletes backups that nobody has given up. */
+export const DEFAULT_RETENTION: RetentionPolicy = { keepLast: 12, daily: 14, weekly: 4 };
+
+/** The policies that advice offers, from the most to the fewest backups. */
+export const SUGGESTED_POLICIES: readonly RetentionPolicy[] = [
+  DEFAULT_RETENTION,
   { keepLast: 12, daily: 7, weekly: 2 },
   { keepLast: 6, daily: 7 },
   { keepLast: 6, daily: 3 },
@@ -43,7 +47,7 @@ const DEFAULTS: readonly RetentionPolicy[] = [
   { keepLast: 1 },
 ];
 
-interface Scheduled extends Omit<SnapshotNode, SnapshotKind> {
+interface Scheduled extends Omit<SnapshotNode, SnapshotKind | 'name'> {
   readonly run: { readonly node: string };
   readonly enabled: boolean;
   /** How long it may wait for a shared server. */
@@ -59,6 +63,7 @@ export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: Capture
       const { instance = [], cluster = [] } = Object.groupBy(kinds, (kind) => kind);
       const runSeconds = queueSeconds + kinds.length * ASSUMED_TURN_SECONDS;
       return {
+        name: run.node,
         everySeconds,
         keep,
         maxGapHours,
@@ -69,21 +74,6 @@ export const listSnapshotNodes = (nodes: readonly Scheduled[], captures: Capture
       };
     })
     .filter(({ instance, cluster }) => instance + cluster > 0);
-
-/**
- * Chooses the default retention: the most generous one that stays below the alarm threshold of AWS's default quota.
- * Undefined if no node with snapshots needs one. Then all sets are kept.
- * It counts only what the policy keeps, and ignores `snapshotQuota`: adding restore tests or that key must delete nothing.
- */
-export function chooseDefaultRetention(nodes: readonly SnapshotNode[]): RetentionPolicy | undefined {
-  if (nodes.every(({ keep }) => keep !== undefined)) return undefined;
-  // Setting `pruningWindow` asks for more backups, so it must not lower the default.
-  const withoutGaps = nodes.map((node) => ({ ...node, maxGapHours: undefined }));
-  const share = Number(getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold) / 100;
-  const staysBelowQuotaAlarm = (keep: RetentionPolicy) =>
-    KINDS.every((kind) => countMaxSnapshots(withoutGaps, keep, kind) <= share * LIMITS[kind]);
-  return DEFAULTS.find(staysBelowQuotaAlarm) ?? DEFAULTS.at(-1);
-}
 
 /** Counts the snapshots that the policy keeps, plus those taken between retention's hourly runs. */
 export const countMaxSnapshots = (nodes: readonly SnapshotNode[], keep: RetentionPolicy, kind: SnapshotKind): number =>
@@ -187,27 +177,6 @@ export const describeSnapshotBudget = ({ kind, most: peak, limit }: SnapshotBudg
     ? `an unlimited number of manual snapshots of ${kind}s, and the quota is ${limit}`
     : `at most ${peak} manual snapshots of ${kind}s at a time; the quota is ${limit}`;
 
-/** The warning for a default retention that the quota has cut to a day or less. Undefined if it keeps more. */
-export function describeShortHistory(nodes: readonly SnapshotNode[], limits: SnapshotLimits = LIMITS) {
-  const keep = chooseDefaultRetention(nodes);
-  if (keep === undefined || keep.daily !== undefined) return undefined;
-  const intervals = nodes.filter((node) => node.keep === undefined).map(({ everySeconds }) => everySeconds);
-  const hours = ((keep.keepLast ?? 1) * Math.min(...intervals)) / HOUR;
-  if (hours > 24) return undefined;
-  const wanted = { keepLast: 6, daily: 7 };
-  const quotas = computeSnapshotBudgets(nodes, wanted, limits).flatMap(
-    (budget) => findQuotaRequest(budget)?.quota ?? [],
-  );
-  const request =
-    quotas.length === 0
-      ? ''
-      : `ask Service Quotas for ${Math.max(...quotas)} manual snapshots, set \`aws.snapshotQuota\` to that, and `;
-  return {
-    text: `to fit the default quota of RDS snapshots, the default retention { ${formatRetention(keep)} } keeps at most ${formatCount(Math.ceil(hours), 'hour')} of history: damage that is noticed later cannot be undone`,
-    remedy: `For a week, ${request}write \`retention: { ${formatRetention(wanted)} }\`.`,
-  };
-}
-
 /** The quota to ask AWS for, and the command that does so. */
 export interface QuotaRequest {
   readonly quota: number;
@@ -226,16 +195,58 @@ export function findQuotaRequest({ kind, most, limit }: SnapshotBudget, region?:
 export const describeQuotaRequest = ({ quota, command }: QuotaRequest): string =>
   `Ask Service Quotas for a quota of ${quota}, which leaves room below its alarm: \`${command}\`. Once it is granted, write \`snapshotQuota: ${quota}\` under \`aws\`, or in the construct’s props.`;
 
-/** The warning for a budget that is exceeded, and what to change. */
-export function describeBudgetOverrun(budget: SnapshotBudget, nodes: readonly SnapshotNode[], region?: string) {
+/** Such as `the newest 6, and the last of each of 7 days`. Covers only the rules that count backups. */
+export function describeKeptBackups({ keepLast = 1, daily, weekly, monthly, yearly }: RetentionPolicy): string {
+  const periods = Object.entries({ day: daily, week: weekly, month: monthly, year: yearly }).flatMap(([unit, count]) =>
+    count === undefined ? [] : formatCount(count, unit),
+  );
+
+  const newest = keepLast === 1 ? 'the newest' : `the newest ${keepLast}`;
+  return periods.length === 0 ? newest : `${newest}, and the last of each of ${periods.join(' and ')}`;
+}
+
+/**
+ * The most generous policy for the nodes without their own that stays below the quota's alarm, or else the shortest if
+ * that fits. The alarm is judged without restore tests and gaps, as by the releases that chose a policy themselves, so
+ * that the advice deletes no backup that those have kept.
+ */
+export function suggestRetention(nodes: readonly SnapshotNode[], limits: SnapshotLimits): RetentionPolicy | undefined {
+  const fitting = SUGGESTED_POLICIES.filter((keep) =>
+    KINDS.every((kind) => countCertainSnapshots(nodes, keep, kind) <= limits[kind]),
+  );
+
+  const withoutGaps = nodes.map((node) => ({ ...node, maxGapHours: undefined }));
+  const percent = Number(getCloudWatchAlarmRule('SNAPSHOT_QUOTA').threshold);
+  const staysBelowAlarm = (keep: RetentionPolicy) =>
+    KINDS.every((kind) => 100 * countMaxSnapshots(withoutGaps, keep, kind) <= percent * limits[kind]);
+
+  return fitting.find(staysBelowAlarm) ?? fitting.at(-1);
+}
+
+/** A policy of the network would also delete the dumps of its other nodes, so this advises one for each node. */
+function describeShorterRetention(nodes: readonly SnapshotNode[], limits: SnapshotLimits): string {
+  const withoutOwn = nodes.filter(({ keep }) => keep === undefined);
+  const allWithoutOwn = nodes.map((node) => ({ ...node, keep: undefined }));
+  const forSome = withoutOwn.length === 0 ? undefined : suggestRetention(nodes, limits);
+  const policy = forSome ?? suggestRetention(allWithoutOwn, limits);
+  if (policy === undefined) return 'run the nodes less often and keep fewer backups';
+
+  const changed = forSome === undefined ? nodes : withoutOwn;
+  const names = formatShortList(changed.map(({ name }) => name));
+  const whom = changed.length === 1 ? `the node ${names}` : `each of the nodes ${names}`;
+  return `give ${whom} the prop or config key \`retention: { ${formatRetention(policy)} }\`. Within an hour, that deletes all of such a node’s backups except ${describeKeptBackups(policy)}. Other nodes keep their backups`;
+}
+
+/** The problem of a budget that is exceeded, and what to change. */
+export function describeBudgetOverrun(
+  budget: SnapshotBudget,
+  nodes: readonly SnapshotNode[],
+  limits: SnapshotLimits,
+  region?: string,
+) {
   const { kind, most: peak, limit, failsOnDay } = budget;
   const request = findQuotaRequest(budget, region);
-
-  const fitting = DEFAULTS.find((keep) => getQuotaWithRoom(countPeakSnapshots(nodes, keep, kind)) <= limit);
-  const fewer =
-    fitting === undefined
-      ? 'run the nodes less often and keep fewer backups'
-      : `write \`retention: { ${formatRetention(fitting)} }\``;
+  const fewer = describeShorterRetention(nodes, limits);
 
   return {
     text: `from day ${failsOnDay} on every run fails: the backups need ${peak ?? 'an unlimited number of'} manual RDS snapshots of ${kind}s, and the quota is ${limit}`,

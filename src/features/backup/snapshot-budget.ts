@@ -54,6 +54,6 @@ export function computeRdsSnapshotBudgets(
     const checked = request === undefined ? budget : { ...budget, request };
     return budget.failsOnDay === undefined
       ? checked
-      : { ...checked, overrun: describeBudgetOverrun(budget, nodes, region) };
+      : { ...checked, overrun: describeBudgetOverrun(budget, nodes, limits, region) };
   });
 }

@@ -25,7 +25,9 @@ export interface Check {
 
 /** A check of the AWS account that needs no vault, so that it also runs before the first deployment. */
 export interface AccountCheck extends Pick<Check, 'id' | 'title'> {
-  run(ctx: Pick<CheckContext, 'config' | 'setNodes'>): Promise<readonly CheckFinding[]>;
+  run(
+    ctx: Pick<CheckContext, 'config' | 'setNodes'> & Partial<Pick<CheckContext, 'isProbing'>>,
+  ): Promise<readonly CheckFinding[]>;
 }
 
 /** A check with its place in the list. */

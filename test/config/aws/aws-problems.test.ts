@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { parse as parseYaml } from 'yaml';
 import { groupNodesIntoStacks } from '../../../src/config/aws/node-groups.ts';
 import { findAwsProblems } from '../../../src/config/aws/problems.ts';
 import { computeCopyBudgets } from '../../../src/config/aws/snapshots.ts';
@@ -16,7 +17,10 @@ const parse = (nodes: readonly object[], more: object = { aws }) =>
     JSON.stringify({ network: 'acme', nodes, notify: { emails: ['ops@example.com'] }, ...more }),
   );
 const summarize = (...args: Parameters<typeof findAwsProblems>) =>
-  findAwsProblems(...args).map(({ severity, id, subject }) => `${severity} ${id} ${subject}`);
+  findAwsProblems(...args).map(
+    ({ severity, isRefused, id, subject }) =>
+      `${isRefused === true && severity === 'warn' ? 'refuse' : severity} ${id} ${subject}`,
+  );
 
 const canton = (name: string, more: object = {}) => ({
   name,
@@ -58,7 +62,7 @@ test.each([
     canton('n', { components: { participant: dumped, mediator: { rds: 'm' } } }),
     ['fail elsewhere n'],
   ],
-  ['dumps in Fargate', canton('n', { components: { participant: dumped }, vpc, fargate: {} }), []],
+  ['dumps in Fargate', canton('n', { components: { participant: dumped }, vpc, fargate: { verifyTls: true } }), []],
   ['a private chain', chain('http://172.20.0.5:8545'), ['fail unreachable c']],
   ['a private chain with vpc', chain('http://172.20.0.5:8545', { vpc }), []],
   ['a chain at a public address', chain('http://172.32.0.5:8545'), []],
@@ -89,12 +93,31 @@ test('without an `aws` section, nodes unreachable from AWS are reported only whe
   expect(findAwsProblems(config, { isDeploying: true })[0]?.remedy).toContain('`vpc: {');
 });
 
-test('a config gets a warning if it sets no retention and the default would keep only hours of backups', () => {
-  const nodes = Array.from({ length: 10 }, (_, n) => canton(`n-${n}`));
-  expect(findAwsProblems(parse(nodes))).toMatchObject([
-    { severity: 'warn', subject: 'acme', message: expect.stringContaining('keeps at most 8 hours') },
+test('synthesis refuses a node whose runs fail, but not one that `serve` can back up', () => {
+  const config = parse([
+    validator('https://10.0.0.5/api/validator'),
+    canton('n', { components: { participant: dumped } }),
   ]);
-  expect(summarize(parse(nodes, { aws, retention: { keepLast: 2 } }))).toEqual([]);
+  expect(findAwsProblems(config).map(({ isRefused }) => isRefused)).toEqual([true, undefined]);
+});
+
+const VERIFIED_URL = 'postgres://u@db.example.com/p?sslmode=verify-full';
+
+test.each([
+  ['no choice', {}, dumped, ['refuse verify-tls n']],
+  ['an address in a secret', {}, { postgres: { url: secret } }, ['refuse verify-tls n']],
+  ['encryption alone', {}, { postgres: { url: `${dumped.postgres.url}?sslmode=require` } }, ['refuse verify-tls n']],
+  ['an address that verifies', {}, { postgres: { url: VERIFIED_URL } }, []],
+  [
+    'a standby that does not',
+    {},
+    { postgres: { url: VERIFIED_URL }, dumpFrom: { url: 'postgres://u@standby.example.com/p' } },
+    ['refuse verify-tls n'],
+  ],
+  ['`verifyTls: false`', { verifyTls: false }, dumped, []],
+  ['a private authority', { verifyTls: secret }, dumped, []],
+])('a dump task must say whether it verifies the server: %s', (_, fargate, participant, expected) => {
+  expect(summarize(parse([canton('n', { vpc, fargate, components: { participant } })]))).toEqual(expected);
 });
 
 test.each([
@@ -121,28 +144,46 @@ describe('copies in the second vault', () => {
     ]);
   });
 
-  test('a config with no retention for off-site snapshot copies is warned that they will fill the quota', () => {
+  test('a second vault without retention is refused, with a policy and what that deletes', () => {
     expect(findAwsProblems(withSecond(other))).toMatchObject([
       {
+        isRefused: true,
         message: expect.stringMatching(/^from day 9 on/),
-        remedy: expect.stringContaining('`retention: { keepLast: 12, daily: 14, weekly: 4 }` into `secondVault`'),
+        remedy: expect.stringMatching(
+          /`retention: { keepLast: 12, daily: 14, weekly: 4 }`.*except the newest 12, and the last of each of 14 days and 4 weeks. It deletes dumps too/,
+        ),
       },
     ]);
   });
 
+  test.each([1, 2, 5, 20])('the lines that are advised for the second vault of %i nodes end its refusal', (count) => {
+    const nodes = Array.from({ length: count }, (_, n) => canton(`n-${n}`));
+    const find = (more: object) =>
+      findAwsProblems(parse(nodes, { aws, secondVault: { s3: { bucket: 'second', ...other }, ...more } }));
+
+    const lines = find({})[0]?.remedy.match(/(?<=`)(retention|snapshotQuota): [^`]+/g) ?? [];
+    const added = parseYaml(lines.join('\n'));
+
+    expect(added.retention.daily).toBeGreaterThan(0);
+    expect(find(added)).toEqual([]);
+  });
+
   test('the config check counts snapshots and their copies against one RDS quota if in one account and Region', () => {
     expect(computeCopyBudgets(withSecond(aws, keep))).toMatchObject([{ most: 54, limit: 46 }]);
-    expect(summarize(withSecond(aws, keep))).toEqual(['warn instance-copy-quota acme']);
+    expect(summarize(withSecond(aws, keep))).toEqual(['refuse instance-copy-quota acme']);
   });
 
   test.each([
     ['identities', validator('https://v.example.com/api/validator')],
-    ['dumps', canton('n', { vpc, fargate: {}, components: { participant: { postgres: { url: secret } } } })],
-  ])('a config gets a warning if only the main account’s KMS key can decrypt off-site %s', async (_, node) => {
+    [
+      'dumps',
+      canton('n', { vpc, fargate: { verifyTls: true }, components: { participant: { postgres: { url: secret } } } }),
+    ],
+  ])('a config is refused if only the main account’s KMS key can decrypt off-site %s', async (_, node) => {
     const secondVault = { s3: { bucket: 'second', ...other }, retention: keep };
     const warn = (encryption?: object) => summarize(parse([node], { aws, secondVault, encryption }));
-    expect(warn()).toEqual(['warn no-recipients acme']);
-    expect(warn({ kms: 'alias/backups' })).toEqual(['warn no-recipients acme']);
+    expect(warn()).toEqual(['refuse no-recipients acme']);
+    expect(warn({ kms: 'alias/backups' })).toEqual(['refuse no-recipients acme']);
     expect(warn({ recipients: [(await generateAgeIdentity()).recipient] })).toEqual([]);
   });
 

@@ -4,6 +4,7 @@ import { findAwsProblems } from '../../../src/config/aws/problems.ts';
 import { listSharedServers } from '../../../src/config/aws/shared-servers.ts';
 import { computeCopyBudgets, getSnapshotRetention } from '../../../src/config/aws/snapshots.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { formatRetention } from '../../../src/core/sets/retention-policy.ts';
 import { computeRdsSnapshotBudgets } from '../../../src/features/backup/snapshot-budget.ts';
 
 /** Each node has a server for its app, and all share one for their participants. */
@@ -24,19 +25,30 @@ function buildFleet(count: number, { aws = {}, node = {}, more = {} } = {}) {
   return parseConfigForCdkDeploy('ledgerhold.yaml', JSON.stringify(document));
 }
 
+test.each([1, 2, 7, 12])(
+  'the default retention of %s nodes is that of one, whatever their schedule and quota',
+  (count) => {
+    for (const snapshotQuota of [undefined, 5, 5000])
+      for (const every of ['5 minutes', '1 day']) {
+        const config = buildFleet(count, { aws: { snapshotQuota, drills: { every: '30 days' } }, node: { every } });
+        expect(getSnapshotRetention(config)).toEqual({ keepLast: 12, daily: 14, weekly: 4 });
+      }
+  },
+);
+
 test.each([
-  [1, { keepLast: 12, daily: 14, weekly: 4 }],
   [2, { keepLast: 6, daily: 7 }],
   [3, { keepLast: 6, daily: 3 }],
   [7, { keepLast: 3, daily: 2 }],
   [8, { keepLast: 2 }],
-  [11, { keepLast: 2 }],
   [12, { keepLast: 1 }],
-])('neither restore tests nor `snapshotQuota` change the default retention of %s nodes', (count, keep) => {
-  for (const snapshotQuota of [undefined, 5, 5000]) {
-    const config = buildFleet(count, { aws: { snapshotQuota, drills: { every: '30 days' } } });
-    expect(getSnapshotRetention(config)).toEqual(keep);
-  }
+])('%s nodes exceed the quota, and fit with the advised policy, which is what 0.12.0 chose', (count, retention) => {
+  const aws = { drills: { every: '30 days' } };
+  const [before] = computeRdsSnapshotBudgets(buildFleet(count, { aws }));
+  const [after] = computeRdsSnapshotBudgets(buildFleet(count, { aws, node: { retention } }));
+
+  expect(before?.overrun?.remedy).toContain(`\`retention: { ${formatRetention(retention)} }\``);
+  expect(after?.overrun).toBeUndefined();
 });
 
 test('the quota that `plan` asks for ends its warning', () => {

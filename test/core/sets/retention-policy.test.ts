@@ -4,7 +4,7 @@ import type { BackupCopy } from '../../../src/core/copies/copy-retention.ts';
 import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
 import { selectCopiesByPolicy } from '../../../src/core/decision/periods.ts';
 import { countMaxSets, countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
-import { chooseDefaultRetention, computeSnapshotBudgets } from '../../../src/core/retention/snapshot-budget.ts';
+import { computeSnapshotBudgets, LIMITS, suggestRetention } from '../../../src/core/retention/snapshot-budget.ts';
 import {
   formatRetention,
   keepsAll,
@@ -112,7 +112,7 @@ describe('a policy that 0.6.0 accepts', () => {
     );
   });
 
-  test('the default for snapshots is the one that 0.6.0 chooses, also with a pruning window', () => {
+  test('the policy that is advised for snapshots is the default that 0.6.0 chooses, so following it deletes nothing', () => {
     const defaults: released.RetentionCounts[] = [
       { keepLast: 12, daily: 14, weekly: 4 },
       { keepLast: 12, daily: 7, weekly: 2 },
@@ -126,8 +126,10 @@ describe('a policy that 0.6.0 accepts', () => {
         const everySeconds = hours * HOUR;
         const fits = (keep: released.RetentionCounts) =>
           instance * (released.countMaxSets(everySeconds, keep) + Math.ceil(1 / hours)) <= 70;
-        const chosen = chooseDefaultRetention([{ everySeconds, instance, cluster: 0, maxGapHours: 12 }]);
-        expect([hours, instance, chosen]).toEqual([hours, instance, defaults.find(fits) ?? { keepLast: 1 }]);
+        const advised = suggestRetention([{ name: 'bank', everySeconds, instance, cluster: 0 }], LIMITS);
+        const fitsAtAll = instance * (1 + Math.ceil(1 / hours)) <= 100;
+        const chosen = defaults.find(fits) ?? (fitsAtAll ? { keepLast: 1 } : undefined);
+        expect([hours, instance, advised]).toEqual([hours, instance, chosen]);
       }
   });
 });
@@ -198,7 +200,7 @@ describe('estimates', () => {
   });
 
   test('a node’s own policy counts against the quota, with the day on which it is reached', () => {
-    const node = { everySeconds: 4 * HOUR, instance: 2, cluster: 0 };
+    const node = { name: 'bank', everySeconds: 4 * HOUR, instance: 2, cluster: 0 };
     const [budget] = computeSnapshotBudgets([node, { ...node, keep: { daily: 7, monthly: 84 } }], { keepLast: 3 });
     expect(budget).toMatchObject({ most: 2 * (3 + 1) + 2 * (7 + 83 + 1), limit: 100 });
     expect(Math.round((budget?.failsOnDay ?? 0) / 365)).toBe(3);

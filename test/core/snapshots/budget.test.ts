@@ -1,18 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
 import { countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
 import {
-  chooseDefaultRetention,
   computeSnapshotBudgets,
-  countMaxSnapshots,
+  DEFAULT_RETENTION,
   describeBudgetOverrun,
   findQuotaRequest,
+  LIMITS,
 } from '../../../src/core/retention/snapshot-budget.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { decideRetention, type RetainableSet } from '../../support/decision/policy.ts';
 
 const HOUR = 3600;
-const validator = { everySeconds: 4 * HOUR, instance: 2, cluster: 0 };
-const synchronizer = { everySeconds: 4 * HOUR, instance: 0, cluster: 3 };
+const validator = { name: 'validator', everySeconds: 4 * HOUR, instance: 2, cluster: 0 };
+const synchronizer = { name: 'synchronizer', everySeconds: 4 * HOUR, instance: 0, cluster: 3 };
 
 const dayNumber = (instant: string) => Math.floor(Date.parse(instant) / (24 * HOUR * 1000));
 const calendar = {
@@ -70,7 +70,7 @@ describe('the RDS snapshot quota', () => {
     const nodes = [validator, validator, validator];
     const [budget] = computeSnapshotBudgets(nodes, { keepLast: 12, daily: 14, weekly: 2 });
     expect(budget).toEqual({ kind: 'instance', most: 150, limit: 100, failsOnDay: 6 });
-    const warning = budget && describeBudgetOverrun(budget, nodes);
+    const warning = budget && describeBudgetOverrun(budget, nodes, LIMITS);
     expect(warning?.text).toContain('from day 6 on every run fails');
     expect(warning?.remedy).toMatch(/--quota-code L-272F1212 --desired-value 215`.*`snapshotQuota: 215`/);
     expect(warning?.remedy).toContain('`retention: { keepLast: 6, daily: 3 }`');
@@ -114,24 +114,20 @@ describe('the RDS snapshot quota', () => {
   });
 });
 
-describe('the default retention', () => {
-  test('the default retention keeps all backups if none uses snapshots', () => {
-    expect(chooseDefaultRetention([])).toBeUndefined();
-  });
+describe('the advice for an exceeded quota', () => {
+  test('nodes whose own policy exceeds the quota are told to change that one', () => {
+    const nodes = [{ ...validator, keep: { keepLast: 60 } }, synchronizer];
+    const [budget] = computeSnapshotBudgets(nodes, DEFAULT_RETENTION);
 
-  test.each([1, 2, 3, 5, 10, 17])(
-    'with the default retention, %s validators use at most 70 percent of the RDS snapshot quota',
-    (count) => {
-      const nodes = Array.from({ length: count }, () => validator);
-      const keep = chooseDefaultRetention(nodes) ?? {};
-      expect(countMaxSnapshots(nodes, keep, 'instance')).toBeLessThanOrEqual(70);
-    },
-  );
+    expect(budget && describeBudgetOverrun(budget, nodes, LIMITS).remedy).toContain(
+      'each of the nodes validator, synchronizer the prop or config key `retention: { keepLast: 12, daily: 7, weekly: 2 }`',
+    );
+  });
 
   test('an RDS snapshot quota too small for even one backup per node is reported', () => {
     const nodes = Array.from({ length: 40 }, () => validator);
-    const [budget] = computeSnapshotBudgets(nodes, chooseDefaultRetention(nodes));
+    const [budget] = computeSnapshotBudgets(nodes, DEFAULT_RETENTION);
     expect(budget?.failsOnDay).toBe(1);
-    expect(budget && describeBudgetOverrun(budget, nodes).remedy).toContain('run the nodes less often');
+    expect(budget && describeBudgetOverrun(budget, nodes, LIMITS).remedy).toContain('run the nodes less often');
   });
 });

@@ -49,7 +49,7 @@ test('a `LedgerBackup` warns if it has no `document`, and so stores no config', 
   expect(listRemarks(undefined)).toMatchObject([{ type: 'aws:cdk:warning' }]);
 });
 
-test('a hand-assembled CDK app warns if it leaves out stacks that the config needs', () => {
+test('a hand-assembled CDK app is refused without the parts that take backups, and warned of the others', () => {
   const app = createApp();
   const stack = new Stack(app, 'Mine', { env: BASE_CONFIG.aws });
   const { storage, watch } = new LedgerBackup(stack, 'Backup', backupsOf(file)[0]);
@@ -62,6 +62,11 @@ test('a hand-assembled CDK app warns if it leaves out stacks that the config nee
     'chain-chain',
     'delivery',
     'member-api',
+  ]);
+  const errors = assembly.getStackByName('Mine').messages.filter(({ level }) => level === 'error');
+  expect(JSON.stringify(errors.map(({ entry }) => entry.data)).match(/(?<=missing-)[\w-]+/g)).toEqual([
+    'group-2',
+    'chain-chain',
   ]);
   expect(warnings.filter((text) => text.includes('does not use'))).toEqual([
     expect.stringContaining('does not use vault.folder, signing.kms;'),

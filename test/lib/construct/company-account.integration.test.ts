@@ -98,9 +98,12 @@ const listWarned = (text: string): string[] => [
   ),
 ];
 
-test('synthesis warns of a database without a log, and of one that would take its log along', () => {
+test('synthesis warns of a database without a log, refuses one that would take its log along, and changes neither', () => {
   expect(listWarned('has no automated backups')).toEqual(['unlogged']);
-  expect(listWarned('would also delete its transaction log')).toEqual(['usual']);
+  Annotations.fromStack(stack).hasError(
+    '*',
+    Match.stringLikeRegexp('^deleting Mine/usual would also delete its transaction log'),
+  );
   template.resourcePropertiesCountIs('AWS::RDS::DBInstance', { DeleteAutomatedBackups: Match.absent() }, 3);
 });
 
@@ -125,6 +128,7 @@ test('the trial’s on-call role and databases cause no warning, also not of cdk
   const app = new App({ outdir: join(outdir, 'trial'), context: { [UNBUNDLED]: true } });
   const trial = new TrialStack(app, { account: env.account, isEmulated: false, hasData: true });
   Annotations.fromStack(trial).hasNoWarning('*', Match.stringLikeRegexp('ledgerhold:'));
+  Annotations.fromStack(trial).hasNoError('*', Match.anyValue());
   expect(new AwsSolutionsChecks().validateScope(trial).violations).toEqual([]);
 });
 

@@ -85,10 +85,10 @@ test.each<[string, (role: CfnRole) => void, RegExp]>([
     (role) => Object.assign(role, { roleName: role.roleName && `x-${role.stack.resolve(role.roleName)}` }),
     /another name/,
   ],
-])('synthesis warns if an aspect changes the %s of a role that other accounts name', (_, change, message) => {
+])('synthesis fails if an aspect changes the %s of a role that other accounts name', (_, change, message) => {
   const { app, stack } = define();
   Aspects.of(app).add({ visit: (each) => void (each instanceof CfnRole && change(each)) });
-  Annotations.fromStack(stack).hasWarning('*', Match.stringLikeRegexp(message.source));
+  Annotations.fromStack(stack).hasError('*', Match.stringLikeRegexp(message.source));
 });
 
 describe('a network of one chain, which has a stack of its own', () => {

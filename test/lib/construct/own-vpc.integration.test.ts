@@ -92,27 +92,27 @@ test('isolated subnets fail the synthesis, which names the missing endpoints', (
 
 describe('a second vault in another Region', () => {
   const secondVault = { bucket: 'acme-second', account: '222222222222', region: 'eu-west-1' };
-  const warning = Match.stringLikeRegexp('copies to eu-west-1 .* NAT gateway .* com.amazonaws.eu-west-1.s3');
+  const refusal = Match.stringLikeRegexp('copies to eu-west-1 .* NAT gateway .* com.amazonaws.eu-west-1.s3');
   const addEndpoint = (vpc: IVpc, name: string) =>
     vpc.addInterfaceEndpoint(name, { service: { name: `com.amazonaws.${name}`, port: 443, privateDnsDefault: true } });
 
-  test('gets a warning in subnets that have only endpoints, and the synthesis succeeds', () => {
+  test('is refused in subnets that have only endpoints', () => {
     const { stack } = createBackup((vpc) => {
       for (const name of ['s3', 'kms', 'secretsmanager', 'states', 'rds', 'ec2', 'sts'])
         addEndpoint(vpc, `eu-central-1.${name}`);
       return { vpc, vpcSubnets: ISOLATED, secondVault };
     });
 
-    Annotations.fromStack(stack).hasWarning('*', warning);
+    Annotations.fromStack(stack).hasError('*', refusal);
   });
 
-  test.each([0, 1])('with a NAT gateway, gets a warning for each endpoint for its S3 (%i)', (count) => {
+  test.each([0, 1])('with a NAT gateway, is refused for each endpoint for its S3 (%i)', (count) => {
     const { stack } = createBackup((vpc) => {
       if (count > 0) addEndpoint(vpc, 'eu-west-1.s3');
       return { vpc, secondVault };
     });
 
-    expect(Annotations.fromStack(stack).findWarning('*', warning)).toHaveLength(count);
+    expect(Annotations.fromStack(stack).findError('*', refusal)).toHaveLength(count);
   });
 });
 

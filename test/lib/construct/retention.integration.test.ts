@@ -22,7 +22,7 @@ function readPolicy(template: Template): unknown {
   return JSON.parse(lambda?.['Properties'].Environment.Variables.RETENTION);
 }
 
-test('every policy of the construct reaches its Lambda, and one beyond the quota is reported', () => {
+test('every policy of the construct reaches its Lambda, and one beyond the quota is refused', () => {
   const env = { account: '111111111111', region: 'eu-central-1' };
   const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Mine', { env });
   const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Db', { clusterIdentifier: 'db' });
@@ -43,7 +43,7 @@ test('every policy of the construct reaches its Lambda, and one beyond the quota
     second: { url: 's3://acme-second/acme/', keep: { yearly: 7, history: 'forever' } },
   });
   expect(JSON.stringify(Template.fromStack(stack).toJSON())).toContain('/acme/evidence/*.copied/*');
-  Annotations.fromStack(stack).hasWarning(
+  Annotations.fromStack(stack).hasError(
     '*',
     Match.stringLikeRegexp('from day 30\\d\\d on .* need 121 .* quota is 100'),
   );
@@ -58,7 +58,7 @@ test('every policy of the construct reaches its Lambda, and one beyond the quota
   });
 });
 
-test('an archive in subnets without a NAT gateway gets a warning that names the endpoints of its tasks', () => {
+test('an archive in subnets without a NAT gateway is refused, with the endpoints of its tasks', () => {
   const env = { account: '111111111111', region: 'eu-central-1' };
   const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Isolated', { env });
   const subnetType = SubnetType.PRIVATE_ISOLATED;
@@ -71,13 +71,13 @@ test('an archive in subnets without a NAT gateway gets a warning that names the 
     network: 'acme',
     nodes: [{ name: 'one', protocol: 'canton', components, archive }],
   });
-  Annotations.fromStack(stack).hasWarning(
+  Annotations.fromStack(stack).hasError(
     '*',
     Match.stringLikeRegexp('one-archive .* no VPC endpoint for s3, .* ecr.dkr'),
   );
 });
 
-test('`snapshotQuota` ends the warning and reaches the watchdog, and nodes on one instance know of each other', () => {
+test('`snapshotQuota` ends the refusal and reaches the watchdog, and nodes on one instance know of each other', () => {
   const env = { account: '111111111111', region: 'eu-central-1' };
   const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Fleet', { env });
   const vpc = new Vpc(stack, 'Vpc') as IVpc;
@@ -89,7 +89,7 @@ test('`snapshotQuota` ends the warning and reaches the watchdog, and nodes on on
     nodes: ['one', 'two'].map((name) => ({ name, protocol: 'canton', components: { participant } })),
   });
 
-  Annotations.fromStack(stack).hasNoWarning('*', Match.stringLikeRegexp('quota'));
+  Annotations.fromStack(stack).hasNoError('*', Match.stringLikeRegexp('quota'));
   Annotations.fromStack(stack).hasInfo('*', Match.stringLikeRegexp('at most 122 .* is 150.* --desired-value 175'));
   expect(JSON.stringify(Template.fromStack(stack).toJSON())).toMatch(/snapshotQuotas\W+instance\W+150/);
 

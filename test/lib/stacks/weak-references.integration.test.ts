@@ -6,7 +6,7 @@ import { App, CfnOutput, CrossStackReferences, NestedStack, ReferenceStrength, S
 import { CfnDBCluster, CfnDBInstance, DatabaseCluster, DatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import { DEFAULT_CROSS_STACK_REFERENCES } from 'aws-cdk-lib/cx-api';
 import { Ledgerhold } from '../../../lib/cdk.ts';
-import { warnOfWeakDatabases } from '../../../lib/stacks/weak-references.ts';
+import { refuseWeakDatabases } from '../../../lib/stacks/weak-references.ts';
 import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-references-'));
@@ -26,22 +26,22 @@ function createApp(strength: string) {
   return { app, data, resource, instance, stack: new Stack(app, 'Ledger') };
 }
 
-const listWarnings = (app: App): string[] =>
+const listMessages = (app: App): string[] =>
   app
     .synth()
-    .stacks.flatMap(({ messages }) => messages.map(({ entry }) => JSON.stringify(entry.data)))
+    .stacks.flatMap(({ messages }) => messages.map(({ level, entry }) => `${level} ${JSON.stringify(entry.data)}`))
     .filter((text) => text.includes('ledgerhold:weak'));
 
-test('the construct warns of a weak database and of a stack with over 75 weak references, and changes neither', () => {
+test('the construct refuses a weak database, warns of a stack with over 75 weak references, and changes neither', () => {
   const { app, stack, instance } = createApp('weak');
   const nodes = [{ name: 'bank', protocol: 'canton', components: { participant: instance } }] as const;
   const { bucket } = new Ledgerhold(stack, 'Backup', { network: 'acme', nodes });
   for (const count of [75, 76])
     new CfnOutput(new Stack(app, `With${count}`), 'Names', { value: bucket.bucketName.repeat(count) });
 
-  expect(listWarnings(app)).toEqual([
-    expect.stringMatching(/weak reference to Data\/Db\..*defaultCrossStackReferences.*strong/),
-    expect.stringMatching(/With76 has 76 weak references.*defaultCrossStackReferences.*strong/),
+  expect(listMessages(app)).toEqual([
+    expect.stringMatching(/^error .*weak reference to Data\/Db\..*defaultCrossStackReferences.*strong/),
+    expect.stringMatching(/^warning .*With76 has 76 weak references.*defaultCrossStackReferences.*strong/),
   ]);
   expect(JSON.stringify(app.synth().getStackByName('Ledger').template)).not.toContain('Fn::ImportValue');
 });
@@ -51,13 +51,13 @@ test.each([
   ['both', undefined, 1],
   ['weak', ReferenceStrength.STRONG, 0],
   ['strong', ReferenceStrength.WEAK, 1],
-])('with %s references in the app, and %s ones for the database, there are %i warnings', (strength, own, count) => {
+])('with %s references in the app, and %s ones for the database, there are %i refusals', (strength, own, count) => {
   const { app, stack, resource, instance } = createApp(strength);
   if (own !== undefined) CrossStackReferences.of(resource).produce(own);
   new CfnOutput(stack, 'Name', { value: instance.instanceIdentifier });
 
-  warnOfWeakDatabases(stack, [instance]);
-  expect(listWarnings(app)).toHaveLength(count);
+  refuseWeakDatabases(stack, [instance]);
+  expect(listMessages(app)).toHaveLength(count);
 });
 
 test('a nested stack’s weak reference to a cluster is found', () => {
@@ -66,6 +66,6 @@ test('a nested stack’s weak reference to a cluster is found', () => {
   const clusterIdentifier = new CfnDBCluster(data, 'Cluster').ref;
   new CfnOutput(nested, 'Name', { value: clusterIdentifier });
 
-  warnOfWeakDatabases(nested, [DatabaseCluster.fromDatabaseClusterAttributes(data, 'Aurora', { clusterIdentifier })]);
-  expect(listWarnings(app)).toEqual([expect.stringContaining('Data/Aurora')]);
+  refuseWeakDatabases(nested, [DatabaseCluster.fromDatabaseClusterAttributes(data, 'Aurora', { clusterIdentifier })]);
+  expect(listMessages(app)).toEqual([expect.stringContaining('Data/Aurora')]);
 });

@@ -72,6 +72,8 @@ export interface NetworkOptions {
   readonly enforced?: boolean;
   /** Default: one node of two databases, every 4 hours. Called before anything is deployed. */
   readonly config?: (ministack: Ministack) => Promise<string>;
+  /** Further arguments of `cdk deploy`. */
+  readonly deployArgs?: readonly string[];
 }
 
 export async function deployNetwork(python: string, options: NetworkOptions = {}): Promise<DeployedNetwork> {
@@ -79,7 +81,7 @@ export async function deployNetwork(python: string, options: NetworkOptions = {}
   const config = (await options.config?.(ministack)) ?? CONFIG;
   const app = await createCdkApp(ministack, config);
   await bootstrapAccount(ministack);
-  await app.cdk('deploy', '--require-approval', 'never');
+  await app.cdk('deploy', '--require-approval', 'never', ...(options.deployArgs ?? []));
   const s3 = new S3Client({ ...ministack.connection, forcePathStyle: true });
   const { connection } = ministack;
   const sfn = new SFNClient(connection);

@@ -5,7 +5,14 @@ import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Ledgerhold, type NodeProps } from '../../../lib/cdk.ts';
-import { FLEET_ENV as env, listValidatorNames, SECOND_VAULT } from './config.ts';
+import {
+  COPY_SETTINGS,
+  FLEET_ENV as env,
+  listValidatorNames,
+  RECIPIENTS,
+  SECOND_VAULT,
+  SNAPSHOT_QUOTA,
+} from './config.ts';
 
 /** The layout of docs/fleet.md. */
 const NODES_PER_STACK = 8;
@@ -47,7 +54,9 @@ export function createFleetApp(app: App, count: number, layout: 'documented' | '
     recoveryWorkflow: true,
     testRestoreEvery: Duration.days(30),
     ...(isSpread && { testRestoreStack: getStack('RestoreTests') }),
-    secondVault: { ...SECOND_VAULT, intermediateCopies: true },
+    snapshotQuota: SNAPSHOT_QUOTA,
+    recipients: RECIPIENTS,
+    secondVault: { ...SECOND_VAULT, ...COPY_SETTINGS, intermediateCopies: true },
     settings: { notify: { emails: ['ops@example.com'] } },
   });
   backup.grantRestore(new Role(stack, 'OnCall', { assumedBy: new AccountRootPrincipal() }));

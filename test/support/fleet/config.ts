@@ -1,5 +1,12 @@
+import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
+
 export const FLEET_ENV = { account: '111111111111', region: 'eu-central-1' };
 export const SECOND_VAULT = { bucket: 'provider-second-vault', account: '222222222222', region: 'eu-west-1' };
+
+export const RECIPIENTS = [(await generateAgeIdentity()).recipient];
+/** Enough for the largest fleet, in either account. */
+export const SNAPSHOT_QUOTA = 20_000;
+export const COPY_SETTINGS = { retention: { keepLast: 6, daily: 7 }, snapshotQuota: SNAPSHOT_QUOTA };
 
 export const listValidatorNames = (count: number): string[] =>
   Array.from({ length: count }, (_, index) => `customer-${100 + index}`);
@@ -36,8 +43,9 @@ function buildValidator(name: string) {
 /** A provider's `ledgerhold.yaml`, with probes, restore tests, a second vault and the recovery workflow. */
 export const buildFleetDocument = (count: number) => ({
   network: 'mainnet',
-  aws: { ...FLEET_ENV, drills: { every: '30 days' }, recoveryWorkflow: true },
-  secondVault: { s3: SECOND_VAULT },
+  aws: { ...FLEET_ENV, drills: { every: '30 days' }, recoveryWorkflow: true, snapshotQuota: SNAPSHOT_QUOTA },
+  encryption: { recipients: RECIPIENTS },
+  secondVault: { s3: SECOND_VAULT, ...COPY_SETTINGS },
   notify: { emails: ['ops@example.com'] },
   nodes: listValidatorNames(count).map(buildValidator),
 });

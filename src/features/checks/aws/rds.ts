@@ -1,5 +1,6 @@
 import type { RdsSourceFacts } from '../../../aws/snapshots/describe.ts';
 import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../../../config/from-aws.ts';
+import type { SetNode } from '../../../config/nodes.ts';
 import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { explainWhyNotCopyable } from '../../../core/copies/copies.ts';
 import { DEFAULT_KEY_REMEDY, UNENCRYPTED_REMEDY } from '../../../core/copies/database-keys.ts';
@@ -22,8 +23,10 @@ export const createRdsSnapshotReadinessCheck = (
 ): AccountCheck => ({
   id: 'rds',
   title: 'databases in RDS',
-  run: async ({ config, setNodes }) => {
-    const sources = setNodes.flatMap((node) => listSnapshotSources(node));
+  run: async ({ config, setNodes, isProbing = false }) => {
+    const sources = setNodes.flatMap((node) =>
+      listSnapshotSources(node).map((source) => ({ ...source, isInApp: isDefinedInApp(node, source) })),
+    );
     if (sources.length === 0) return [];
 
     const isCopied = isSecondVaultCopiedOnAws(config);
@@ -31,10 +34,13 @@ export const createRdsSnapshotReadinessCheck = (
     const sharesOriginals = isCopied && isOtherAccount && !usesIntermediateCopies(config);
 
     const inspect = await loadSourceInspector(config.aws?.region);
-    const checkSource = async (source: SnapshotSource) => {
+    const checkSource = async ({ isInApp, ...source }: (typeof sources)[number]) => {
       const found = await inspect(source, sharesOriginals);
       if (isCopied) assertCopyable(source, found);
-      return toSourceFindings(source, found);
+
+      // Synthesis has checked the databases that the app defines.
+      const ofDeletion = isProbing && !isInApp ? checkDeletionProtection(source, found, config.aws?.region) : [];
+      return [...toSourceFindings(source, found), ...ofDeletion];
     };
     // Queries the databases one at a time, because RDS rate-limits API calls per account.
     const findings = (
@@ -61,6 +67,28 @@ function assertCopyable({ kind, id }: SnapshotSource, found: RdsSourceInfo): voi
     const message = `${id} is encrypted with the default key aws/rds, which another account cannot use, ${consequence}`;
     throw new SourceUnusable(message, DEFAULT_KEY_REMEDY);
   }
+}
+
+const isDefinedInApp = ({ components }: SetNode, { component }: SnapshotSource): boolean =>
+  Object.entries(components).some(([name, { inApp }]) => name === component && inApp === true);
+
+/** Only a warning: whoever deletes a database may choose to keep its log, and RDS does not show that intention. */
+function checkDeletionProtection(
+  { component, kind, id }: SnapshotSource,
+  { logDays, settings }: RdsSourceInfo,
+  region: string | undefined,
+): CheckFinding[] {
+  if (logDays === 0 || settings.deletionProtection) return [];
+
+  const inRegion = region === undefined ? '' : ` --region ${region}`;
+  const command = `aws rds modify-db-${kind} --db-${kind}-identifier ${id} --deletion-protection${inRegion}`;
+  return [
+    toWarnFinding(
+      'RDS_DELETABLE',
+      `${component}: ${id} has no deletion protection, and by default its transaction log is deleted with it, so a recovery would lose everything since the last snapshot`,
+      `Run \`${command}\`. If CloudFormation or Terraform manages it, turn on deletion protection there. CloudFormation then also applies its pending modifications, which can restart it.`,
+    ),
+  ];
 }
 
 function toSourceFindings({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): CheckFinding[] {

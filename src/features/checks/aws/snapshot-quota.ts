@@ -1,3 +1,4 @@
+import { hasAdoptedVault } from '../../../config/aws/second-account.ts';
 import { getDeclaredQuotas } from '../../../config/aws/snapshots.ts';
 import { ALARMS } from '../../../core/alarms/alarms.ts';
 import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
@@ -14,7 +15,7 @@ import type { AccountCheck } from '../check.ts';
 export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promise<SnapshotQuotas>): AccountCheck => ({
   id: 'snapshot-quota',
   title: 'quota of snapshots',
-  run: async ({ config }) => {
+  run: async ({ config, isProbing = false }) => {
     if (computeRdsSnapshotBudgets(config).length === 0) return [];
     const { instance, cluster } = await fetchQuotas(config.aws?.region);
     const budgets = computeRdsSnapshotBudgets(config, { instance: instance.max, cluster: cluster.max });
@@ -29,8 +30,9 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
       { instance, cluster },
       config.aws?.region,
     );
+    const refuses = isProbing && !hasAdoptedVault(config);
     const findings = [
-      ...budgets.map(toBudgetFinding),
+      ...budgets.map((budget) => toBudgetFinding(budget, refuses)),
       ...overstated.map((each) => ({
         ...toWarnFinding('SNAPSHOT_QUOTA_CROWDED', each.text, each.remedy),
         alarm: crowded.alarm,
@@ -40,9 +42,9 @@ export const createSnapshotQuotaCheck = (fetchQuotas: (region?: string) => Promi
   },
 });
 
-function toBudgetFinding({ overrun, request, ...budget }: CheckedBudget): CheckFinding {
+function toBudgetFinding({ overrun, request, ...budget }: CheckedBudget, refuses: boolean): CheckFinding {
   if (overrun !== undefined)
-    return (budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(
+    return (refuses || budget.failsOnDay === 1 ? toFailFinding : toWarnFinding)(
       'SNAPSHOT_QUOTA_OVERRUN',
       overrun.text,
       overrun.remedy,

@@ -28,7 +28,12 @@ export const DEPLOY_CHECKS: readonly DeployCheck[] = [
   {
     ...awsConfigCheck,
     run: ({ config, node }) =>
-      awsConfigCheck.run({ config, names: node === undefined ? undefined : [node], isDeploying: true }),
+      awsConfigCheck.run({
+        config,
+        names: node === undefined ? undefined : [node],
+        isDeploying: true,
+        isProbing: true,
+      }),
   },
   retainedCheck,
   lockCheck,

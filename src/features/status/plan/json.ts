@@ -69,6 +69,8 @@ export const BackupPlanJson = z.object({
       id: z.string(),
       subject: z.string(),
       severity: z.enum(['warn', 'fail']),
+      /** `cdk` and `doctor` refuse the config, unless it has adopted a vault. */
+      isRefused: z.boolean().optional(),
       message: z.string(),
       remedy: z.string(),
     }),

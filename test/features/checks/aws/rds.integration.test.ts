@@ -127,3 +127,22 @@ test.each(['gone', 'deleting'])('the remedy for an RDS instance that is %s start
     remedy: expect.stringMatching(/^If the node’s database was deleted, recover it.*restore run/),
   });
 });
+
+test('doctor warns of a database outside the app that would take its log along when it is deleted', async () => {
+  rds.addInstance('sequencer-1', { DeletionProtection: true });
+  const client = rds.client({ maxAttempts: 1 });
+  const check = createRdsSnapshotReadinessCheck(
+    async () => (each) => requireUsableSource(each.kind, each.id, { rds: client }),
+  );
+  const listRemedies = async (yaml: string) => {
+    const config = parseConfig('ledgerhold.yaml', yaml);
+    const findings = await check.run({ config, setNodes: config.nodes, isProbing: true } as unknown as CheckContext);
+    return findings.filter(({ level }) => level !== 'ok').map(({ remedy }) => remedy);
+  };
+
+  expect(await listRemedies(text)).toEqual([
+    expect.stringContaining('`aws rds modify-db-instance --db-instance-identifier ledger-1 --deletion-protection`'),
+    expect.stringContaining('`aws rds modify-db-cluster --db-cluster-identifier mediator-1 --deletion-protection`'),
+  ]);
+  expect(await listRemedies(text.replaceAll('-1 }', '-1, inApp: true }'))).toEqual([]);
+});

@@ -1,7 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { fetchSnapshotQuotas } from '../../../../src/aws/snapshots/quotas.ts';
 import { parseConfig } from '../../../../src/config/parse.ts';
-import { describeShortHistory } from '../../../../src/core/retention/snapshot-budget.ts';
 import { createSnapshotQuotaCheck } from '../../../../src/features/checks/aws/snapshot-quota.ts';
 import type { CheckContext } from '../../../../src/features/checks/check.ts';
 import { createFakeRds } from '../../../fakes/snapshots/rds.ts';
@@ -18,8 +17,8 @@ nodes: [{ name: p-1, protocol: canton, enabled: true, components: { participant:
 ${more}`,
   );
 
-async function found(...given: Parameters<typeof config>) {
-  const context = { config: config(...given) } as unknown as CheckContext;
+async function found(components: string, more = '', isProbing = true) {
+  const context = { config: config(components, more), isProbing } as unknown as CheckContext;
   const client = createFakeRds({ now: () => new Date(0) }).client({ maxAttempts: 1 });
   return createSnapshotQuotaCheck(() => fetchSnapshotQuotas(client)).run(context);
 }
@@ -30,19 +29,19 @@ test('`doctor` confirms that the RDS snapshot quota is enough for the default re
   ]);
 });
 
-test('`doctor` warns on which day the configured retention will exceed the RDS snapshot quota, with a fix', async () => {
+test('`doctor` refuses, and says on which day the configured retention will exceed the RDS snapshot quota, with a fix', async () => {
   const [finding] = await found('{ rdsCluster: ledger-1 }', 'retention: { keepLast: 150 }');
-  expect(finding).toMatchObject({ level: 'warn', text: expect.stringContaining('from day 17 on every run fails') });
+  expect(finding).toMatchObject({ level: 'fail', text: expect.stringContaining('from day 17 on every run fails') });
   expect(finding?.remedy).toContain('a quota of 216');
 });
 
-test('the default retention of ten nodes is reported as short, with the quota that a week needs', () => {
-  const nodes = Array(10).fill({ everySeconds: 4 * 3600, instance: 2, cluster: 0 });
-  expect(describeShortHistory(nodes.slice(3))).toBeUndefined();
-  expect(describeShortHistory(nodes)).toEqual({
-    text: expect.stringContaining('at most 8 hours of history'),
-    remedy: expect.stringContaining('for 372 manual snapshots'),
-  });
+test('a quota that will be exceeded only warns in `status`, and for an adopted vault', async () => {
+  const retention = 'retention: { keepLast: 150 }\n';
+  const retained = "{ bucket: kept, keys: { vault: 'arn:aws:kms:eu-central-1:111111111111:key/a' } }";
+  const adopted = `aws: { account: '111111111111', region: eu-central-1, retained: ${retained} }`;
+
+  expect(await found('{ rds: ledger-1 }', retention, false)).toMatchObject([{ level: 'warn' }]);
+  expect(await found('{ rds: ledger-1 }', retention + adopted)).toMatchObject([{ level: 'warn' }]);
 });
 
 test('the snapshot quota is not queried if no database is in RDS', async () => {
