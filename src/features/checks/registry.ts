@@ -111,6 +111,7 @@ export const CHECKS: readonly ListedCheck[] = [
       ...(await awsConfigCheck.run({
         config: ctx.config,
         names: [...ctx.setNodes, ...ctx.chains].map(({ name }) => name),
+        isProbing: ctx.isProbing,
       })),
       ...(ctx.isProbing ? await checkSecondAccount(ctx) : []),
     ],

@@ -220,11 +220,12 @@ test('state machine log groups are under /aws/vendedlogs, with names unique to t
 describe('the quota of snapshots', () => {
   const synthesize = (nodes: readonly object[], more: object = {}) => {
     const [{ backup }] = stacksOf(nodes, { notify: { emails: ['ops@example.com'] }, ...more });
+    backup.node.validate();
     return backup.node.metadata.map(({ type, data }) => `${type} ${data}`).filter((text) => text.includes('quota'));
   };
   const many = Array.from({ length: 5 }, (_, n) => canton(`node-${n}`));
 
-  test('a config without `retention` gets a default that fits the RDS snapshot quota', () => {
+  test('a config without `retention` is told its default, and the snapshots that it needs', () => {
     expect(synthesize([canton('one')])).toEqual([
       expect.stringMatching(
         /^aws:cdk:info at most 54 manual snapshots .* quota is 100.*keepLast: 12, daily: 14, weekly: 4/,
@@ -232,9 +233,9 @@ describe('the quota of snapshots', () => {
     ]);
   });
 
-  test('synthesis warns if backups would exceed the RDS snapshot quota, saying when and how to fix it', () => {
+  test('synthesis fails if backups would exceed the RDS snapshot quota, saying when and how to fix it', () => {
     expect(synthesize(many, { retention: { keepLast: 60 } })).toEqual([
-      expect.stringMatching(/^aws:cdk:warning from day 2 on every run fails.*retention: { keepLast: 3, daily: 2 }/),
+      expect.stringMatching(/^aws:cdk:error from day 2 on every run fails.*retention: { keepLast: 3, daily: 2 }/),
     ]);
   });
 });
