@@ -185,7 +185,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.pagerTopic = watch.topics.pages as ITopic;
     this.connections = networks.connections;
     const parts = scopes.flatMap(({ node }) => node.children).filter((each) => !foreign.has(each));
-    const ofNodes = listRestoreLogins(parsed.restoreTokens(parsed.config.nodes), logins, secrets);
+    const ofNodes = listRestoreLogins(parsed.config.nodes, parsed.restoreTokens, logins, secrets);
     this.#grants = { ...grants, ...ofNodes, parts, secondVault: second };
     const created = parts.flatMap(({ node }) => node.findAll());
     this.alarms = created.filter((each) => each instanceof Alarm);

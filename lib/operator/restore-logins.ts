@@ -10,10 +10,11 @@ import type { GrantContext } from './grants.ts';
  */
 export function listRestoreLogins(
   nodes: readonly AnyNode[],
+  restoreTokens: <T>(value: T) => T,
   ofRds: ReadonlySet<ISecret>,
   secrets: ReadonlySet<ISecret>,
 ): Pick<GrantContext, 'logins' | 'secretArns' | 'iamLoginUrls'> {
-  const arns = new Set(nodes.flatMap(listRecoverySecretArns));
+  const arns = new Set(restoreTokens(nodes.flatMap(listRecoverySecretArns)));
   const needed = [...secrets].filter(({ secretFullArn }) => arns.has(secretFullArn ?? ''));
   const logins = new Set([...ofRds, ...needed]);
 
@@ -25,5 +26,5 @@ export function listRestoreLogins(
     postgres?.password?.rdsIam === true && typeof postgres.url === 'string' ? [postgres.url] : [],
   );
 
-  return { logins, secretArns, iamLoginUrls };
+  return { logins, secretArns, iamLoginUrls: restoreTokens(iamLoginUrls) };
 }
