@@ -43,13 +43,14 @@ export interface LedgerholdProps extends ResourceProps {
   /** What to back up. Add new nodes at the end. */
   readonly nodes: readonly (NodeProps | ChainProps)[];
   /**
-   * Public age keys that also open dumps and identities, so that these outlive the account and the Region.
+   * Public age keys that also open dumps and identities, so that these outlive the account and the Region. Required if
+   * a `secondVault` receives any.
    * @default - only `encryptionKey` opens them
    */
   readonly recipients?: readonly string[];
   /**
    * How many backups of each node to keep.
-   * @default - as many as AWS's default quota of RDS snapshots allows; all, without RDS
+   * @default - `{ keepLast: 12, daily: 14, weekly: 4 }` for a node in RDS, and all for any other
    */
   readonly retention?: RetentionProps;
   /**
@@ -392,7 +393,7 @@ export interface SecondVaultProps {
   /** Its Region. */
   readonly region: string;
   /**
-   * How many backups of each node the second account keeps.
+   * How many backups of each node the second account keeps. Required if a node is in RDS.
    * @default - all
    */
   readonly retention?: RetentionProps;
