@@ -1,5 +1,5 @@
 import { findOpenMaintenance } from '../../src/core/alarms/maintenance.ts';
-import { ignoreError, LedgerholdError } from '../../src/core/errors.ts';
+import { readOrElse } from '../../src/core/errors.ts';
 import { Fence, formatSetId } from '../../src/core/names.ts';
 import { normalizeRunRequest, type Run } from '../../src/core/sets/run.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
@@ -50,7 +50,10 @@ function isDue({ slot, schedule, at }: Run): boolean {
 /** A run that a person starts has no `schedule`, and never waits. */
 async function isPostponed({ node, schedule }: Run, { vault, clock, readKeys }: ClaimSlotPorts): Promise<boolean> {
   if (schedule === undefined || readKeys === undefined) return false;
-  // If the record cannot be verified now, a backup too many is the smaller harm.
-  const all = await readMaintenanceIfAny(vault, readKeys, clock.now()).catch(ignoreError(LedgerholdError));
+  const all = await readOrElse(
+    async () => readMaintenanceIfAny(vault, readKeys, clock.now()),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a backup too many is the smaller harm
+    () => undefined,
+  );
   return findOpenMaintenance(all ?? [], node, clock.now()) !== undefined;
 }

@@ -17,6 +17,7 @@ export async function addFailedRunsIfQuotaTight(
   const failed = plan.leftovers.filter((leftover) => isFailedRunWithSnapshots(leftover, plannedAt));
   if (failed.length === 0) return plan;
 
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- nothing is deleted early then
   const quotas = await snapshots.fetchQuotas?.().catch(ignoreError(SnapshotsUnavailable));
   if (quotas === undefined || !isQuotaTight(getHighestQuotaPercent(quotas))) return plan;
 

@@ -1,6 +1,6 @@
 import { ALARMS } from '../../src/core/alarms/alarms.ts';
 import type { SnapshotInventory } from '../../src/core/copies/copies.ts';
-import { ignoreError, LedgerholdError } from '../../src/core/errors.ts';
+import { readOrElse } from '../../src/core/errors.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
 import type { Gauges } from '../../src/core/ports.ts';
 import type { Manifest } from '../../src/core/sets/manifest.ts';
@@ -45,7 +45,12 @@ export function createSnapshotWatch(input: InputOf<typeof watchdog>, ports: Watc
     try {
       return await ports.fetchSnapshotInventory(
         input.network,
-        await findServers?.(input, ports).catch(ignoreError(LedgerholdError)),
+        await readOrElse(
+          async () => findServers?.(input, ports),
+          (error): undefined => {
+            journal.failure('not measured', { measure: 'servers of snapshots' }, error);
+          },
+        ),
       );
     } catch (error) {
       if (!(error instanceof SnapshotsUnavailable)) throw error;

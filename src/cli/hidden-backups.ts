@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError } from '../core/errors.ts';
+import { readOrElse } from '../core/errors.ts';
 import type { VaultAccess } from '../features/shared/context.ts';
 import type { CliContext } from './command.ts';
 import { loadVaultContext } from './context.ts';
@@ -10,7 +10,10 @@ export async function warnOfHiddenBackups(cli: CliContext, access: VaultAccess, 
     if ((await ctx.openVault()).versions === undefined) return undefined;
     return (await import('../features/shared/inventory/losses.ts')).explainMissingBackups(ctx, hasFailed);
   };
-  // The command has reported a wrong config or address itself.
-  const text = await explain().catch(ignoreError(LedgerholdError));
+  const text = await readOrElse(
+    async () => explain(),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- this only adds a hint to the command's own result
+    () => undefined,
+  );
   if (text !== undefined) cli.warn(cli.renderAdvice(text));
 }

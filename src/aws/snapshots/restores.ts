@@ -11,7 +11,7 @@ import {
   type ServerlessV2ScalingConfiguration,
 } from '@aws-sdk/client-rds';
 import { DRILL_TAG } from '../../core/drills/copies.ts';
-import { queryWithFallback } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import { type FoundCopy, isAuroraClusterTarget, type RdsTarget, type SnapshotCopies } from '../../core/restore/rds.ts';
 import {
   DUAL_STACK,
@@ -236,7 +236,11 @@ async function restoreCluster(client: RDSClient, target: RdsTarget, tags: Tags):
 
 /** A request without a version would get the engine's default, which may be another major version. */
 async function chooseClusterVersion(client: RDSClient, { snapshot }: RdsTarget): Promise<string> {
-  const { answer: offered } = await queryWithFallback(() => listOfferedVersions(client, snapshot.engine), []);
+  const offered = await readOrElse(
+    async () => listOfferedVersions(client, snapshot.engine),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- RDS itself refuses the snapshot's version if it is not offered
+    () => [],
+  );
   return chooseOfferedVersion(snapshot.engineVersion, offered) ?? snapshot.engineVersion;
 }
 

@@ -39,6 +39,7 @@ export async function takeRdsSnapshots(
         job.percent = progress.message ?? job.percent;
         if (ended) job.captured = await tracker.finish(job.handle);
       } catch (error) {
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next round asks again
         if (!(error instanceof RdsUnavailable)) throw error;
       }
     }

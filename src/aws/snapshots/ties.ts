@@ -6,7 +6,7 @@ import {
   paginateDescribeDBProxies,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { queryWithFallback } from '../../core/errors.ts';
+import { tryRead } from '../../core/errors.ts';
 import {
   type DatabaseTies,
   OLD_RESOURCE_ID,
@@ -30,18 +30,23 @@ export async function listTiesOfDatabase(
 
   const [own, deployments, proxies] = await Promise.all([
     listOwnTies(client, kind, id),
-    queryWithFallback(() => listBlueGreenDeployments(client, kind, id), []),
-    queryWithFallback(() => listProxiesOfDatabase(client, kind, id), []),
+    tryRead(() => listBlueGreenDeployments(client, kind, id)),
+    tryRead(() => listProxiesOfDatabase(client, kind, id)),
   ]);
 
   const listed = [
-    { kind: 'blue-green', ...deployments },
-    { kind: 'proxy', ...proxies },
+    { kind: 'blue-green', read: deployments },
+    { kind: 'proxy', read: proxies },
   ] as const;
   return {
     isGone: own === undefined,
-    ties: [...(own ?? []), ...listed.flatMap((each) => toTies(each.kind, each.answer))],
-    unchecked: listed.flatMap((each) => (each.unasked === undefined ? [] : { kind: each.kind, why: each.unasked })),
+    ties: [
+      ...(own ?? []),
+      ...listed.flatMap((each) => (each.read.failure === undefined ? toTies(each.kind, each.read.value) : [])),
+    ],
+    unchecked: listed.flatMap((each) =>
+      each.read.failure === undefined ? [] : { kind: each.kind, why: each.read.failure.message },
+    ),
   };
 }
 

@@ -9,12 +9,12 @@ import {
   paginateDescribeOrderableDBInstanceOptions,
   type RDSClient,
 } from '@aws-sdk/client-rds';
-import { queryWithFallback } from '../../core/errors.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { type DatedVersion, isSameMajorVersion, type VersionHistory } from '../../core/restore/rds-versions.ts';
 import type { RdsRef } from '../../core/snapshots/snapshots.ts';
 import { createRdsClient } from './client.ts';
 import { fetchCluster, fetchInstance } from './describe.ts';
-import { callRds } from './errors.ts';
+import { callRds, RdsRefused } from './errors.ts';
 
 /** Each has the fields of its own kind only. */
 type Snapshot = DBSnapshot & DBClusterSnapshot;
@@ -32,7 +32,8 @@ export async function fetchVersionHistory(region: string, ref: RdsRef, deleted?:
 
   const resourceId = deleted ?? found.DbiResourceId ?? found.DbClusterResourceId;
   const list = () => callRds(ref.id, () => listSnapshots(client, ref, resourceId));
-  const { answer: snapshots } = await queryWithFallback(list, []);
+  // Without the permission, the present version is the only one known.
+  const snapshots = (await list().catch(ignoreError(RdsRefused))) ?? [];
   const versions = snapshots.flatMap(toDatedVersion).toSorted((a, b) => a.at - b.at);
 
   const isUpgrading = isInMajorUpgrade(found, versions.at(-1));

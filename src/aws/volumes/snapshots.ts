@@ -159,6 +159,7 @@ function createPendingSnapshot(
     for (let waited = 0; ; waited += POLL_INTERVAL_SECONDS) {
       signal.throwIfAborted();
       const found = await callEc2(`to describe ${snapshotId}`, () => deps.ec2.send(buildCommand())).catch(
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next round asks again
         ignoreError(Ec2Unavailable),
       );
       const [{ State, StateMessage = '', Progress = '' } = {}] = found?.Snapshots ?? [];

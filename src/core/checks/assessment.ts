@@ -139,6 +139,7 @@ const toNotChecked = ({ result, found, nodes, cause }: CheckProblem, setup: Setu
   nodes,
   ...(cause !== undefined && { cause }),
   ...(found.remedy !== undefined && { remedy: renderRemedy(found.remedy, setup).remedy }),
+  ...(found.hasFailed === true && { hasFailed: true }),
 });
 
 const toNotTried = ({ id, title, needs }: CheckInfo): NotChecked => ({

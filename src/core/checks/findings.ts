@@ -140,6 +140,8 @@ export const NotChecked = z.object({
   /** For a check that was not tried, this is `NEEDS_` and what the caller lacked, such as `NEEDS_CONFIG`. */
   ...problemFields,
   remedy: z.string().optional(),
+  /** A read has failed, although its server is there. The check may have missed a problem, so the state is `unknown`. */
+  hasFailed: z.boolean().optional(),
 });
 export type NotChecked = z.infer<typeof NotChecked>;
 

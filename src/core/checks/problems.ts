@@ -1,7 +1,7 @@
 import type { Json } from '../parsing/json.ts';
 import { addSubject, omitSubject } from '../text/subject.ts';
 import type { Assessment, HealthFinding, NotChecked, State } from './findings.ts';
-import { compareStates, getFindingState, listNodesWithReason } from './verdict.ts';
+import { compareStates, getFindingState, getNotCheckedState, listNodesWithReason } from './verdict.ts';
 
 /** One finding or skipped check, in the form that both have in a list of problems. */
 export interface Symptom
@@ -60,7 +60,8 @@ const toSchedulerSymptom = (node: string): Symptom => ({
 
 /** A check without a subject was not meant to run, so it is not a problem. */
 function toSkippedSymptoms({ subject, title, reason, ...fields }: NotChecked): Symptom[] {
-  return subject === undefined ? [] : [{ ...fields, state: 'warn', subject, message: reason, preventedCheck: title }];
+  const state = getNotCheckedState(fields);
+  return subject === undefined ? [] : [{ ...fields, state, subject, message: reason, preventedCheck: title }];
 }
 
 /** Reports each cause once. Problems of one state stay in the order of their symptoms. */

@@ -1,5 +1,5 @@
 import { type AlarmName } from '../alarms/alarms.ts';
-import { type ErrorKind, getErrorMessage, LedgerholdError } from '../errors.ts';
+import { type ErrorKind, getErrorMessage, LedgerholdError, readOrElse } from '../errors.ts';
 import { type Assessment, type HealthFinding, type Recovery, type Severity } from './findings.ts';
 import { advise, PLAIN_SETUP, type Remedy, renderRemedy, type Setup } from './remedy.ts';
 
@@ -64,6 +64,10 @@ interface FindingFields<R extends Remedy> {
   readonly error?: unknown;
   /** The check has left something out, and the text says what. */
   readonly isSkipped?: boolean;
+  /** The error of the read that a skipped finding lacks. */
+  readonly failure?: LedgerholdError | undefined;
+  /** As in `NotChecked`. */
+  readonly hasFailed?: boolean;
   /** The node's next backup ends it. Its alarm waits while a scheduler is expected to take that backup. */
   readonly endsWithBackup?: boolean;
   /** With `endsWithBackup`: the time of the last backup without this problem. Default: the one that a restore takes. */
@@ -101,7 +105,21 @@ export const toUnreadDatabaseFinding = (text: string, error: LedgerholdError | u
     error?.remedy ?? 'Check that its server runs and can be reached from here.',
   ),
   cause: error === undefined ? { error: 'DatabaseUnavailable' } : getCause(error),
+  failure: error,
 });
+
+/** For a check that could not read one of its facts. Findings with the same cause are shown as one problem. */
+export const toUnreadFinding = (fact: string, failure: LedgerholdError): ProblemFinding => ({
+  ...toSkippedFinding(failure.name, `${fact} could not be read: ${failure.message}`, failure.remedy),
+  cause: getCause(failure),
+  failure,
+});
+
+/** Returns the findings of a part of a check, or says that its fact could not be read. */
+export const checkUnlessUnread = (
+  fact: string,
+  find: () => Promise<readonly CheckFinding[]>,
+): Promise<readonly CheckFinding[]> => readOrElse(find, (failure) => [toUnreadFinding(fact, failure)]);
 
 /** Errors without a source have one cause only if they are identical. */
 export const getCause = ({ name, source, message }: LedgerholdError): Cause => ({

@@ -1,4 +1,4 @@
-import type { Assessment, HealthFinding, NodeVerdict, Recovery, State } from './findings.ts';
+import type { Assessment, HealthFinding, NodeVerdict, NotChecked, Recovery, State } from './findings.ts';
 
 export const WORST_STATE_FIRST: readonly State[] = ['fail', 'unknown', 'warn', 'ok'];
 
@@ -24,13 +24,17 @@ export function getFindingState({ alarm, severity }: Pick<HealthFinding, 'alarm'
   return isUndecided ? 'unknown' : 'fail';
 }
 
+/** A node that is stopped, or out of this machine's reach, only warns: its next backup reports it. */
+export const getNotCheckedState = ({ hasFailed }: Pick<NotChecked, 'hasFailed'>): State =>
+  hasFailed === true ? 'unknown' : 'warn';
+
 /** Judges the network and each of its nodes. Every view prints this verdict, and has no rules of its own. */
 export function judgeNetwork(facts: Facts): Verdict {
   const nodes = facts.recovery.map((recovery) => judgeNode(recovery, facts)).sort(compareStates);
 
   const states = [...nodes.map(({ state }) => state), ...facts.findings.map(getFindingState)];
-  const hasSkippedCheck = facts.notChecked.some(({ subject }) => subject !== undefined);
-  if (hasSkippedCheck || nodes.length === 0) states.push('warn');
+  states.push(...facts.notChecked.filter(({ subject }) => subject !== undefined).map(getNotCheckedState));
+  if (nodes.length === 0) states.push('warn');
 
   const state = WORST_STATE_FIRST.find((each) => states.includes(each)) ?? 'ok';
   return { needsAttention: isUrgent(state), state, nodes };
@@ -44,7 +48,7 @@ function judgeNode(recovery: Recovery, facts: Facts): NodeVerdict {
   const reasons: Reason[] = [
     ...judgeRestorability(recovery, facts),
     ...findings.map((finding) => ({ state: getFindingState(finding), problem: finding.problem })),
-    ...notChecked.map(({ problem }) => toWarning(problem)),
+    ...notChecked.map((each) => ({ state: getNotCheckedState(each), problem: each.problem })),
     ...listRecoveryWarnings(recovery, facts).map(toWarning),
   ].sort(compareStates);
 

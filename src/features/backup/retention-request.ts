@@ -1,6 +1,6 @@
 import { getSnapshotRetention } from '../../config/aws/snapshots.ts';
 import type { Config } from '../../config/schema.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import type { Signer } from '../../core/ports.ts';
 import { findLongestSetAgeHours, getPruningWindows } from '../../core/retention/node-settings.ts';
 import { getDeployedAgeLimitHours } from '../../core/retention/standstill.ts';
@@ -58,7 +58,12 @@ function describeSecondVault(ctx: Context): RetentionRequest['second'] {
   const { secondVault } = ctx.config;
   if (secondVault === undefined) return undefined;
 
-  const findAddress = () => openVault(secondVault, ctx).catch(ignoreError(LedgerholdError));
+  const findAddress = () =>
+    readOrElse(
+      async () => openVault(secondVault, ctx),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- no backup then counts as copied, so retention keeps more
+      () => undefined,
+    );
   return { keep: secondVault.retention ?? {}, findAddress };
 }
 

@@ -86,7 +86,7 @@ async function runSetWorkflow(
   const { folder: vaultFolder } = ctx.config.vault;
   const vault = await openWritableVault(ctx.config.vault, ctx);
   await assertNoSlotCaseConflict(vault, run.node, request.slot);
-  await assertNoRecoveryInSecondVault(ctx, { vault, signal }, SETS, run.node);
+  await assertNoRecoveryInSecondVault(ctx, { vault, signal, warn }, SETS, run.node);
   const oldNode = await findReplacedNodeAddressWarning(vault, prepared.node);
   if (oldNode !== undefined) warn(`${oldNode.text}. ${oldNode.remedy}`);
   const signer = await openVaultSigner(ctx, vault);

@@ -1,8 +1,8 @@
-import { queryWithFallback } from '../../core/errors.ts';
+import { ignoreError, ignoreViolation, type LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { deriveBackupRestrictions, RestoreUnfinished } from '../../core/restore/backup-guard.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
-import type { Vault } from '../../core/vault.ts';
-import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { ColdObject, type Vault } from '../../core/vault.ts';
+import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
 import { getStuckCalls } from '../../io/threads/stuck-calls.ts';
 import type { AnyManifest } from '../../vault/catch-up/branches.ts';
 import { type ManifestLog, readSealedManifest } from '../../vault/logs/manifest-log.ts';
@@ -14,15 +14,24 @@ import { openVault } from '../shared/vaults.ts';
 
 /** What recoveries have recorded about a node in the second vault, and the first does not know. */
 export interface SecondVaultRecords {
-  readonly second: Vault;
+  /** Absent if it could not be read. */
+  readonly second?: Vault;
   /** Oldest first. */
   readonly entries: readonly RestoreEntry[];
   readonly pause: Pick<RestoreEntry, 'at' | 'by'> | undefined;
+  /** Why it could not be read. A recovery may then be recorded there. */
+  readonly failure?: LedgerholdError;
+}
+
+interface RecoveryGuardPorts {
+  readonly vault: Vault;
+  readonly signal: AbortSignal;
+  readonly warn?: (message: string) => void;
 }
 
 const ANSWER_SECONDS = 10;
 
-/** Undefined without a second vault, or if it does not answer: that must not stop the backups. */
+/** Undefined without a second vault. One that does not answer must not stop the backups, so that is a result. */
 export async function readSecondVaultRecords(
   ctx: LoadedConfig,
   vault: Vault,
@@ -35,7 +44,7 @@ export async function readSecondVaultRecords(
     const second = await openVault(secondVault, ctx);
     // On a dead mount, each further read would block another thread.
     const stuck = getStuckCalls(second.url);
-    if (stuck.size > 0) return undefined;
+    if (stuck.size > 0) throw new CheckTimedOut(ANSWER_SECONDS);
     const reading = readRestoreLog(second, node);
     const markStuck = () => void stuck.add(reading);
     limit.addEventListener('abort', markStuck);
@@ -49,7 +58,10 @@ export async function readSecondVaultRecords(
     const entries = theirs.filter((each) => !known.has(identify(each)));
     return { second, entries, pause: deriveBackupRestrictions(entries).unfinished };
   };
-  return (await queryWithFallback(() => withTimeLimit(ANSWER_SECONDS, signal, read), undefined)).answer;
+  return readOrElse(
+    () => withTimeLimit(ANSWER_SECONDS, signal, read),
+    (failure) => ({ entries: [], pause: undefined, failure }),
+  );
 }
 
 /**
@@ -58,11 +70,13 @@ export async function readSecondVaultRecords(
  */
 export async function assertNoRecoveryInSecondVault(
   ctx: LoadedConfig,
-  { vault, signal }: { readonly vault: Vault; readonly signal: AbortSignal },
+  { vault, signal, warn }: RecoveryGuardPorts,
   log: ManifestLog<AnyManifest>,
   node: string,
 ): Promise<void> {
-  const { second, entries = [], pause } = (await readSecondVaultRecords(ctx, vault, node, signal)) ?? {};
+  const { second, entries = [], pause, failure } = (await readSecondVaultRecords(ctx, vault, node, signal)) ?? {};
+  if (failure !== undefined)
+    warn?.(`not checked whether the second vault has an open recovery of ${node}: ${failure.message}`);
   if (pause !== undefined) throw new RestoreUnfinished(node, pause);
   // A chain's backups are not paused, and a network's run is only in the log of its first node.
   const begun = entries.flatMap(({ act, at, run }) => (act === 'begun' ? at : (run?.startedAt ?? []))).at(-1);
@@ -74,6 +88,6 @@ export async function assertNoRecoveryInSecondVault(
     const isClosing = isBehindOrForked(found) && (await isLater(found.theirs)) && !(await isLater(found.theirs - 1));
     return isClosing ? found.key : undefined;
   };
-  const { answer: key } = await queryWithFallback(findClosingBackup, undefined);
+  const key = await findClosingBackup().catch(ignoreError(ColdObject)).catch(ignoreViolation);
   if (key !== undefined) throw new VaultOutdated(second.url, key);
 }

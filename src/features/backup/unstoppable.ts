@@ -1,12 +1,14 @@
 import { isSetNode } from '../../config/order.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { defineCaptureFailure } from '../../core/sets/receipts.ts';
+import { ignoreAbsentDatabase } from '../../io/postgres/absence.ts';
 import { ALLOCATE_PARTY } from '../../protocols/canton/orderer/messages.ts';
 import { listOrdererPairs } from '../../protocols/canton/orderer/pairs.ts';
 import { isNewSuccessor } from '../../protocols/canton/orderer/restart.ts';
 import { parseRestartNotes } from '../../protocols/canton/orderer/state.ts';
 import { AWAITS_SUCCESSOR_NOTE } from '../../protocols/canton/upgrade-window.ts';
 import { openDatabase, type ReaderContext } from '../shared/databases/database-readers.ts';
+import { DatabaseUnseen } from '../shared/logins/database-access.ts';
 import { type PreparedNode, prepareSetNode } from '../shared/nodes.ts';
 
 /** The note of each dump for which `quiesce` did not stop the node. It names the component at risk. */
@@ -22,15 +24,19 @@ export const CannotStop = defineCaptureFailure('CannotStop', 'refused', (compone
 
 /**
  * Finds a component that a stop could leave in a state from which it never starts. A stop takes seconds, so no moment
- * can be chosen for it. The stop command may also reach a successor that backups still leave out.
+ * can be chosen for it. The stop command may also reach a successor that backups still leave out. Rejects if a database
+ * is there but cannot be read, so that the node is not stopped.
  */
 export async function findUnstoppableComponent(ctx: ReaderContext, started: PreparedNode): Promise<string | undefined> {
   const configured = ctx.config.nodes.filter(isSetNode).find(({ name }) => name === started.node.name);
   const prepared = started.notStarted && configured ? await prepareSetNode(ctx, configured) : started;
 
-  // The capture reports a database that cannot be read.
+  // A successor may not be set up yet. A database in RDS may have no login.
   const readNotes = async (component: string) =>
-    (await openDatabase(ctx, prepared, component).readNotes().catch(ignoreError(LedgerholdError))) ?? {};
+    (await openDatabase(ctx, prepared, component)
+      .readNotes()
+      .catch(ignoreError(DatabaseUnseen))
+      .catch(ignoreAbsentDatabase)) ?? {};
 
   for (const { sequencer, orderer } of listOrdererPairs(prepared.components)) {
     const state = parseRestartNotes(await readNotes(sequencer.component));

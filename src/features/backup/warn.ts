@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import type { BaseContext } from '../shared/context.ts';
 
 /** Creates a callback that reports each message as a warning. */
@@ -7,13 +7,13 @@ export const createWarningReporter =
   (message: string): void =>
     report({ type: 'warning', message });
 
-/** Like `queryWithFallback` without a fallback, and warns of a failure, whose message follows `warningPrefix`. */
+/** Resolves to undefined after a failure, and warns of it. Its message follows `warningPrefix`. */
 export async function queryOrWarn<T>(
   { report }: Pick<BaseContext, 'report'>,
   warningPrefix: string,
   query: () => Promise<T>,
 ): Promise<T | undefined> {
-  const { answer, unasked } = await queryWithFallback<T | undefined>(query, undefined);
-  if (unasked !== undefined) report({ type: 'warning', message: `${warningPrefix}: ${unasked}` });
-  return answer;
+  return readOrElse(query, (failure): undefined => {
+    report({ type: 'warning', message: `${warningPrefix}: ${failure.message}` });
+  });
 }

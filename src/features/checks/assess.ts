@@ -12,7 +12,7 @@ import {
   type Need,
   toFailFinding,
 } from '../../core/checks/results.ts';
-import { getErrorMessage, ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '../../io/async/time-limit.ts';
@@ -39,6 +39,7 @@ import { createKmsKeysCheck } from './aws/kms-keys.ts';
 import { checkMembers, MEMBERS_CHECK } from './chain/members.ts';
 import type { CheckContext } from './check.ts';
 import { listConfiguredCheckedNodes } from './checked-nodes.ts';
+import { markFailedReads } from './failed-reads.ts';
 import { createJobRunner, type JobRunnerOptions, VAULT_TIMEOUT_SECONDS } from './job-runner.ts';
 import { openLiveNodes } from './nodes/live-nodes.ts';
 import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
@@ -84,9 +85,10 @@ export function createAssessor(
 
   return async (shared) => {
     const reads = shared ?? createVaultReads(await ctx.openVault(), ctx.clock.now());
-    // The checks report a vault that fails or does not answer.
-    const fill = await withTimeLimit(FILL_TIMEOUT_SECONDS, ctx.signal, reads.readOpenFill).catch(
-      ignoreError(LedgerholdError),
+    const fill = await readOrElse(
+      async () => withTimeLimit(FILL_TIMEOUT_SECONDS, ctx.signal, reads.readOpenFill),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check of open recoveries reads it again
+      () => undefined,
     );
     if (fill === undefined) {
       const run = await runChecks(reads);
@@ -197,7 +199,7 @@ export function createCheckRunner(
     const ofRetired = await runJobs(retired.jobs);
     const seconds = options.deadlineSeconds ?? VAULT_TIMEOUT_SECONDS;
     const withWaits = withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts));
-    const results = [...((await withWaits.catch(ignoreError(CheckTimedOut))) ?? found), ...ofRetired];
+    const results = markFailedReads([...((await withWaits.catch(ignoreError(CheckTimedOut))) ?? found), ...ofRetired]);
     const hasRun = new Set(results.map(({ check }) => check.id));
     // Without a config, nothing says which of the other checks apply.
     const applicable = ctx
@@ -262,6 +264,7 @@ async function readKeysIfAny(base: VaultContext, ctx: Context | undefined, { key
     // `doctor` is given a public key in order to test it.
     return await (ctx && keys?.publicKeys ? readConfigPublicKeys(ctx) : base.readTrustedKeys());
   } catch (error) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without a key, every backup is in doubt
     if (error instanceof LedgerholdError && base.access.publicKey === undefined) return [];
     throw error;
   }

@@ -78,7 +78,11 @@ export async function listConfiguredCheckedNodes(
         acceptLoss: getSetLedger(node.protocol).listAcceptedLosses?.(node) ?? [],
         readCopies: async () => (await live?.readCopies(node)) ?? [],
       },
-      ...(live && { readCommitments: () => live.readCommitments(node), readNotes: () => live.readNotes(node) }),
+      ...(live && {
+        readCommitments: () => live.readCommitments(node),
+        readNotes: () => live.readNotes(node),
+        listUnread: (fact) => live.listUnread(node, fact),
+      }),
       mutedCounterparties: listMutedCounterparties(node),
       isRetired: !node.enabled && node.chain === undefined,
       databases: Object.keys(node.components),

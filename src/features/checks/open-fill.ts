@@ -1,6 +1,6 @@
 import type { Recovery } from '../../core/checks/findings.ts';
-import { type CheckResult, type CheckRun, FILL_UNFINISHED } from '../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { type CheckResult, type CheckRun, checkUnlessUnread, FILL_UNFINISHED } from '../../core/checks/results.ts';
+import { readOrElse } from '../../core/errors.ts';
 import { withTimeLimit } from '../../io/async/time-limit.ts';
 import { mapNodes } from '../../vault/access/concurrency.ts';
 import { FORMAT_KEY } from '../../vault/layout/layout.ts';
@@ -22,7 +22,11 @@ export async function checkDuringFill(
   runChecks: (filled?: Context) => Promise<CheckRun>,
 ): Promise<CheckRun> {
   const opening = withTimeLimit(OPEN_COPY_SECONDS, ctx.signal, () => openFilledContext(ctx));
-  const onView = await opening.then((filled) => filled && runChecks(filled)).catch(ignoreError(LedgerholdError));
+  const onView = await readOrElse(
+    async () => opening.then((filled) => filled && runChecks(filled)),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the checks of the first vault then report the open fill, and doubt a lack of backups
+    () => undefined,
+  );
   if (onView === undefined) {
     const onFirst = await runChecks();
     return { ...onFirst, recovery: onFirst.recovery.map(doubtLackOfBackups) };
@@ -33,9 +37,11 @@ export async function checkDuringFill(
   const results = await mapNodes(onView.results, async (result) => {
     if (result.check.id !== oldNodesCheck.id) return result;
 
-    const recoveries = await checkOpenRecovery(first, result.subject).catch(ignoreError(LedgerholdError));
+    const recoveries = await checkUnlessUnread(`the recoveries of ${result.subject}`, () =>
+      checkOpenRecovery(first, result.subject),
+    );
     const others = result.findings.filter(({ problem }) => problem !== FILL_UNFINISHED && problem !== 'RECOVERY_OPEN');
-    return { ...result, findings: [...(recoveries ?? []), ...(await checkOpenFill(first)), ...others] };
+    return { ...result, findings: [...recoveries, ...(await checkOpenFill(first)), ...others] };
   });
   return { ...onView, results: omitRepeatedRecoveries(results) };
 }

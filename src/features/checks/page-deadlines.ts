@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { MAX_PAGE_DELAY_MS } from '../../core/checks/deadline.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import { Instant, toInstant } from '../../core/names.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getProtocol } from '../../protocols/registry.ts';
@@ -30,7 +30,12 @@ export async function readPageDeadlines(ctx: Context, names: readonly string[]):
   });
   const selected = all.filter(({ name }) => names.includes(name));
   const deadlines = await mapConcurrent(selected, async (node) => {
-    const { overdueAt = Infinity } = (await readLossClock(node, inspector).catch(ignoreError(LedgerholdError))) ?? {};
+    const { overdueAt = Infinity } =
+      (await readOrElse(
+        async () => readLossClock(node, inspector),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the deadline is a hint for whoever announces maintenance
+        () => undefined,
+      )) ?? {};
     return overdueAt === Infinity ? [] : [{ node: node.name, at: toInstant(new Date(overdueAt + MAX_PAGE_DELAY_MS)) }];
   });
   return deadlines.flat().sort((a, b) => Date.parse(a.at) - Date.parse(b.at));

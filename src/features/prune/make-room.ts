@@ -2,7 +2,7 @@ import { getChainCompanionNode } from '../../config/chain/payloads.ts';
 import { isChainNode } from '../../config/order.ts';
 import type { Config } from '../../config/schema.ts';
 import { MAX_AWAITING_COPY } from '../../core/decision/awaited.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, runBestEffort } from '../../core/errors.ts';
 import { assertSpaceForNextSet, DiskTooFull } from '../../local/disk/free-space.ts';
 import { countAwaitingCopy } from '../../vault/policy/awaiting-copy.ts';
 import { readBytesAddedByNewestSet } from '../../vault/sets/newest.ts';
@@ -27,7 +27,7 @@ export async function backUpAfterMakingRoom(ctx: Context, request: NodeBackupReq
   const makeRoom = async () => makeRoomForBackup({ ...ctx, vault: await ctx.openVault() }, name, ctx.signal);
 
   // The backup itself reports what is wrong with the vault.
-  if (findFolderWithWaits(ctx.config) !== undefined) await makeRoom().catch(ignoreError(LedgerholdError));
+  if (findFolderWithWaits(ctx.config) !== undefined) await runBestEffort(makeRoom);
   return backUpNode(ctx, request);
 }
 
@@ -49,9 +49,11 @@ export async function makeRoomForBackup(ctx: PruneContext, node: string, signal:
       if ((await countAwaitingCopy(vault, name)) <= limit) continue;
 
       // The node's own retention reports a failure.
-      const outcome = await applyNodeRetention(ctx, name, signal, limit).catch(ignoreError(LedgerholdError));
-      for (const line of outcome?.done ?? [])
-        logWarning(ctx, `${name}: the disk is full, so the wait for a copy ends: ${line}`);
+      await runBestEffort(async () => {
+        const outcome = await applyNodeRetention(ctx, name, signal, limit);
+        for (const line of outcome?.done ?? [])
+          logWarning(ctx, `${name}: the disk is full, so the wait for a copy ends: ${line}`);
+      });
     }
   }
 }

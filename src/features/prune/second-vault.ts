@@ -1,7 +1,7 @@
 /** What the config says about retention in a second vault that this machine copies to. */
 
 import type { Config, VaultLocation } from '../../config/schema.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { runBestEffort } from '../../core/errors.ts';
 import type { RetentionPolicy } from '../../core/sets/retention-policy.ts';
 import { keepsAll } from '../../core/sets/retention-policy.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -45,5 +45,5 @@ export async function recordSecondVaultWithoutPolicy(ctx: PruneContext, second: 
     const today = { policy: {}, timeZone, role: 'second', pruningWindows: {} } as const;
     await recordSettings(logs, { ...NO_CHANGES, today, awaitingCopy: [] }, ctx.clock.now());
   };
-  await write().catch(ignoreError(LedgerholdError));
+  await runBestEffort(write);
 }

@@ -79,6 +79,7 @@ export async function createChartProject(ctx: DiscoveryContext, request: ChartRe
         'Add --network, with up to 40 lower-case letters, digits and hyphens.',
       );
     // Only the pod needs access to the bucket, and `doctor` checks it there.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- only files are written here
     if (await (await openVault(location, { path: String })).stat(FORMAT_KEY).catch(ignoreError(VaultUnavailable)))
       throw new FileExists(
         `the vault ${vault} has backups already`,

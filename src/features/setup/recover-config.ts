@@ -9,7 +9,7 @@ import { findPlaceholders } from '../../config/placeholders.ts';
 import type { VaultLocation } from '../../config/schema.ts';
 import { findSecretReferences } from '../../config/secrets.ts';
 import { formatConfig } from '../../config/yaml/format.ts';
-import { defineError, ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { defineError, LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { isSameVault, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
@@ -306,7 +306,14 @@ export async function chooseStoredConfig(
     vault,
     chosen,
     verified,
-    async (version) => (await decrypt(version).catch(ignoreError(LedgerholdError)))?.text,
+    async (version) =>
+      (
+        await readOrElse(
+          async () => decrypt(version),
+          // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the review then compares only the parts that are not encrypted
+          () => undefined,
+        )
+      )?.text,
   );
   // Warnings are shown also with `--quiet` and `--json`.
   for (const message of [REVIEW_HEADING, ...review.map((line) => `  ${line}`)])

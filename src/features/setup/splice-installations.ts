@@ -1,5 +1,5 @@
 import type { DatabaseReader } from '../../core/aws/probe.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { getBackupInstallation, type Installation } from '../../protocols/canton/installation.ts';
 import type { Calls } from '../../protocols/contracts/fetched.ts';
@@ -19,7 +19,11 @@ export async function readBackedUpInstallations(
 ): Promise<Installations> {
   const installations: Record<string, Installation> = {};
   for (const { name } of nodes.filter(isSpliceNode)) {
-    const newest = await findNewestManifest(vault, name).catch(ignoreError(LedgerholdError));
+    const newest = await readOrElse(
+      async () => findNewestManifest(vault, name),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the page then has a placeholder for the setting
+      () => undefined,
+    );
     if (newest !== undefined) installations[name] = getBackupInstallation(newest.facts);
   }
   return installations;
@@ -29,10 +33,18 @@ export async function readBackedUpInstallations(
 export async function readInstallations(ctx: Context): Promise<Installations> {
   const nodes = ctx.config.nodes.filter(isSpliceNode) as SpliceNode[];
   if (nodes.length === 0) return {};
-  const vault = await ctx.openVault().catch(ignoreError(LedgerholdError));
+  const vault = await readOrElse(
+    async () => ctx.openVault(),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the page then has a placeholder for the setting
+    () => undefined,
+  );
   const installations = { ...(vault && (await readBackedUpInstallations(vault, nodes))) };
   for (const node of nodes.filter(({ name }) => installations[name]?.partyHint === undefined)) {
-    const prepared = await prepareSetNode(ctx, node).catch(ignoreError(LedgerholdError));
+    const prepared = await readOrElse(
+      async () => prepareSetNode(ctx, node),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the page then has a placeholder for the setting
+      () => undefined,
+    );
     const app = prepared && openLiveDatabases(ctx, prepared).get('validator-app');
     const calls = { ...createHttpCalls(ctx.signal), probe: findAppProbe(ctx, node) };
     const live = app && (await readLiveInstallation(app, node.identities.url, calls));
@@ -47,7 +59,11 @@ export async function readLiveInstallation(
   url: string | undefined,
   calls: Calls,
 ): Promise<Installation | undefined> {
-  const notes = await app.readNotes().catch(ignoreError(LedgerholdError));
+  const notes = await readOrElse(
+    async () => app.readNotes(),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the page then has a placeholder for the setting
+    () => undefined,
+  );
   if (notes === undefined) return undefined;
   const { partyHint, nodeIdentifier, migrationId } = notes;
   return { partyHint, nodeIdentifier, migrationId, version: (await readAppStatus(url, calls)).version };

@@ -1,5 +1,5 @@
 import type { Loss } from '../../core/audit/audit.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { createViolation, type Finding } from '../../core/verify/proof.ts';
 import { readAuditRecord } from '../../vault/audit/records.ts';
 import { auditNow, hasNewestChanged, recordAudit } from '../../vault/audit/schedule.ts';
@@ -12,13 +12,24 @@ import { type AuditedVault, formatPublicKey, openAuditedVaults } from '../shared
 /** Audits both vaults, and records that if this machine may. The verification itself reports damaged files. */
 export async function auditDuringVerification(ctx: VaultContext, verified: VerifyReport): Promise<Finding[]> {
   const loaded = ctx.access.vault === undefined && ctx.access.record !== false ? ctx.findConfig() : undefined;
-  const signer = loaded && (await openSigner(loaded).catch(ignoreError(LedgerholdError)));
+  const signer =
+    loaded &&
+    (await readOrElse(
+      async () => openSigner(loaded),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the audit is made all the same, and only not recorded
+      () => undefined,
+    ));
   const network = loaded?.config.network ?? '';
   const auditOne = async (ports: AuditedVault): Promise<Finding[]> => {
     if (ctx.access.vault !== undefined && (await isCoveredByCheckpoint(ports, verified))) return [];
 
     const recording =
-      signer && recordAudit(ports, { signer, network, isForced: true }).catch(ignoreError(LedgerholdError));
+      signer &&
+      readOrElse(
+        async () => recordAudit(ports, { signer, network, isForced: true }),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the audit is then repeated without a record, and that one rejects
+        () => undefined,
+      );
     const { audit } = (await recording) ?? (await auditNow(ports, await readAuditRecord(ports, ports.trust)));
     // A named vault may be a member's copy without chain files, or a second vault that is getting a hold.
     const isReported = ({ code, key }: Loss) =>

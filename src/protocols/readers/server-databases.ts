@@ -1,5 +1,5 @@
 import type { ServerDatabase } from '../../core/aws/probe.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
 import { withDatabaseServer } from '../../io/postgres/servers/database-server.ts';
 import { beginReadOnlySnapshotTransaction, createLiveFactsQuerier } from '../../io/postgres/sessions/query-facts.ts';
@@ -36,7 +36,11 @@ export async function listServerDatabases(source: PostgresSource, options: ToolO
   for (const name of ordered) {
     const isInspected = names.includes(name) && databases.length < MAX_INSPECTED && performance.now() < deadline;
     const contents = isInspected
-      ? await readContents({ ...connection, database: name }, options).catch(ignoreError(LedgerholdError))
+      ? await readOrElse(
+          async () => readContents({ ...connection, database: name }, options),
+          // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without `isEmpty`, a database counts as not inspected
+          () => undefined,
+        )
       : undefined;
     databases.push({ name, isOwn: name === connection.database, isDefault: defaults.includes(name), ...contents });
   }
@@ -48,7 +52,11 @@ async function readContents(connection: Connection, options: ToolOptions): Promi
   if ((await session.queryRows(FIRST_USER_TABLE)).length === 0) return { isEmpty: true };
 
   await beginReadOnlySnapshotTransaction(session);
-  const facts = await createLiveFactsQuerier(session)(RECOGNITION_QUERIES).catch(ignoreError(LedgerholdError));
+  const facts = await readOrElse(
+    async () => createLiveFactsQuerier(session)(RECOGNITION_QUERIES),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the database still counts as one with data of an unknown owner
+    () => undefined,
+  );
   const found = facts && recognizeDatabase(facts);
   if (found?.role === 'app') return { isEmpty: false, readsFrom: [...found.readsFrom] };
   return { isEmpty: false, identity: found?.identity ?? undefined };

@@ -32,6 +32,7 @@ export async function listFolderNames(
     if (names.length !== NAMES_BEFORE_GUESS) continue;
 
     // A policy may deny listings with a delimiter. An outage fails the next listing too.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the guess only saves time
     const guessed = await vault.guessFolders?.(prefix).catch(ignoreError(VaultUnavailable));
     await mapConcurrent(guessed ?? [], findNextName);
   }

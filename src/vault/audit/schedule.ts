@@ -1,7 +1,7 @@
 /** When a vault is audited, and what is recorded. */
 
 import { type AuditRecord, isFileLoss, type Loss, listOpenLosses } from '../../core/audit/audit.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, readOrElse, runBestEffort } from '../../core/errors.ts';
 import type { Result } from '../../core/evidence/record.ts';
 import { toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
@@ -79,8 +79,13 @@ export async function recordAudit(ports: AuditPorts, options: RecordedAuditOptio
   const { vault, firstVault = vault } = ports;
   const { signer, network, isForced = false } = options;
   const last = await readAuditRecord(ports, ports.trust);
-  // A quick check that fails makes the audit due, which records the cause.
-  const isDue = isForced || (await isAuditDue(ports, last).catch(ignoreError(LedgerholdError)));
+  const isDue =
+    isForced ||
+    (await readOrElse(
+      async () => isAuditDue(ports, last),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the audit is then due, and records the cause
+      () => true,
+    ));
   if (isDue === false) return last;
   // Nothing is written into an empty place, or by a key that nobody here would trust.
   const ownKey = signer === undefined ? FORMAT_KEY : getPublicKeyObjectKey(await signer.fingerprint());
@@ -104,7 +109,7 @@ async function recordFailure(ports: AuditPorts, last: AuditState | undefined, er
   const failure = { message: error.message, remedy: error.remedy, since: toInstant(ports.clock.now()) };
   const state = { audit: last?.audit, unfinished: last?.unfinished, failure };
   // The first vault may be the cause, and the caller reports that.
-  await appendAuditRecord(ports, state, signer).catch(ignoreError(LedgerholdError));
+  await runBestEffort(() => appendAuditRecord(ports, state, signer));
 }
 
 async function recordDamage(ports: AuditPorts, signer: Signer, losses: readonly Loss[] = []): Promise<void> {

@@ -7,7 +7,7 @@ import { createViolation, type Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import type { Document } from '../logs/documents.ts';
-import { checkTrustedSignature, type Trust } from '../logs/trust.ts';
+import { checkTrustedSignature, resolveTrustedKeys, type Trust } from '../logs/trust.ts';
 import {
   listGenesisKeys,
   readEarlierGenesis,
@@ -15,6 +15,7 @@ import {
   type StoredGenesis,
   toMissingGenesisFinding,
 } from './genesis.ts';
+import { findNewestChainManifest } from './newest-history.ts';
 
 const toCitation = (stored: Document<StoredGenesis>): CitedGenesis => ({
   key: stored.key,
@@ -42,6 +43,19 @@ async function citeStoredVersions(vault: Vault, current: Document<StoredGenesis>
   const keys = (await listGenesisKeys(vault, current.value.node)).filter((key) => key !== current.key);
   const versions = await mapConcurrent(keys, (key) => readEarlierGenesis(vault, key, current.value));
   return versions.filter((version) => version !== undefined).map(toCitation);
+}
+
+/** Says which versions a restore cannot try. It may have its genesis from elsewhere, so this is no refusal. */
+export async function listDamagedGenesisVersions(
+  vault: Vault,
+  node: string,
+  publicKeys: readonly string[],
+): Promise<string[]> {
+  const manifest = await findNewestChainManifest(vault, node);
+  if (manifest?.genesis === undefined) return [];
+
+  const damage = await findCitedGenesisDamage(vault, await resolveTrustedKeys(vault, publicKeys), manifest);
+  return damage.map(({ text }) => `${text}. Put it back from the second vault or a member’s copy before the import`);
 }
 
 /** Reads the cited versions, except archived ones. */

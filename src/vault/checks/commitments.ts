@@ -9,6 +9,7 @@ import {
   parseCommitmentsNote,
   updateMismatches,
 } from '../../core/sets/commitments.ts';
+import { readNotedMismatches, tellsMismatches } from '../sets/commitments.ts';
 import type { VaultCheck } from './inspect.ts';
 
 /** Reports Canton's own sign of a fork. The counterparty may be the one at fault, so no backup is judged by it. */
@@ -22,13 +23,21 @@ export const commitmentsCheck: VaultCheck = {
     // The node in RDS reports for its archive.
     if (findArchivedNode({ facts }) !== undefined) return [];
     const participants = components.filter(({ role }) => role === COMMITTING_ROLE);
-    const live = participants.length === 0 ? undefined : await node.readCommitments?.();
-    return participants.flatMap(({ component }) => {
-      const noted = parseCommitmentsNote(facts, component);
+    if (participants.length === 0) return [];
+
+    const live = await node.readCommitments?.();
+    const findings = [...((await node.listUnread?.('commitments')) ?? [])];
+    for (const { component } of participants) {
+      let noted = parseCommitmentsNote(facts, component);
+      if (noted !== undefined && !tellsMismatches(noted))
+        noted = { ...noted, open: await readNotedMismatches(inspector.vault, node.name, component) };
+
       const current = live?.get(component);
       const known = current === undefined ? noted : updateMismatches(noted?.open ?? [], current, inspector.now);
-      return known === undefined ? [] : toFindings(`${node.name}/${component}`, known, node.mutedCounterparties ?? []);
-    });
+      if (known !== undefined)
+        findings.push(...toFindings(`${node.name}/${component}`, known, node.mutedCounterparties ?? []));
+    }
+    return findings;
   },
 };
 

@@ -1,7 +1,7 @@
 import type { Recovery } from '../../core/checks/findings.ts';
 import { advise, DEPLOY } from '../../core/checks/remedy.ts';
 import { type CheckFinding, toFailFinding } from '../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, ignoreViolation } from '../../core/errors.ts';
 import {
   findOwnGeneration,
   type Generation,
@@ -14,8 +14,10 @@ import { listStillGenerations, selectRelatedCaptures } from '../../core/sets/led
 import { getReadingIfKnown, type KnownReading } from '../../core/sets/positions.ts';
 import { getObservedReading, type ObservedCapture } from '../../core/sets/probed.ts';
 import { omitSubject } from '../../core/text/subject.ts';
+import { ColdObject } from '../../core/vault.ts';
 import { waitAtMost } from '../../io/async/time-limit.ts';
 import { mapNodes } from '../access/concurrency.ts';
+import { UnknownFormat } from '../logs/documents.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { CheckedNode, InspectorPorts, NodeBackups, NodeSchedule } from './ports.ts';
 import type { Candidates } from './sets.ts';
@@ -79,6 +81,10 @@ export function addMissingGenerations(recovery: Recovery, missing: readonly Chec
   return { ...rest, restorable: 'no', reason: reasons.join('; ') };
 }
 
+/** Another node's damaged or archived documents are left out, because its own checks report them. */
+const unlessUnusable = <T>(reading: Promise<T>) =>
+  reading.catch(ignoreError(ColdObject, UnknownFormat)).catch(ignoreViolation);
+
 /** Reads the other nodes' newest sound backups only if a mediator or sequencer of `set` stands still. */
 export async function readRelatedCaptures(set: SetStatus, others: readonly Candidates[]): Promise<ObservedCapture[]> {
   const still = listStillGenerations([...set.receipts.values()]);
@@ -88,7 +94,7 @@ export async function readRelatedCaptures(set: SetStatus, others: readonly Candi
     for await (const { status, rejection } of sets) if (rejection === undefined) return [...status.receipts.values()];
     return [];
   };
-  const found = await mapNodes(others, (sets) => readCaptures(sets).catch(ignoreError(LedgerholdError)));
+  const found = await mapNodes(others, (sets) => unlessUnusable(readCaptures(sets)));
   const captures = found.flatMap((each) => each ?? []);
   return selectRelatedCaptures(still, captures);
 }
@@ -102,10 +108,9 @@ function listDatabases(set: SetStatus | undefined): Database[] {
   });
 }
 
-/** A node whose backups cannot be read is left out, because its own checks report that. */
 async function readOtherNodes(node: CheckedNode, inspector: GenerationPorts): Promise<Database[]> {
   const others = inspector.nodes.filter(({ name, kind }) => name !== node.name && kind === 'sets');
-  const backups = await mapNodes(others, (each) => inspector.readBackups(each).catch(ignoreError(LedgerholdError)));
+  const backups = await mapNodes(others, (each) => unlessUnusable(inspector.readBackups(each)));
   return backups.flatMap((each) => listDatabases(each?.usable?.set));
 }
 

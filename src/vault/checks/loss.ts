@@ -1,7 +1,7 @@
 import { type Audit, type AuditRecord, type AuditRole, type Loss, listOpenLosses } from '../../core/audit/audit.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
 import { toFailFinding, toSkippedFinding, toUnknownFinding, toWarnFinding } from '../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { formatIsoSeconds, formatSetId } from '../../core/names.ts';
 import { quoteShellArg } from '../../core/text/shell-quote.ts';
 import { DAY_MS } from '../../core/time/day.ts';
@@ -192,7 +192,11 @@ export async function describeLosses(
     return { text: `files in ${vault.url} are missing or have changed: ${names}` };
   const open = audit?.losses.filter(({ acceptedAt }) => acceptedAt === undefined) ?? [];
   const since = Math.min(...open.map(({ changedAt = Infinity }) => changedAt));
-  const days = await vault.versions?.readExpiryDays().catch(ignoreError(LedgerholdError));
+  const days = await readOrElse(
+    async () => vault.versions?.readExpiryDays(),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- this only adds a deadline to a finding that fails
+    () => undefined,
+  );
   const deadline =
     days === undefined
       ? ''

@@ -1,6 +1,7 @@
 import type { GenesisVerdict } from '../../core/chain/genesis-check.ts';
 import type { RuleChange } from '../../core/chain/rule-change.ts';
 import type { Setting } from '../../core/checks/remedy.ts';
+import type { CheckFinding } from '../../core/checks/results.ts';
 import type { Fault } from '../../core/restore/faults.ts';
 import type { ChooseSetOptions } from '../../core/restore/objections.ts';
 import type { RdsLocation } from '../../core/restore/other-region.ts';
@@ -40,6 +41,8 @@ export interface CheckedNode {
   readonly readCommitments?: () => Promise<ReadonlyMap<string, Commitments> | undefined>;
   /** What a backup would note now about the Canton databases that answer, by component. */
   readonly readNotes?: () => Promise<ReadonlyMap<string, ComponentNotes>>;
+  /** The findings about the databases for which one of those two has failed. */
+  readonly listUnread?: (fact: LiveFact) => Promise<readonly CheckFinding[]>;
   readonly mutedCounterparties?: readonly string[] | undefined;
   /** If false, what was found in an earlier second vault does not count. */
   readonly hasSecondVault?: boolean;
@@ -57,6 +60,8 @@ export interface CheckedNode {
   /** The secrets in Secrets Manager with the captures' logins, and with the node's identities. */
   readonly secrets?: { readonly credentials: readonly string[]; readonly identities?: string | undefined };
 }
+
+export type LiveFact = 'commitments' | 'notes';
 
 export interface ComponentNotes {
   readonly role: string;

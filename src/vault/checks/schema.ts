@@ -27,7 +27,8 @@ export const schemaCheck: VaultCheck = {
       .filter(({ role }) => SCHEMA_ROLES.includes(role))
       .map(({ component, role }) => [component, { role, notes: getNotes(component) }] as const);
     const current = new Map([...noted, ...((await node.readNotes?.()) ?? [])]);
-    return [...current].flatMap(([component, found]) => toFindings(`${node.name}/${component}`, found));
+    const findings = [...current].flatMap(([component, found]) => toFindings(`${node.name}/${component}`, found));
+    return [...findings, ...((await node.listUnread?.('notes')) ?? [])];
   },
 };
 

@@ -2,7 +2,7 @@ import type { AlarmName } from '../../core/alarms/alarms.ts';
 import { isUnderWay, type Maintenance } from '../../core/alarms/maintenance.ts';
 import { type Delay, findAlarmDeadline, getExpectedEnd } from '../../core/checks/deadline.ts';
 import { type CheckFinding, type CheckInfo, type CheckResult, getAlarm } from '../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import { isLeaseValid } from '../../core/sets/slot.ts';
 import { isBeatRecent } from '../../core/time/heartbeat.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
@@ -74,7 +74,11 @@ export function addWaits(
     const alarm = getAlarm(check, found);
     const node = nodes.find(({ name }) => name === (found.subject ?? subject));
     if (alarm === undefined || node === undefined || found.error !== undefined) return found;
-    const deadline = await findDeadline(node, check, found, alarm).catch(ignoreError(LedgerholdError));
+    const deadline = await readOrElse(
+      async () => findDeadline(node, check, found, alarm),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the alarm is then raised without a wait
+      () => undefined,
+    );
     if (deadline === undefined) return found;
     return { ...found, waits: { until: new Date(deadline.until).toISOString(), for: deadline.for } };
   };

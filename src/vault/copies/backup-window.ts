@@ -1,5 +1,5 @@
 import { findBackupWindowEnd } from '../../core/copies/backup-window.ts';
-import { queryWithFallback } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import { findCopyDeadline, findCopyLag } from './copy-lag.ts';
 import type { PendingCopy } from './pending-copy.ts';
 import type { SnapshotPass } from './snapshot-pass.ts';
@@ -18,8 +18,12 @@ export async function shouldWaitForBackupWindow(
 ): Promise<boolean> {
   if (order.kind !== 'instance') return false;
 
-  const { answer: window, unasked } = await queryWithFallback(async () => copier.backupWindow?.(instance), undefined);
-  if (unasked !== undefined) journal.note('backup window not checked', { ...missing, why: unasked });
+  const window = await readOrElse(
+    async () => copier.backupWindow?.(instance),
+    (failure): undefined => {
+      journal.note('backup window not checked', { ...missing, why: failure.message });
+    },
+  );
 
   const end = window === undefined ? undefined : findBackupWindowEnd(window, clock.now());
   if (end === undefined) return false;

@@ -4,7 +4,7 @@
  */
 
 import { hasNumber } from '../../core/audit/audit.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { runBestEffort } from '../../core/errors.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { createSeqRange } from '../access/concurrency.ts';
@@ -35,7 +35,7 @@ export async function recordCopiedBackups(context: BackupCopyContext, log: Copie
 
   const progress = await openCopyProgress(from, node, to);
   const lacking = await listUncopied(from, log, progress.copied);
-  const record = () => progress.record(heads.ours, [...lacking.keys()]).catch(ignoreError(LedgerholdError));
+  const record = () => runBestEffort(() => progress.record(heads.ours, [...lacking.keys()]));
   await record();
 
   // The manifests have arrived, so these files count as those of earlier copies.

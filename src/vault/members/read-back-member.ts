@@ -79,6 +79,7 @@ async function updateMemberAfterReadBackError(
     return { outcome: suspends ? 'suspended' : 'failed', fault };
   } catch (failure) {
     // The member left, was switched off or registered again meanwhile, so this result no longer matters.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the outcome is `failed`
     if (failure instanceof MemberActRefused || failure instanceof MemberUnavailable) return { outcome: 'failed' };
     throw failure;
   }

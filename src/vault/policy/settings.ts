@@ -190,6 +190,7 @@ async function writeRecord({ record, isRecordOptional }: SettingsLogs, next: Set
     return true;
   } catch (error) {
     const mayGoOn = isRecordOptional === true && before.settings === null && !(await record.isNewestUnusable());
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result says that nothing was recorded
     if (!(mayGoOn && error instanceof VaultUnavailable)) throw error;
 
     return false;

@@ -1,5 +1,5 @@
 import { ChainManifest } from '../../core/chain/chain.ts';
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { ignoreError, ignoreViolation } from '../../core/errors.ts';
 import type { ReadLoad, VaultPolicies } from '../../core/read-back/forecast.ts';
 import { LONG_KEPT_DAYS } from '../../core/read-back/queue.ts';
 import { isReadable, type TrackedBackup } from '../../core/read-back/register.ts';
@@ -11,7 +11,7 @@ import { DAY_SECONDS } from '../../core/time/schedule.ts';
 import { ColdObject } from '../../core/vault.ts';
 import { readChainState } from '../chain/state.ts';
 import { getChainManifestKey } from '../layout/layout.ts';
-import { readIfIntact } from '../logs/documents.ts';
+import { readIfIntact, UnknownFormat } from '../logs/documents.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
 import { readPlainHolds } from '../sets/holds.ts';
 import type { SurveySource, Surveys } from './survey.ts';
@@ -41,8 +41,9 @@ export async function measureSets(source: SurveySource, surveys: Surveys, outloo
     newest && (await readManifestIfIntact(vault, node, newest.from).catch(ignoreError(ColdObject)))?.value;
   const policies = getPolicies(source, outlook);
 
-  // Retention reports a hold that cannot be read. Restores and their tests hold a backup only briefly.
-  const holds = (await readPlainHolds(vault, node, now).catch(ignoreError(LedgerholdError))) ?? [];
+  // Retention reports a hold that is damaged or archived. Restores and their tests hold a backup only briefly.
+  const holds =
+    (await readPlainHolds(vault, node, now).catch(ignoreError(ColdObject, UnknownFormat)).catch(ignoreViolation)) ?? [];
   const longHolds = holds.filter(({ until }) => Date.parse(until) > now.getTime() + LONG_KEPT_DAYS * DAY_MS);
 
   return {

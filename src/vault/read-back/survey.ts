@@ -204,6 +204,7 @@ async function describeSet(
   if (isCold({ key: getManifestKey(node, seq) })) return track('cold');
 
   // The read of the backup reports an error, and the other backups must still be read.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the backup is tracked as `unknown`
   const manifest = (await readManifestIfIntact(source.vault, node, seq).catch(ignoreError(VaultUnavailable)))?.value;
   if (manifest === undefined) return track('unknown');
 
@@ -212,7 +213,8 @@ async function describeSet(
   const vault = role === 'second' && second !== undefined ? second.vault : source.vault;
   const files = artifacts.some(isCold)
     ? artifacts
-    : await listCitedObjects(vault, manifest).catch(ignoreError(VaultUnavailable));
+    : // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the backup is tracked as `unknown`
+      await listCitedObjects(vault, manifest).catch(ignoreError(VaultUnavailable));
   if (files === undefined) return track('unknown');
 
   const bytes = files.reduce((sum, { size = 0 }) => sum + size, 0);

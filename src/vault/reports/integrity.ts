@@ -146,6 +146,7 @@ async function listAuditRows(facts: ReportFacts): Promise<Row[]> {
   if (second === undefined) return rows;
   const fromFirst = await readAuditRecord({ vault: second, role: 'second', firstVault: vault }, trust);
   // The control for the second copy reports a vault that is unreachable.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the first vault's record of that audit stands in
   const own = await readAuditRecord({ vault: second, role: 'own' }, trust).catch(ignoreError(VaultUnavailable));
   const ofSecond = own ?? fromFirst;
   if (ofSecond === undefined) return rows;

@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError } from '../../core/errors.ts';
+import { readOrElse } from '../../core/errors.ts';
 import { areAddressesKnownToDiffer } from '../../core/restore/backup-guard.ts';
 import type { Facts } from '../../core/sets/facts.ts';
 import { GENERATION_ROLES, listNotStarted } from '../../core/sets/generations.ts';
@@ -26,7 +26,11 @@ export async function findNotStarted(
   concurrency: number,
 ): Promise<string[]> {
   const query = async (database: SurveyedDatabase): Promise<QueriedDatabase> => {
-    const facts = await database.readPositions().catch(ignoreError(LedgerholdError));
+    const facts = await readOrElse(
+      async () => database.readPositions(),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the component is then backed up, and its capture reports the failure
+      () => undefined,
+    );
     return { ...database, facts: facts ?? {} };
   };
   const ofCanton = databases.filter(({ role }) => role !== 'app');

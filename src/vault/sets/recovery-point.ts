@@ -1,4 +1,4 @@
-import { ignoreError, queryWithFallback } from '../../core/errors.ts';
+import { ignoreError } from '../../core/errors.ts';
 import { findStandstill } from '../../core/sets/ledger-time.ts';
 import type { Manifest } from '../../core/sets/manifest.ts';
 import { EndReceipt } from '../../core/sets/receipts.ts';
@@ -35,8 +35,7 @@ export async function readStateTimeAtPoint(
   point: number,
 ): Promise<number> {
   const end = backup?.components.find((each) => each.component === component)?.end;
-  const read = async () => end && readIfCited(vault, end, EndReceipt);
-  const { answer: receipt } = await queryWithFallback(read, undefined);
+  const receipt = end && (await readIfCited(vault, end, EndReceipt).catch(ignoreError(ColdObject)));
 
   return Math.min(point, (receipt && findStandstill(receipt)?.getTime()) ?? point);
 }

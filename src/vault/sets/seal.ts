@@ -25,7 +25,7 @@ import { OWN_RETENTION_FACT } from '../../core/sets/retention-policy.ts';
 import { formatPositionDrop, isProvisional, Rollback } from '../../core/sets/rollback.ts';
 import type { Run } from '../../core/sets/run.ts';
 import { sortIntoWaves } from '../../core/sets/waves.ts';
-import { type Vault, type VaultPorts, VaultUnavailable } from '../../core/vault.ts';
+import { type Vault, type VaultPorts } from '../../core/vault.ts';
 import { verifyCaptureOrder } from '../../core/verify/proof.ts';
 import type { Protocol } from '../../protocols/protocol.ts';
 import { forwardVault } from '../access/forward.ts';
@@ -289,8 +289,8 @@ async function wasRestoredIntoSource(
   capturedAddresses: readonly string[],
   vault: Vault,
 ): Promise<boolean> {
-  // An unreadable or damaged takeover record does not count.
-  const takeover = await readNewestTakeover(vault, node).catch(ignoreError(VaultUnavailable, NotADocument));
+  // A damaged takeover record does not count.
+  const takeover = await readNewestTakeover(vault, node).catch(ignoreError(NotADocument));
   return takeover !== undefined && takeover.at > earlierSetSealedAt && capturedAddresses.includes(takeover.to);
 }
 

@@ -141,7 +141,7 @@ function installNodes(): void {
   for (const check of CHECKS)
     if (check.needs === 'node' && check.id !== positionsCheck.id) Object.assign(check, { appliesTo: () => false });
   replaceFunction(withDatabaseSnapshot, () => (_source, _environment, work) => work(async () => ({}) as never));
-  replaceFunction(askLiveDatabases, () => async () => new Map());
+  replaceFunction(askLiveDatabases, () => async () => ({ answers: new Map(), failures: new Map() }));
   replaceFunction(readCurrentPosition, () => async (_, { node }) => {
     if (running.sim.frozen.has(node.name)) await new Promise(() => {});
     return readPosition(node.name);

@@ -161,6 +161,7 @@ async function writeHeartbeatsUntilAborted(
     } catch (error) {
       // An outage is tolerated until the lease expires, because no other attempt can take the slot before that.
       const outageMs = clock.now().getTime() - lastHeartbeatAt;
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the heartbeat is tried again
       if (!(error instanceof VaultUnavailable) || outageMs > LEASE_SECONDS * 1000) throw error;
     }
   }

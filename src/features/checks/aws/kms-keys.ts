@@ -1,10 +1,13 @@
 import type { CheckFinding } from '../../../core/checks/results.ts';
+import { ignoreError, ignoreViolation } from '../../../core/errors.ts';
 import { listSnapshotReferences } from '../../../core/kinds/rds.ts';
+import { ColdObject, NoSuchKey } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { Inspector } from '../../../vault/checks/inspect.ts';
 import { checkKmsKeys, type KeyPorts } from '../../../vault/checks/keys.ts';
 import type { CheckedNode } from '../../../vault/checks/ports.ts';
 import { listUncopiedComponents, readSnapshotCopyRecord } from '../../../vault/copies/usable-copy.ts';
+import { UnknownFormat } from '../../../vault/logs/documents.ts';
 import { createCachedRetainedSetsReader } from '../../../vault/rotation/retained-sets.ts';
 import { readSnapshotReference } from '../../../vault/sets/snapshot-reference.ts';
 import type { VaultContext } from '../../shared/context.ts';
@@ -29,11 +32,15 @@ async function listSnapshotKeys(node: CheckedNode, inspector: Inspector): Promis
   const value = (await inspector.readBackups(node)).newest?.set?.manifest;
   if (value === undefined || (await listUncopiedComponents(vault, value, inspector.movedTo)).length > 0) return [];
   // A copy has a key of its own. The `newest-backup` check reports a damaged reference.
-  const references = await Promise.allSettled(
-    listSnapshotReferences(value).map(
-      async ({ component, artifact }) =>
-        (await readSnapshotCopyRecord(vault, { value }, component)) ?? readSnapshotReference(vault, artifact),
+  const readKey = async ({ component, artifact }: ReturnType<typeof listSnapshotReferences>[number]) =>
+    ((await readSnapshotCopyRecord(vault, { value }, component)) ?? (await readSnapshotReference(vault, artifact)))
+      .kmsKey;
+  const keys = await Promise.all(
+    listSnapshotReferences(value).map((each) =>
+      readKey(each)
+        .catch(ignoreError(NoSuchKey, ColdObject, UnknownFormat))
+        .catch(ignoreViolation),
     ),
   );
-  return references.flatMap((each) => (each.status === 'fulfilled' ? (each.value.kmsKey ?? []) : []));
+  return keys.flatMap((key) => key ?? []);
 }

@@ -1,5 +1,4 @@
-import { type CheckFinding, toOkFinding, toSkippedFinding } from '../../../core/checks/results.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { type CheckFinding, checkUnlessUnread, toOkFinding, toSkippedFinding } from '../../../core/checks/results.ts';
 import {
   type DatabaseTies,
   describeTie,
@@ -23,9 +22,8 @@ export const rdsTiesCheck: AccountCheck = {
 
     const findings: CheckFinding[] = [];
     for (const { kind, id } of databases.values()) {
-      // The check of the databases themselves reports one that RDS does not describe.
-      const { answer } = await queryWithFallback(() => rds.listTies(kind, id), undefined);
-      if (answer !== undefined) findings.push(...toTieFindings(id, answer));
+      const check = async () => toTieFindings(id, await rds.listTies(kind, id));
+      findings.push(...(await checkUnlessUnread(`what is tied to ${id}`, check)));
     }
     return findings;
   },

@@ -3,11 +3,11 @@ import {
   assignNodes,
   type CheckFinding,
   catchErrorAsFinding,
+  checkUnlessUnread,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
 import { NamesMissing, type RdsLocation } from '../../../core/restore/other-region.ts';
 import { chooseGroups } from '../../../core/restore/rds-groups.ts';
 import { mapNodes } from '../../../vault/access/concurrency.ts';
@@ -36,10 +36,14 @@ async function checkNode(ctx: CheckContext, name: string): Promise<CheckFinding[
   if (moveToSecondAccount(config) === undefined) return findings;
 
   const { listRecoveryGaps } = await import('../../restore/drill/recovery-gaps.ts');
-  // Other checks report a vault that cannot be read.
-  const { answer: gaps } = await queryWithFallback(() => listRecoveryGaps(config, vault, name), []);
-  findings.push(...gaps.map(({ text, remedy }) => toWarnFinding('SECOND_ACCOUNT_INCOMPLETE', text, remedy)));
-  return findings;
+  const checkGaps = async () => {
+    const gaps = await listRecoveryGaps(config, vault, name);
+    return gaps.map(({ text, remedy }) => toWarnFinding('SECOND_ACCOUNT_INCOMPLETE', text, remedy));
+  };
+  return [
+    ...findings,
+    ...(await checkUnlessUnread(`what a recovery of ${name} needs in the second account`, checkGaps)),
+  ];
 }
 
 async function checkCopies({ config, vault }: CheckContext, node: string, place: RdsLocation): Promise<CheckFinding[]> {

@@ -2,13 +2,14 @@ import { ProbeUnavailable } from '../../../core/aws/probe.ts';
 import {
   type CheckFinding,
   catchErrorAsFinding,
+  checkUnlessUnread,
   toFailFinding,
   toOkFinding,
   toSkippedFinding,
   toUnknownFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
 import { type Facts } from '../../../core/sets/facts.ts';
 import { describeOrderOnly, type Reading } from '../../../core/sets/positions.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
@@ -66,9 +67,11 @@ export const databasesCheck: Check = {
         findings.push(...found);
       }
       findings.push(...(await checkDumpStandbys(ctx, prepared, readable)));
-      // The vault's own checks report a vault that cannot be read.
-      const slow = await findSlowDumps(ctx.vault, prepared).catch(ignoreError(LedgerholdError));
-      if (slow !== undefined) findings.push(toWarnFinding('DUMP_SLOW', slow.text, slow.remedy));
+      const checkSpeed = async () => {
+        const slow = await findSlowDumps(ctx.vault, prepared);
+        return slow === undefined ? [] : [toWarnFinding('DUMP_SLOW', slow.text, slow.remedy)];
+      };
+      findings.push(...(await checkUnlessUnread('the speed of the newest dumps', checkSpeed)));
       // A server that cannot be reached has its finding already.
       const others = await catchErrorAsFinding(() => checkOtherDatabases(ctx, prepared));
       findings.push(...others.filter(({ level }) => level === 'warn'));

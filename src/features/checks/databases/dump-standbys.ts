@@ -1,6 +1,12 @@
 import { getIntervalSeconds } from '../../../config/sets/every.ts';
-import { type CheckFinding, toFailFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toUnreadFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
+import { LedgerholdError, tryRead } from '../../../core/errors.ts';
 import {
   listUnusedStandbys,
   STANDBY_WAIT_SECONDS,
@@ -101,9 +107,10 @@ function toUnusableFinding(component: string, { isRequired }: DumpStandby, error
 
 /** Only a real dump shows whether the standby cancels it, and whether a task in Fargate reaches the standby. */
 async function checkNewestDump(ctx: CheckContext, { node }: PreparedNode, component: string): Promise<CheckFinding[]> {
-  // The vault's own checks report a vault that cannot be read.
-  const newest = await findNewestManifest(ctx.vault, node.name).catch(ignoreError(LedgerholdError));
-  const facts = Object.entries(newest?.facts ?? {}).filter(([name]) => name.startsWith(`${component}.`));
+  const read = await tryRead(() => findNewestManifest(ctx.vault, node.name));
+  if (read.failure !== undefined) return [toUnreadFinding(`the newest backup of ${node.name}`, read.failure)];
+
+  const facts = Object.entries(read.value?.facts ?? {}).filter(([name]) => name.startsWith(`${component}.`));
 
   return listUnusedStandbys(Object.fromEntries(facts)).map((text) =>
     toWarnFinding(

@@ -1,6 +1,6 @@
 import { isSetNode } from '../../../config/order.ts';
 import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import { GENERATION_ROLES } from '../../../core/sets/generations.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { type PostgresSource, setUrlDatabase } from '../../../io/postgres/connection.ts';
@@ -66,7 +66,12 @@ async function listDatabasesOfOtherNodes(
     withDatabaseSnapshot(source, ctx.childEnv, (query) => query(RECOGNITION_QUERIES));
   const own = await mapConcurrent(
     [...databases.values()],
-    (each) => readFacts(each).then(recognizeDatabase).catch(ignoreError(LedgerholdError)),
+    (each) =>
+      readOrElse(
+        async () => readFacts(each).then(recognizeDatabase),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an app then counts as another node's, which only adds a warning
+        () => undefined,
+      ),
     1,
   );
   const isOfOtherNode = async (name: string) => {
@@ -77,6 +82,7 @@ async function listDatabasesOfOtherNodes(
       if (found.role !== 'app') return true;
       return found.readsFrom.length > 0 && !own.some((each) => found.readsFrom.includes(each?.identity ?? ''));
     } catch (error) {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a database that is closed to this user is judged by its name
       if (!(error instanceof LedgerholdError)) throw error;
       return /participant|sequencer|mediator|validator/.test(name);
     }

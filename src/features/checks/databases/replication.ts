@@ -4,9 +4,10 @@ import {
   getCause,
   toOkFinding,
   toUnknownFinding,
+  toUnreadFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
 import {
   type DetectedReplication,
   detectReplicationMode,
@@ -95,8 +96,13 @@ async function queryRdsReplication(
   const findings: CheckFinding[] = [];
   const readTopology = sources.length === 0 ? undefined : await loadTopologyReader();
   for (const source of sources) {
-    // Skips a database that cannot be queried: `rdsCheck` already reports that error.
-    const topology = await readTopology?.(source).catch(ignoreError(LedgerholdError));
+    const read = await tryRead(async () => readTopology?.(source));
+    if (read.failure !== undefined) {
+      findings.push(toUnreadFinding(`the replication of ${prepared.node.name}/${source.component}`, read.failure));
+      continue;
+    }
+
+    const topology = read.value;
     if (topology === undefined) continue;
     const { replication } = getComponentConfig(prepared, source.component);
     const found = detectRdsReplication(source, topology, replication?.mode);
@@ -131,8 +137,13 @@ async function inspectPrimary(source: PostgresSource, environment: Environment, 
   await using session = await openSession(connection, { environment });
   const primary = await queryPrimaryReplicationStatus(session, connection);
   const isMeasured = shouldMeasureCommits && detectReplicationMode(primary).mode === 'synchronous';
-  // A failed measurement is not worth a finding.
-  const cost = isMeasured ? await measureCommitLatencies(session).catch(ignoreError(LedgerholdError)) : undefined;
+  const cost = isMeasured
+    ? await readOrElse(
+        async () => measureCommitLatencies(session),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the latency is only shown, and never judged
+        () => undefined,
+      )
+    : undefined;
   return { primary, cost };
 }
 

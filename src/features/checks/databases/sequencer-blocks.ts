@@ -1,5 +1,5 @@
 import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { findOwnGeneration } from '../../../core/sets/generations.ts';
 import { getReadingIfKnown } from '../../../core/sets/positions.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -76,19 +76,24 @@ async function compareBlocks(ctx: CheckContext, group: readonly LiveSequencer[])
 
   const answers = await mapConcurrent(group, async ({ id, orderer }) => {
     const read = () => withTimeLimit(TIMEOUT_SECONDS, ctx.signal, () => readBlockTimes(ctx, orderer, lastBlocks));
-    return { id, ...(await queryWithFallback(read, undefined)) };
+    return { id, read: await tryRead(read) };
   });
   const histories = new Map(
-    answers.flatMap(({ id, answer }) => (answer !== undefined && answer.size > 0 ? [[id, answer] as const] : [])),
+    answers.flatMap(({ id, read }) =>
+      read.failure === undefined && read.value.size > 0 ? [[id, read.value] as const] : [],
+    ),
   );
 
   const difference = findBlockDifference(histories);
   if (difference !== undefined) return [toWarnFinding('SEQUENCERS_FORKED', describeFork(difference), FORK_REMEDY)];
 
-  const unread = answers.flatMap(({ id, unasked }) => (unasked === undefined ? [] : `${id} (${unasked})`));
+  const unread = answers.flatMap(({ id, read }) =>
+    read.failure === undefined ? [] : `${id} (${read.failure.message})`,
+  );
   if (unread.length > 0) {
     const text = `the blocks of ${unread.join(', ')} are not compared with those of the other sequencers`;
-    return [toSkippedFinding('SEQUENCER_BLOCKS_UNREAD', text, 'Run this again.')];
+    const [failure] = answers.flatMap(({ read }) => read.failure ?? []);
+    return [{ ...toSkippedFinding('SEQUENCER_BLOCKS_UNREAD', text, 'Run this again.'), failure }];
   }
   return histories.size < 2 ? [] : [toOkFinding(`${[...histories.keys()].join(', ')} have the same newest blocks`)];
 }

@@ -1,5 +1,4 @@
-import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { type CheckFinding, checkUnlessUnread, toWarnFinding } from '../../../core/checks/results.ts';
 import { COMPARED_IDENTITY } from '../../../core/restore/notes/databases.ts';
 import { RESTORED_APP_OFFSET } from '../../../core/restore/notes/ledgers.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
@@ -41,8 +40,11 @@ async function checkApps(ctx: CheckContext, prepared: PreparedNode): Promise<Che
       if (restoredIdentity !== undefined && restoredIdentity !== getReadingIfKnown(source)?.identity) continue;
 
       const database = openLiveDatabases(ctx, prepared).get(participant.component);
-      const { answer: ingestion } = await queryWithFallback(async () => database?.readIngestion(), undefined);
-      if (offset < getOffsetToReach(ledgerEnd, ingestion)) findings.push(toNotReadingFinding(id, offset, ledgerEnd));
+      const checkOffset = async () => {
+        const isBehind = offset < getOffsetToReach(ledgerEnd, await database?.readIngestion());
+        return isBehind ? [toNotReadingFinding(id, offset, ledgerEnd)] : [];
+      };
+      findings.push(...(await checkUnlessUnread(`the offset that ${id} must reach`, checkOffset)));
     }
   }
   return findings;

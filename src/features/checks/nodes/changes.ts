@@ -4,7 +4,7 @@ import {
   toUnreadDatabaseFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import {
   describeChanges,
@@ -12,6 +12,7 @@ import {
   findChanges,
   getBackupInventory,
 } from '../../../core/rotation/inventory.ts';
+import { ignoreAbsentDatabase } from '../../../io/postgres/absence.ts';
 import { getBackupSynchronizers } from '../../../protocols/canton/synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet } from '../../../protocols/canton/upgrades.ts';
 import { queryLiveInventories } from '../../restore/survey/inventories.ts';
@@ -32,16 +33,26 @@ async function checkSynchronizers(ctx: CheckContext, prepared: PreparedNode): Pr
   const { node } = prepared;
   const { last } = await ctx.reads.readNodeStatus(node.name);
   if (last === undefined) return [];
+
+  const unread: CheckFinding[] = [];
   for (const [component, database] of openLiveDatabases(ctx, prepared)) {
     const before = getBackupSynchronizers(last.value, component);
     if (before.length === 0) continue;
-    const { answer } = await queryWithFallback(database.readSynchronizers, []);
-    const upgraded = describeSynchronizerUpgradeSinceSet(before, answer);
+
+    // The check of the positions names a database that is absent.
+    const read = await tryRead(() => database.readSynchronizers().catch(ignoreAbsentDatabase));
+    if (read.failure !== undefined) {
+      const text = `the synchronizers of ${node.name}/${component} are not compared: ${read.failure.message}`;
+      unread.push(toUnreadDatabaseFinding(text, read.failure));
+      continue;
+    }
+
+    const upgraded = read.value && describeSynchronizerUpgradeSinceSet(before, read.value);
     const remedy = `Run \`ledgerhold backup --node ${node.name}\`.`;
     if (upgraded !== undefined)
       return [toWarnFinding('SYNCHRONIZER_UPGRADED', `${formatSetId(node.name, last.value.seq)}: ${upgraded}`, remedy)];
   }
-  return [];
+  return unread;
 }
 
 async function checkNode(ctx: CheckContext, prepared: PreparedNode): Promise<CheckFinding[]> {

@@ -5,7 +5,7 @@ import { countAnswers, findRestartTime } from '../../../vault/checks/counterpart
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
-import { askLiveDatabases, listComponentsWithRoles } from './live-answers.ts';
+import { askLiveDatabases, type LiveAnswers, listComponentsWithRoles } from './live-answers.ts';
 
 /** The commitments of a node's participants that answer, by component. */
 export const readLiveCommitments = (
@@ -13,7 +13,7 @@ export const readLiveCommitments = (
   node: SetNode,
   prepare: (node: SetNode) => Promise<PreparedNode>,
   seconds?: number,
-): Promise<Map<string, Commitments>> =>
+): Promise<LiveAnswers<Commitments>> =>
   askLiveDatabases(ctx, node, { roles: [COMMITTING_ROLE], ask: (each) => each.readCommitments(), prepare, seconds });
 
 /** For each of these nodes that was restored and has a participant. Without counts, its commitments are not checked. */
@@ -26,8 +26,8 @@ export async function countRestoredCounterparties(
   for (const node of ctx.config.nodes.filter(isSetNode).filter(({ name }) => names.includes(name))) {
     const restart = await findRestartTime(vault, node.name, await readRestoreLog(vault, node.name), ctx.clock.now());
     if (restart === undefined || listComponentsWithRoles(node, [COMMITTING_ROLE]).length === 0) continue;
-    const readings = await readLiveCommitments(ctx, node, (each) => prepareSetNode(ctx, each));
-    const counts = countAnswers([...readings.values()], restart);
+    const { answers } = await readLiveCommitments(ctx, node, (each) => prepareSetNode(ctx, each));
+    const counts = countAnswers([...answers.values()], restart);
     results.push({ node: node.name, ...(counts && { counts }) });
   }
   return results;

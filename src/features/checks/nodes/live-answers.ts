@@ -1,7 +1,8 @@
 import type { DatabaseReader } from '../../../core/aws/probe.ts';
+import { type LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
+import { ignoreAbsentDatabase } from '../../../io/postgres/absence.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import type { Context } from '../../shared/context.ts';
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
@@ -16,25 +17,45 @@ export interface LiveQuestion<T> {
   readonly seconds?: number | undefined;
 }
 
-/** Asks each running database of a node that has one of the roles. Returns the answers that came, by component. */
+/** By component. A database that is absent is in neither: the check of the positions names it. */
+export interface LiveAnswers<T> {
+  readonly answers: Map<string, T>;
+  readonly failures: Map<string, LedgerholdError>;
+}
+
+/** Asks each running database of a node that has one of the roles. */
 export async function askLiveDatabases<T>(
   ctx: Context,
   node: SetNode,
   { roles, ask, prepare, seconds = TIMEOUT_SECONDS }: LiveQuestion<T>,
-): Promise<Map<string, T>> {
-  const found = new Map<string, T>();
+): Promise<LiveAnswers<T>> {
+  const answers = new Map<string, T>();
+  const failures = new Map<string, LedgerholdError>();
   const asked = listComponentsWithRoles(node, roles);
-  if (asked.length === 0) return found;
-  const read = async () => {
+  if (asked.length === 0) return { answers, failures };
+
+  const pending = new Set<string>();
+  const askAll = async () => {
     const databases = openLiveDatabases(ctx, await prepare(node));
+    for (const { name } of asked) if (databases.has(name)) pending.add(name);
+
     for (const { name, role } of asked) {
-      const database = databases.get(name);
-      const answer = database && (await ignoreNodeError(ask(database, role)));
-      if (answer !== undefined) found.set(name, answer);
+      const read = await tryRead(async () => {
+        const database = databases.get(name);
+        return database && ask(database, role).catch(ignoreAbsentDatabase);
+      });
+      pending.delete(name);
+      if (read.failure !== undefined) failures.set(name, read.failure);
+      else if (read.value !== undefined) answers.set(name, read.value);
     }
   };
-  await ignoreNodeError(withTimeLimit(Math.min(seconds, TIMEOUT_SECONDS), ctx.signal, read));
-  return found;
+
+  // If the addresses are not known, nothing is pending, and the check of the config says why.
+  await readOrElse(
+    () => withTimeLimit(Math.min(seconds, TIMEOUT_SECONDS), ctx.signal, askAll),
+    (failure) => pending.forEach((name) => failures.set(name, failure)),
+  );
+  return { answers, failures };
 }
 
 export const listComponentsWithRoles = ({ components }: SetNode, roles: readonly string[]) =>

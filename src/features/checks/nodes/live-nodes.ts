@@ -1,16 +1,17 @@
 import { isSetNode } from '../../../config/order.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { type CheckFinding, toUnreadDatabaseFinding } from '../../../core/checks/results.ts';
+import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import type { Commitments } from '../../../core/sets/commitments.ts';
 import { type LedgerCopy } from '../../../core/sets/ledger-copies.ts';
 import { createCache } from '../../../io/async/cache.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { withTimeLimit } from '../../../io/async/time-limit.ts';
+import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { SCHEMA_ROLES } from '../../../protocols/canton/schema-reads.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
 import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
-import type { ComponentNotes, LivePosition } from '../../../vault/checks/ports.ts';
+import type { ComponentNotes, LiveFact, LivePosition } from '../../../vault/checks/ports.ts';
 import { readReplicaCopy } from '../../lightning/use-cases/replica-copy.ts';
 import { readStandbyCopy } from '../../lightning/wallet/copy.ts';
 import {
@@ -25,7 +26,7 @@ import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { omitNotStarted } from '../../shared/ledgers/successors.ts';
 import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { readLiveCommitments } from './counterparties.ts';
-import { askLiveDatabases } from './live-answers.ts';
+import { askLiveDatabases, type LiveAnswers } from './live-answers.ts';
 
 /** What several checks ask of the running nodes. Each answer has a time limit, and is shared. */
 export interface LiveNodes {
@@ -39,6 +40,8 @@ export interface LiveNodes {
   readonly readCommitments: (node: SetNode) => Promise<ReadonlyMap<string, Commitments>>;
   /** What a backup would note now about the Canton databases that answer, by component. */
   readonly readNotes: (node: SetNode) => Promise<ReadonlyMap<string, ComponentNotes>>;
+  /** The findings about the databases for which one of those two has failed. */
+  readonly listUnread: (node: SetNode, fact: LiveFact) => Promise<CheckFinding[]>;
   /** Where the parts of a node are that no backup holds. Empty if nothing answers. */
   readonly readCopies: (node: SetNode) => Promise<readonly LedgerCopy[]>;
 }
@@ -50,32 +53,57 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
       const prepared = await withTimeLimit(timeoutSeconds, ctx.signal, () => prepareSetNode(ctx, node));
       // A silent database must leave the checks time for the node's other databases.
       const started = withTimeLimit(timeoutSeconds / 4, ctx.signal, () => omitNotStarted(ctx, prepared));
-      return (await started.catch(ignoreError(LedgerholdError))) ?? prepared;
+      return await readOrElse(
+        () => started,
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- more databases are checked then, and each check reports its own failure
+        () => prepared,
+      );
     });
   const askedAt = new Map<string, number>();
   const read = () => readLivePositions(ctx, prepare, timeoutSeconds, askedAt);
   const briefly = { ...REUSE, maxAgeMs: REUSE.failureMs };
+  const readCommitments = (node: SetNode) =>
+    cache.read<LiveAnswers<Commitments>>(`commitments ${node.name}`, REUSE_LONG, () =>
+      readLiveCommitments(ctx, node, prepare, timeoutSeconds),
+    );
+  const readNotes = (node: SetNode) =>
+    cache.read<LiveAnswers<ComponentNotes>>(`notes ${node.name}`, REUSE_LONG, () =>
+      askLiveDatabases(ctx, node, {
+        roles: SCHEMA_ROLES,
+        ask: async (database, role) => ({ role, notes: await database.readNotes() }),
+        prepare,
+        seconds: timeoutSeconds,
+      }),
+    );
+
   return {
     prepare,
     readPositions: async () => (await cache.read('positions', briefly, read)).positions,
     readPositionErrors: async () => (await cache.read('positions', briefly, read)).errors,
-    readCommitments: (node) =>
-      cache.read(`commitments ${node.name}`, REUSE_LONG, () => readLiveCommitments(ctx, node, prepare, timeoutSeconds)),
-    readNotes: (node) =>
-      cache.read(`notes ${node.name}`, REUSE_LONG, () =>
-        askLiveDatabases(ctx, node, {
-          roles: SCHEMA_ROLES,
-          ask: async (database, role) => ({ role, notes: await database.readNotes() }),
-          prepare,
-          seconds: timeoutSeconds,
-        }),
-      ),
+    readCommitments: async (node) => (await readCommitments(node)).answers,
+    readNotes: async (node) => (await readNotes(node)).answers,
+    listUnread: async (node, fact) => {
+      const { failures } = await (fact === 'commitments' ? readCommitments(node) : readNotes(node));
+      return [...failures].map(([name, failure]) => toUnreadAnswerFinding(`${node.name}/${name}`, fact, failure));
+    },
     readCopies: (node) => cache.read(`copies ${node.name}`, briefly, () => readLiveCopies(ctx, node, timeoutSeconds)),
   };
 }
 
 /** These queries read whole tables. A mismatch counts only after hours, and a schema rarely changes. */
-const REUSE_LONG = { maxAgeMs: 600_000 };
+const REUSE_LONG = {
+  maxAgeMs: ({ failures }: LiveAnswers<unknown>) => {
+    const isWorthRepeating = [...failures.values()].some((failure) => !(failure instanceof CheckTimedOut));
+    return isWorthRepeating ? REUSE.failureMs : 600_000;
+  },
+};
+
+function toUnreadAnswerFinding(id: string, fact: LiveFact, failure: LedgerholdError): CheckFinding {
+  // A database that does not answer in time has the same cause in every check.
+  const error = failure instanceof CheckTimedOut ? undefined : failure;
+  const what = fact === 'commitments' ? 'ACS commitments' : 'schema';
+  return toUnreadDatabaseFinding(`the current ${what} of ${id} could not be read: ${failure.message}`, error);
+}
 
 /** The vault's checks wait for this, and `restore plan` gives them ten seconds. */
 const COPIES_TIMEOUT_SECONDS = 8;

@@ -1,11 +1,17 @@
-import { type CheckFinding, FILL_UNFINISHED, toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  FILL_UNFINISHED,
+  toFailFinding,
+  toUnreadFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
 import { RestoreUnfinished } from '../../../core/restore/backup-guard.ts';
 import { describeOpenRun } from '../../../core/restore/open-step.ts';
 import { findOutcome, RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { FillUnfinished } from '../../../vault/catch-up/fill-log.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findReplacedNodeAddressWarning } from '../../backup/old-node.ts';
-import { readSecondVaultRecords } from '../../backup/second-vault.ts';
+import { readSecondVaultRecords, type SecondVaultRecords } from '../../backup/second-vault.ts';
 import { isOpenRun, readLastRun } from '../../restore/records/journal.ts';
 import { type Context } from '../../shared/context.ts';
 import type { Check, CheckContext } from '../check.ts';
@@ -47,7 +53,19 @@ export async function checkOpenRecovery(
   ctx: Context & Pick<CheckContext, 'vault'>,
   node: string,
 ): Promise<CheckFinding[]> {
-  const { entries = [], pause } = (await readSecondVaultRecords(ctx, ctx.vault, node, ctx.signal)) ?? {};
+  const inSecond = await readSecondVaultRecords(ctx, ctx.vault, node, ctx.signal);
+  const findings = await findOpenRecovery(ctx, node, inSecond);
+  if (inSecond?.failure === undefined) return findings;
+
+  return [...findings, toUnreadFinding(`the recoveries of ${node} in the second vault`, inSecond.failure)];
+}
+
+async function findOpenRecovery(
+  ctx: Context & Pick<CheckContext, 'vault'>,
+  node: string,
+  inSecond: SecondVaultRecords | undefined,
+): Promise<CheckFinding[]> {
+  const { entries = [], pause } = inSecond ?? {};
   if (pause !== undefined) {
     const { message, remedy } = new RestoreUnfinished(node, pause);
     return [

@@ -1,5 +1,5 @@
-import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { type CheckFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { formatSetSchedule, listParticipants } from '../../../protocols/canton/ingestion.ts';
 import { type NodeSuspension, openSuspensions } from '../../../vault/sets/suspensions.ts';
@@ -20,7 +20,14 @@ export const pruningCheck: Check = {
     const findings = await mapConcurrent(participants, async ({ node, component }) => {
       const suspension = await findSuspension(node, component);
       if (suspension === undefined || suspension.endedAt !== undefined) return [];
-      return (await hasSchedule(ctx, suspension)) ? [] : [toSuspendedFinding(suspension)];
+
+      const read = await tryRead(() => hasSchedule(ctx, suspension));
+      if (read.failure !== undefined)
+        return [
+          toSuspendedFinding(suspension),
+          toUnreadFinding(`the pruning schedule of ${node}/${component}`, read.failure),
+        ];
+      return read.value ? [] : [toSuspendedFinding(suspension)];
     });
     return findings.flat();
   },
@@ -32,11 +39,8 @@ async function hasSchedule(ctx: CheckContext, { node, component }: NodeSuspensio
   const isAnswering = (await ctx.readLivePositions()).has(`${node}/${component}`);
   if (config === undefined || !isAnswering) return false;
 
-  const read = async () => {
-    const database = openLiveDatabases(ctx, await ctx.prepareNode(config)).get(component);
-    return database?.readIngestion();
-  };
-  return Boolean((await queryWithFallback(read, undefined)).answer?.schedule);
+  const database = openLiveDatabases(ctx, await ctx.prepareNode(config)).get(component);
+  return Boolean((await database?.readIngestion())?.schedule);
 }
 
 function toSuspendedFinding({ node, component, schedule, since }: NodeSuspension): CheckFinding {

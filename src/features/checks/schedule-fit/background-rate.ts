@@ -1,7 +1,8 @@
 import { isBackedUpOnAws, isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
 import type { Config } from '../../../config/schema.ts';
 import { advise, setting } from '../../../core/checks/remedy.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { type CheckFinding, toOkFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import type { Member } from '../../../core/members/members.ts';
 import { allowsReadBack, READ_BACK_DAYS } from '../../../core/members/read-back.ts';
@@ -18,7 +19,6 @@ import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { DAY_SECONDS } from '../../../core/time/schedule.ts';
 import { mayExceed } from '../../../core/time/schedule-fit.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { mapNodes } from '../../../vault/access/concurrency.ts';
 import { readBytesAddedByNewestSet } from '../../../vault/sets/newest.ts';
 import { isMemberDisabled } from '../../members/disabled.ts';
@@ -35,10 +35,12 @@ export const backgroundRateCheck: Check = {
   title: 'background rate',
   run: async (ctx) => {
     const { backgroundRateLimit: rate } = ctx.config;
-    // Other checks report a vault that cannot be read.
-    const loads = await ignoreNodeError(measureLoads(ctx));
-    if (rate === undefined || loads === undefined) return [];
+    if (rate === undefined) return [];
 
+    const read = await tryRead(() => measureLoads(ctx));
+    if (read.failure !== undefined) return [toUnreadFinding('the sizes of the backups', read.failure)];
+
+    const loads = read.value;
     if (loads.length === 0)
       return [toOkFinding(`whether ${formatBytes(rate)}/s fit the schedule is known after the first backup`)];
     return judgeRate(loads, rate);

@@ -33,6 +33,7 @@ export async function checkCopyTime(
   const isOnAws = isSecondVaultCopiedOnAws(config);
   const ofSnapshots = isOnAws ? await measureSnapshotCopies(vault, node.name) : undefined;
   // The vault of another account is closed to this one on purpose. The check `second-vault` reports any other cause.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the finding says "not measured"
   const seconds = ofSnapshots ?? (await measureFileCopies(vault, second, node).catch(ignoreError(VaultUnavailable)));
   if (seconds === undefined)
     return [

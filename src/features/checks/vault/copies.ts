@@ -6,6 +6,7 @@ import type { HealthFinding } from '../../../core/checks/findings.ts';
 import { advise, DEPLOY, setting } from '../../../core/checks/remedy.ts';
 import {
   type CheckFinding,
+  checkUnlessUnread,
   getCause,
   getCopyDamageCause,
   toFailFinding,
@@ -15,8 +16,9 @@ import {
 } from '../../../core/checks/results.ts';
 import { FILE_COPY_LAG_SECONDS } from '../../../core/copies/copies.ts';
 import { MAX_AWAITING_COPY } from '../../../core/decision/awaited.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError } from '../../../core/errors.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
+import { type Member } from '../../../core/members/members.ts';
 import { formatSetId } from '../../../core/names.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
@@ -186,15 +188,13 @@ export const memberCopiesCheck: Check = {
           ];
     if (members.length === 0) return skipped;
     const openDestination = await createDestinationOpener(ctx, clock);
+    const compare = async (member: Member) => {
+      const error = await findRunsOnlyAtMember(vault, member, openDestination(member), signal);
+      return error === undefined ? [] : [toFailFinding('MEMBER_AHEAD_OF_VAULT', error.message, error.remedy)];
+    };
     const found = await mapConcurrent(members, (member) =>
-      // The `members` check reports a member that does not answer.
-      findRunsOnlyAtMember(vault, member, openDestination(member), signal).catch(ignoreError(LedgerholdError)),
+      checkUnlessUnread(`the copy of ${member.member}`, () => compare(member)),
     );
-    return [
-      ...found.flatMap((error) =>
-        error === undefined ? [] : toFailFinding('MEMBER_AHEAD_OF_VAULT', error.message, error.remedy),
-      ),
-      ...skipped,
-    ];
+    return [...found.flat(), ...skipped];
   },
 };

@@ -1,5 +1,4 @@
-import { toWarnFinding } from '../../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { assignNodes, checkUnlessUnread, toWarnFinding } from '../../../core/checks/results.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
 import { describePinGrowth } from '../../backup/pin-growth.ts';
 import type { Check } from '../check.ts';
@@ -10,11 +9,13 @@ export const pinsCheck: Check = {
   title: 'pinned backups',
   run: async (ctx) => {
     const checkNode = async (node: SetNode) => {
-      // Other checks report a vault that cannot be read.
-      const warning = await describePinGrowth(ctx, ctx.vault, node).catch(ignoreError(LedgerholdError));
-      return warning && { ...toWarnFinding('PIN_BLOCKS_EXPIRY', warning.text, warning.remedy), nodes: [node.name] };
+      const warning = await describePinGrowth(ctx, ctx.vault, node);
+      return warning === undefined ? [] : [toWarnFinding('PIN_BLOCKS_EXPIRY', warning.text, warning.remedy)];
     };
 
-    return (await Promise.all(ctx.setNodes.map(checkNode))).flatMap((finding) => finding ?? []);
+    const found = ctx.setNodes.map(async (node) =>
+      assignNodes([node.name], await checkUnlessUnread(`the pins of ${node.name}`, () => checkNode(node))),
+    );
+    return (await Promise.all(found)).flat();
   },
 };

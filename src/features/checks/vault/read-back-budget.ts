@@ -1,8 +1,9 @@
 import { isBackedUpOnAws } from '../../../config/from-aws.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import { type CheckFinding, toOkFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { READ_BACK_LAMBDA } from '../../../core/cost/read-back-cost.ts';
+import { ignoreError, ignoreViolation, tryRead } from '../../../core/errors.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import { NO_EVIDENCE } from '../../../core/evidence/record.ts';
 import { adviseBudget } from '../../../core/read-back/advice.ts';
@@ -10,8 +11,9 @@ import { findSufficientBudget } from '../../../core/read-back/estimate.ts';
 import type { ReadLoad } from '../../../core/read-back/forecast.ts';
 import { isReadable, listTrackedBackups, OVERDUE_DAYS } from '../../../core/read-back/register.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { ColdObject } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
+import { UnknownFormat } from '../../../vault/logs/documents.ts';
 import { resolveGivenOrOwnKeys, type Trust } from '../../../vault/logs/trust.ts';
 import { openReadRegister } from '../../../vault/read-back/coverage.ts';
 import { measureChainFiles, measureSets } from '../../../vault/read-back/load.ts';
@@ -38,8 +40,10 @@ export const readBackBudgetCheck: Check = {
     const bytesPerDay = config.readBack?.perDay ?? DEFAULT_READ_BACK_BYTES_PER_DAY;
     if (bytesPerDay === 0) return [toOkFinding('the read-back is turned off, so kept backups stay unread')];
 
-    // Other checks report a vault that cannot be read.
-    const measured = (await ignoreNodeError(measureNodes(ctx))) ?? [];
+    const read = await tryRead(() => measureNodes(ctx));
+    if (read.failure !== undefined) return [toUnreadFinding('the sizes of the backups', read.failure)];
+
+    const measured = read.value;
     const onAws = measured.filter(({ node }) => isBackedUpOnAws(config, node));
     const large = onAws.filter(({ load }) => getNewestBytes(load) > READ_BACK_LAMBDA.bytesPerPass);
     // A large backup occupies whole invocations of the one function.
@@ -67,7 +71,9 @@ export async function measureNodes(ctx: CheckContext): Promise<MeasuredNode[]> {
   const trust = await resolveGivenOrOwnKeys(ctx.vault, []);
 
   const measure = async (node: AnyNode): Promise<MeasuredNode[]> => {
-    const load = await ignoreNodeError(measureNode(ctx, node, trust));
+    const load = await measureNode(ctx, node, trust)
+      .catch(ignoreError(ColdObject, UnknownFormat))
+      .catch(ignoreViolation);
     return load?.backups.first.some(isReadable) === true ? [{ node, load }] : [];
   };
   return (await mapConcurrent(nodes, measure, NODE_CONCURRENCY)).flat();
@@ -96,7 +102,11 @@ async function judgeNode(
 ): Promise<CheckFinding> {
   const { config, vault, clock } = ctx;
   const repositories = openRepositoryReader(ctx, config, vault, node.name);
-  const repositoryBytes = (repositories && (await ignoreNodeError(repositories.list())))?.bytes ?? 0;
+  const listed = await tryRead(async () => repositories?.list());
+  if (listed.failure !== undefined)
+    return toUnreadFinding(`the size of the repository of ${node.name}`, listed.failure);
+
+  const repositoryBytes = listed.value?.bytes ?? 0;
   const sufficient = findSufficientBudget(load, { bytesPerDay, capacityPerDay, repositoryBytes }, clock.now());
 
   const budget = `${node.name}: a read-back of ${formatBytes(bytesPerDay)} a day`;

@@ -4,7 +4,7 @@ import { isChainNode } from '../../../config/order.ts';
 import { getIntervalSeconds } from '../../../config/sets/every.ts';
 import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { estimateRetrievalCost, type RetrievalCost } from '../../../core/cost/retrieval-cost.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY } from '../../../core/evidence/due.ts';
 import type { VaultRole } from '../../../core/evidence/record.ts';
 import type { ChargedFiles } from '../../../core/storage/storage-classes.ts';
@@ -35,14 +35,23 @@ export async function measureRetrievalFees(
 
   // The second account is closed to most identities of the first.
   const canListSecond = secondVault !== undefined && !isSecondVaultCopiedOnAws(ctx.config);
-  const second = canListSecond ? await openVault(secondVault, ctx).catch(ignoreError(LedgerholdError)) : undefined;
+  const second = canListSecond
+    ? await readOrElse(
+        async () => openVault(secondVault, ctx),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- what the read-back last saw there stands in
+        () => undefined,
+      )
+    : undefined;
   const vaults = { first, second };
   const roles: VaultRole[] = secondVault === undefined ? ['first'] : ['first', 'second'];
 
   const places = nodes.flatMap((node) => roles.map((role) => ({ node, role })));
   const fees = await mapConcurrent(places, async ({ node, role }): Promise<RetrievalFee[]> => {
-    // The checks of the vault report one that cannot be read.
-    const charged = await findChargedFiles(vaults, role, node).catch(ignoreError(LedgerholdError));
+    const charged = await readOrElse(
+      async () => findChargedFiles(vaults, role, node),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a fee is advice about cost, and `plan` must work without the vault
+      () => undefined,
+    );
     if (charged === undefined) return [];
 
     const kind = isChainNode(node) ? 'chain' : 'sets';
@@ -60,7 +69,13 @@ async function findChargedFiles(
 ): Promise<ChargedFiles | undefined> {
   const { first, [role]: vault } = vaults;
   const prefix = isChainNode(node) ? getChainPrefix(node.name) : `sets/${node.name}/`;
-  const listed = vault && (await listClasses(vault, prefix).catch(ignoreError(LedgerholdError)));
+  const listed =
+    vault &&
+    (await readOrElse(
+      async () => listClasses(vault, prefix),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- what the read-back last saw stands in
+      () => undefined,
+    ));
   if (listed !== undefined) return listed.charged;
 
   const register = await openReadRegister(first, node.name, { trust: await resolveGivenOrOwnKeys(first, []) }).read();

@@ -5,9 +5,10 @@ import {
   toErrorFinding,
   toFailFinding,
   toOkFinding,
+  toUnreadFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { catchLedgerholdError, ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { catchLedgerholdError, ignoreError, ignoreViolation, LedgerholdError, tryRead } from '../../../core/errors.ts';
 import { PASSED_KEY } from '../../../core/storage/test-part.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { ColdObject, NoSuchKey, type StoredObject, type Vault } from '../../../core/vault.ts';
@@ -17,6 +18,7 @@ import { isVaultDiskFullError } from '../../../local/disk/reserve.ts';
 import type { Store } from '../../../stores/kind.ts';
 import { mapNodes } from '../../../vault/access/concurrency.ts';
 import { FORMAT_KEY, getChainFileKey } from '../../../vault/layout/layout.ts';
+import { UnknownFormat } from '../../../vault/logs/documents.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import type { CheckContext } from '../check.ts';
 
@@ -24,19 +26,27 @@ type BackupFile = Pick<StoredObject, 'key' | 'size'>;
 
 /** Makes the requests of a large backup and of its restore. The store's other tests must have passed. */
 export async function checkTransfers(ctx: CheckContext, store: Store, mayUpload: boolean): Promise<CheckFinding[]> {
-  const files = await listLargestNewFiles(ctx);
+  const listed = await tryRead(() => listLargestNewFiles(ctx));
+  const unread = listed.failure === undefined ? [] : [toUnreadFinding('the newest backups', listed.failure)];
+  const files = listed.failure === undefined ? listed.value : [];
   const largestBytes = Math.max(0, ...files.map(({ size }) => size));
 
   const uploads = mayUpload ? await checkUpload(store, largestBytes) : [];
   const reads = await checkRangedRead(store.vault);
   // A deployment reads its files with its own roles.
   const isWorthReading = ctx.config.aws === undefined && reads.every(({ level }) => level !== 'fail');
-  return [...uploads, ...reads, ...(isWorthReading ? await checkFilesReadable(ctx, store.vault, files) : [])];
+  return [
+    ...unread,
+    ...uploads,
+    ...reads,
+    ...(isWorthReading ? await checkFilesReadable(ctx, store.vault, files) : []),
+  ];
 }
 
-/** The largest file of each node's newest backup. Other checks report records that cannot be read. */
+/** The largest file of each node's newest backup. Other checks report records that are damaged or archived. */
 async function listLargestNewFiles(ctx: CheckContext): Promise<BackupFile[]> {
-  const find = (node: AnyNode) => findLargestNewFile(ctx, node).catch(ignoreError(LedgerholdError));
+  const find = (node: AnyNode) =>
+    findLargestNewFile(ctx, node).catch(ignoreError(ColdObject, UnknownFormat)).catch(ignoreViolation);
   return (await mapNodes([...ctx.setNodes, ...ctx.chains], find)).flatMap((file) => file ?? []);
 }
 

@@ -1,5 +1,5 @@
 import { type Audit, listOpenLosses } from '../../../core/audit/audit.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, runBestEffort } from '../../../core/errors.ts';
 import { withoutV8NewSpaceGrowth } from '../../../io/system/new-space.ts';
 import { withHangingDiskGuard } from '../../../local/disk/hanging-disk.ts';
 import { AUDIT_INTERVAL_MS, recordAudit } from '../../../vault/audit/schedule.ts';
@@ -50,7 +50,7 @@ export function createAuditJob(ctx: ServeContext, recordFailure?: FailureRecorde
     if (idle?.vaults === vaults && idle.from <= now && now < idle.until) return false;
     // A long listing would otherwise take 130 MB more, for pages that are garbage at once.
     const until = (await withoutV8NewSpaceGrowth(() => auditVaults(signal, now)).catch(reportFailure)) ?? now;
-    await store.write({ vaults, from: now, until }).catch(ignoreError(LedgerholdError));
+    await runBestEffort(() => store.write({ vaults, from: now, until }));
     return true;
   };
 }
@@ -70,8 +70,10 @@ async function auditWithRefill(
 
   if (listOpenLosses(audit).length > 0) {
     // The loss has its own alarm, which stays raised if this fails.
-    const refilled = await syncSecondVault(ctx, signal, { isRecheck: true }).catch(ignoreError(LedgerholdError));
-    for (const line of refilled?.lines ?? []) logWarning(ctx, `the second vault has lost files: ${line}`);
+    await runBestEffort(async () => {
+      const refilled = await syncSecondVault(ctx, signal, { isRecheck: true });
+      for (const line of refilled?.lines ?? []) logWarning(ctx, `the second vault has lost files: ${line}`);
+    });
   }
   return audit;
 }

@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { runBestEffort } from '../../../core/errors.ts';
 import { createStateStore } from '../../shared/state.ts';
 import { formatVaultLocation } from '../../shared/vaults.ts';
 import type { ServeContext } from '../context.ts';
@@ -31,7 +31,7 @@ export function createPeriodicJob<T>(
     if (last?.setup === setup && last.at <= at && at < last.at + intervalMs) return last.result;
 
     last = { setup, at, result: await work(signal) };
-    await store.write(last).catch(ignoreError(LedgerholdError));
+    await runBestEffort(() => store.write(last));
     return last.result;
   };
 }

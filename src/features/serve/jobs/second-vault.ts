@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { runBestEffort } from '../../../core/errors.ts';
 import { isSameVault } from '../../../core/vault.ts';
 import { selectNamedOrEnabledNodes } from '../../shared/config.ts';
 import { logWarning } from '../../shared/log.ts';
@@ -43,9 +43,8 @@ function createWeeklyRecheck(ctx: ServeContext) {
   const store = createStateStore<{ readonly at: number }>(ctx, 'second-vault-recheck.json');
   let last: number | undefined;
   // Without a state folder, only a process that runs for a week rechecks.
-  const ignoreStateError = ignoreError(LedgerholdError);
   return async (work: (isRecheck: boolean) => Promise<SyncResult>): Promise<SyncResult> => {
-    last ??= (await store.read().catch(ignoreStateError))?.at;
+    last ??= (await store.read())?.at;
     const at = ctx.clock.now().getTime();
     const isRecheck = last !== undefined && Math.abs(at - last) >= RECHECK_INTERVAL_MS;
     const result = await work(isRecheck);
@@ -56,7 +55,7 @@ function createWeeklyRecheck(ctx: ServeContext) {
 
     if (last !== undefined && !isRecheck) return result;
     last = at;
-    await store.write({ at }).catch(ignoreStateError);
+    await runBestEffort(() => store.write({ at }));
     return result;
   };
 }

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import * as z from 'zod';
 import { isServeAlarm } from '../../../core/alarms/alarms.ts';
-import { getErrorMessage, ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { getErrorMessage, LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
 import type { ValueStore } from '../../../local/state/json-store.ts';
 import { type Channel, type Notification, NotificationFailed, NotificationRefused } from './channel.ts';
@@ -105,8 +105,11 @@ export function createDispatcher(ports: DispatcherPorts): Dispatcher {
   const save = () => write().catch(warnOnce);
   const forgetEarlierAddress = async (channel: Channel) => {
     const receiver = getReceiver(channel);
-    // Sending reports a secret that cannot be read.
-    const address = await channel.readAddress?.().catch(ignoreError(LedgerholdError));
+    const address = await readOrElse(
+      async () => channel.readAddress?.(),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- sending reports a secret that cannot be read
+      () => undefined,
+    );
     if (address === undefined) return;
     addresses.set(receiver, address);
     for (const { raised, cleared, accepted } of alarms.values())

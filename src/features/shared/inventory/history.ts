@@ -1,6 +1,6 @@
 import { isSetNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import type { History } from '../../../core/history/stretches.ts';
 import { getPruningWindows } from '../../../core/retention/node-settings.ts';
 import { isSameVault, type Vault } from '../../../core/vault.ts';
@@ -44,7 +44,11 @@ export async function identifyVault(ctx: VaultContext, vault: Vault): Promise<{ 
   if (isSameVault(vault, first)) return { config };
   if (!config.secondVault || !isSameVault(vault, await openVault(config.secondVault, loaded))) return {};
   // Without the first vault, there is no evidence: it is not copied.
-  const format = await readVaultFormat(first).catch(ignoreError(LedgerholdError));
+  const format = await readOrElse(
+    async () => readVaultFormat(first),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the second vault must be usable while the first fails
+    () => undefined,
+  );
   return { config, firstVault: format === undefined ? vault : first };
 }
 

@@ -1,7 +1,7 @@
 import { getChainCompanionNode } from '../../../config/chain/payloads.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { ignoreError, ignoreViolation, LedgerholdError } from '../../../core/errors.ts';
+import { ignoreViolation, runBestEffort } from '../../../core/errors.ts';
 import { getVaultId, type Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import type { NodeLog } from '../../../vault/audit/backups.ts';
@@ -53,5 +53,5 @@ export async function rememberNewestBackups(
     const newest = { name, kind, seq: head.value.seq, sha256: head.sha256 };
     await openStore(ctx, name).write({ ...(await readStore(ctx, name)), [getVaultId(vault)]: newest });
   };
-  await mapConcurrent(nodes, (node) => remember(node).catch(ignoreError(LedgerholdError)));
+  await mapConcurrent(nodes, (node) => runBestEffort(() => remember(node)));
 }

@@ -1,7 +1,7 @@
 import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
 import { isSetNode } from '../../../config/order.ts';
 import { listOpenLosses } from '../../../core/audit/audit.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, readOrElse } from '../../../core/errors.ts';
 import type { RetentionPolicy } from '../../../core/sets/retention-policy.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { isSameVault } from '../../../core/vault.ts';
@@ -107,9 +107,12 @@ export async function listWitnessedBackups(
   for (const node of await listExistingNodes({ audits: [first.audit, second.audit] })) {
     if (isInConfig(ctx.config, node.name) || getLogPrefix(node) in first.audit.nodes) continue;
 
-    // The checks of the second vault report that it does not answer.
     const read = () => readHeadManifest(second.vault, getManifestLog(node), node.name);
-    const head = await withTimeLimit(SEARCH_TIMEOUT_SECONDS, undefined, read).catch(ignoreError(LedgerholdError));
+    const head = await readOrElse(
+      async () => withTimeLimit(SEARCH_TIMEOUT_SECONDS, undefined, read),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the second vault's audit still names the node, and its own check reports the failure
+      () => undefined,
+    );
     if (head !== undefined) witnessed.push({ ...node, seq: head.value.seq, sha256: head.sha256, isInSecond: true });
   }
   return witnessed;

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { runsOnAws } from '../../../config/from-aws.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
-import { ignoreError, ignoreViolation, LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, ignoreViolation, readOrElse } from '../../../core/errors.ts';
 import { listData } from '../../../core/kinds/kinds.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import type { RecordedSchedule } from '../../../core/time/recorded-schedule.ts';
@@ -33,7 +33,14 @@ const isSilent = (lastBackupAt: string, schedule: RecordedSchedule | undefined, 
   getAgeSeconds(lastBackupAt, now) > Math.max(LEAST_SILENCE_SECONDS, schedule?.maxLossSeconds ?? 0);
 
 const resolveTrust = async (ctx: Context, vault: Vault): Promise<Trust> =>
-  resolveGivenOrOwnKeys(vault, (await ctx.readTrustedKeys().catch(ignoreError(LedgerholdError))) ?? []);
+  resolveGivenOrOwnKeys(
+    vault,
+    (await readOrElse(
+      async () => ctx.readTrustedKeys(),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a machine without keys uses the vault's own
+      () => undefined,
+    )) ?? [],
+  );
 
 export const isInConfig = (config: Config, name: string): boolean =>
   listNodeLogs(config.nodes).some((node) => node.name === name);
@@ -110,9 +117,12 @@ function isOfAnotherConfig(
 export async function listRetiredNodes(ctx: Context, vault: Vault, sources: NodeSources): Promise<NodeLog[]> {
   const readStanding = createStandingReader(ctx, vault);
 
-  // A node that cannot be read stays watched, so that its own checks report the error.
   return filterConcurrent(await listExistingNodes(sources), async (node) => {
-    const standing = await readStanding(node).catch(ignoreError(LedgerholdError));
+    const standing = await readOrElse(
+      async () => readStanding(node),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the node stays watched, so its own checks report the error
+      () => undefined,
+    );
     return standing === 'retired' || standing === undefined;
   });
 }

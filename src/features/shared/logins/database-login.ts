@@ -57,6 +57,7 @@ export async function resolveLogin(login: ConfiguredLogin, ports: LoginPorts): P
       latest = parseUrlLogin(await readUrl(login, ports.secrets));
     } catch (error) {
       // The file may be half written, or Secrets Manager down, while the last login is still valid.
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the server refuses a login that is outdated
       if (!(error instanceof LedgerholdError)) throw error;
     }
     return latest ?? parseUrlLogin(url);

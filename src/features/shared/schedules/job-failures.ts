@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { type LedgerholdError, runBestEffort } from '../../../core/errors.ts';
 import { Instant, toInstant } from '../../../core/names.ts';
 import type { LoadedConfig } from '../config.ts';
 import type { Context } from '../context.ts';
@@ -36,5 +36,5 @@ export async function noteJobFailures(
     return [subject, { message, remedy, since, lastAt: toInstant(ctx.clock.now()) }] as const;
   });
   // `serve` has warned already if the state folder cannot be written.
-  await openStore(ctx, job).write(Object.fromEntries(failures)).catch(ignoreError(LedgerholdError));
+  await runBestEffort(() => openStore(ctx, job).write(Object.fromEntries(failures)));
 }

@@ -8,7 +8,7 @@ import { getInitialChainSettings, getIntervalSeconds } from '../../../config/set
 import type { Executions } from '../../../core/aws/executions.ts';
 import { getChainIntervalSeconds } from '../../../core/chain/settings.ts';
 import type { Assessment } from '../../../core/checks/findings.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { readOrElse, tryRead } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { classifySetAge, type SetAge } from '../../../core/restore/set-age.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
@@ -102,11 +102,8 @@ async function queryRunningAwsExecutions(config: Config): Promise<AwsExecutions>
   // Any of the clients can describe any execution, by its id.
   const [client] = clients;
   if (client === undefined) return {};
-  const { answer, unasked } = await queryWithFallback<RunningExecutions | undefined>(
-    () => listRunningExecutions(clients),
-    undefined,
-  );
-  return { client, running: answer, error: unasked };
+  const read = await tryRead(() => listRunningExecutions(clients));
+  return read.failure === undefined ? { client, running: read.value } : { client, error: read.failure.message };
 }
 
 /** Corrects a node's stored runs with what Step Functions knows. */
@@ -115,16 +112,23 @@ async function addAwsProgress(
   stored: NodeBackupStatus,
   { client, running, error }: AwsExecutions,
 ): Promise<NodeBackupStatus & Pick<NodeStatus, 'inProgress' | 'executionsError'>> {
-  const corrected =
-    running === undefined || client === undefined
-      ? stored
-      : (await queryWithFallback(() => markAbortedExecutionsFailed(stored, running, client), stored)).answer;
-  const progress = await queryWithFallback(
+  let executionsError = error;
+
+  let corrected = stored;
+  if (running !== undefined && client !== undefined) {
+    const marked = await tryRead(() => markAbortedExecutionsFailed(stored, running, client));
+    if (marked.failure === undefined) corrected = marked.value;
+    else executionsError ??= marked.failure.message;
+  }
+
+  const inProgress = await readOrElse(
     () => readRunProgress(vault, corrected, running ?? [], client),
-    await readRunProgress(vault, corrected, [], undefined),
+    (failure) => {
+      executionsError ??= failure.message;
+      return readRunProgress(vault, corrected, [], undefined);
+    },
   );
-  const executionsError = error ?? progress.unasked;
-  return { ...corrected, inProgress: progress.answer, ...(executionsError !== undefined && { executionsError }) };
+  return { ...corrected, inProgress, ...(executionsError !== undefined && { executionsError }) };
 }
 
 function describeAge(node: SetNode, recoveryPoint: string, now: Date): Pick<NodeStatus, 'age' | 'catchUpUntil'> {

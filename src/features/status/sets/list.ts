@@ -1,5 +1,5 @@
 import { type KeepReason } from '../../../core/decision/keep-reasons.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, readOrElse } from '../../../core/errors.ts';
 import { RDS } from '../../../core/kinds/rds.ts';
 import { parseSetSeq } from '../../../core/names.ts';
 import { ColdObject, type Vault } from '../../../core/vault.ts';
@@ -151,7 +151,18 @@ export async function takeListedInventory(
     takeNodeInventory(ctx, node, { vault, firstVault, trust, scope, ...(!hasConfig && { listAvailable: undefined }) });
   const { firstVault } = await identifyVault(ctx, vault);
   // The first vault has the evidence about the second, whose list must work even while the first fails.
-  const inventory = (await take(firstVault).catch(firstVault && ignoreError(LedgerholdError))) ?? (await take(vault));
+  const inventory = await readOrElse(
+    () => take(firstVault),
+    (failure) => {
+      if (firstVault === undefined || firstVault === vault) throw failure;
+
+      ctx.report({
+        type: 'warning',
+        message: `what the first vault knows about ${node} is left out: ${failure.message}`,
+      });
+      return take(vault);
+    },
+  );
   const isUnasked = ({ about }: Finding) => !hasConfig && RDS.ownsId(about);
   const rows = inventory.rows.map((row) => ({ ...row, outside: row.outside.filter((each) => !isUnasked(each)) }));
   return { ...inventory, rows };

@@ -23,7 +23,7 @@ import {
 import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
 import { extractVersion } from '../tool-folder.ts';
 import type { ToolOptions } from '../tools.ts';
-import { assertSchemasUnchanged, assertTablesUnchanged, explainDumpFailure } from './outdated-snapshot.ts';
+import { assertTablesUnchanged, checkSchemasUnchanged, explainDumpFailure } from './outdated-snapshot.ts';
 import { createDumpPrograms, startPgDump } from './programs.ts';
 import { findRangeObstacle, type RangeSizes, type StartedDump, switchToRanges } from './ranges/start.ts';
 import { createDumpReader } from './reader.ts';
@@ -35,14 +35,20 @@ export const CUSTOM_DUMP = 'pg_dump-custom';
 /** The receipt's note that says why a dump was stored unread. */
 const UNREAD_NOTE = 'unread';
 
-/** Warns of each such dump in a manifest's facts. */
-export const listUnreadDumps = (facts: Readonly<Record<string, string>>): string[] =>
-  Object.entries(facts)
-    .filter(([name]) => name.endsWith(`.${UNREAD_NOTE}`))
-    .map(
-      ([name, why]) =>
-        `${name.split('.')[0]} is stored unchecked, and only pg_restore can restore it: ${why}. Update Ledgerhold`,
-    );
+/** The receipt's note that says why the schemas were not compared after a dump. */
+const SCHEMAS_UNCHECKED_NOTE = 'schemasUnchecked';
+
+/** Warns of each dump with one of these notes in a manifest's facts. */
+export function listUnreadDumps(facts: Readonly<Record<string, string>>): string[] {
+  return Object.entries(facts).flatMap(([name, why]) => {
+    const [component] = name.split('.');
+    if (name.endsWith(`.${UNREAD_NOTE}`))
+      return `${component} is stored unchecked, and only pg_restore can restore it: ${why}. Update Ledgerhold`;
+    if (name.endsWith(`.${SCHEMAS_UNCHECKED_NOTE}`))
+      return `${component} is stored, but not checked for a schema or enum value that was renamed during the dump: ${why}. If a migration ran, back up again`;
+    return [];
+  });
+}
 
 /** Migrations come in series, so the pauses grow. After four attempts and 7 s of pauses, the scheduler takes over. */
 const RESTART_PAUSES_MS: readonly number[] = [1_000, 2_000, 4_000];
@@ -175,6 +181,7 @@ async function storeWithFallback(attempt: Attempt, options: DumpOptions): Promis
       if (!ranges.isInUse || !isRangeError(error)) throw error;
       ranges.failure = `the dump by ranges failed: ${getErrorMessage(error)}`;
 
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the dump's own error is thrown instead
       const isSnapshotOpen = await snapshot.findChange('schemas').then(() => true, ignoreError(CaptureFailed));
       if (!isSnapshotOpen) throw error;
       await options.beforeRestart?.();
@@ -289,7 +296,9 @@ async function* streamVerifiedDump(
     yield chunk;
   }
   await read(() => reader.end());
-  await assertSchemasUnchanged(snapshot);
+
+  const failure = await checkSchemasUnchanged(snapshot);
+  if (failure !== undefined) notes[SCHEMAS_UNCHECKED_NOTE] = failure.message;
 }
 
 /** Runs `work`, then closes the resource. If the signal aborts, closes the resource immediately. */

@@ -1,4 +1,4 @@
-import { ignoreError } from '../../../core/errors.ts';
+import { ignoreError, type LedgerholdError, tryRead } from '../../../core/errors.ts';
 import { StandbyConflict } from '../../../core/replication/dump-standby.ts';
 import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { escapeInvisible } from '../../../core/text/printable.ts';
@@ -21,11 +21,16 @@ export async function assertTablesUnchanged(snapshot: Snapshot): Promise<void> {
   if (change !== undefined) throw createTableChangedError(snapshot, change);
 }
 
-/** Rejects with `TableChanged`. Call it after the dump, because no table lock protects a schema's name or an enum. */
-export async function assertSchemasUnchanged(snapshot: Snapshot): Promise<void> {
-  // A dump of many hours is not discarded because the snapshot's own connection was lost.
-  const change = await snapshot.findChange('schemas').catch(ignoreError(CaptureFailed));
-  if (change !== undefined) throw createTableChangedError(snapshot, change);
+/**
+ * Rejects with `TableChanged`. Call it after the dump, because no table lock protects a schema's name or an enum. A dump
+ * of many hours is not discarded because the snapshot's own connection was lost: this then resolves to that failure.
+ */
+export async function checkSchemasUnchanged(snapshot: Snapshot): Promise<LedgerholdError | undefined> {
+  const read = await tryRead(() => snapshot.findChange('schemas'));
+  if (read.failure !== undefined) return read.failure;
+
+  if (read.value !== undefined) throw createTableChangedError(snapshot, read.value);
+  return undefined;
 }
 
 /**
@@ -38,7 +43,8 @@ export async function explainDumpFailure(snapshot: Snapshot, error: unknown): Pr
   // A failed query has ended the session, but it used only names that the snapshot has.
   const change = isUndefinedNameState(getSqlState(error))
     ? 'a table or column was dropped or renamed'
-    : await snapshot.findChange('tables').catch(ignoreError(CaptureFailed));
+    : // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the dump's own error is returned instead
+      await snapshot.findChange('tables').catch(ignoreError(CaptureFailed));
 
   return change === undefined ? error : createTableChangedError(snapshot, change, { cause: error });
 }

@@ -57,6 +57,7 @@ export async function requireCompatiblePgDump(
 /** Rejects like `requireCompatiblePgDump`. Ignores a server that does not answer, because the capture tries again later. */
 export async function assertCompatiblePgDumpIfReachable(source: PostgresSource, options: ToolOptions): Promise<void> {
   const connection = parseConnection(source);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the capture checks this again
   const version = await queryServerVersion(connection, options).catch(ignoreError(CaptureFailed));
   if (version !== undefined) await requireCompatiblePgDump(connection, version, options);
 }

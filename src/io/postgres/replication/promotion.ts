@@ -1,5 +1,5 @@
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
+import { DatabaseNotReadable, PostgresToolFailed } from '../errors.ts';
 import { openSession } from '../sessions/session.ts';
 import type { ToolOptions } from '../tools.ts';
 
@@ -25,7 +25,7 @@ export async function queryPromotionTimes(
     return typeof at === 'string' ? { at: toMilliseconds(at), to: toMilliseconds(to) } : undefined;
   } catch (error) {
     // Services such as Aurora do not have these functions.
-    if (error instanceof CaptureFailed) return undefined;
+    if (error instanceof PostgresToolFailed || error instanceof DatabaseNotReadable) return undefined;
     throw error;
   }
 }

@@ -37,6 +37,7 @@ export function countRecoveryConflicts(connection: Connection, options: ToolOpti
     const sql = 'SELECT conflicts FROM pg_stat_database WHERE datname = current_database()';
     return Number(await queryRequiredValue(session, sql));
   };
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the count only explains another error
   return count().catch(ignoreError(CaptureFailed));
 }
 

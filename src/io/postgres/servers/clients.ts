@@ -144,6 +144,7 @@ async function tryQuery(connect: () => Promise<OwnedSession>, sql: string): Prom
     await using session = await connect();
     return await session.queryRows(sql);
   } catch (error) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller treats the answer as unknown
     if (error instanceof CaptureFailed) return undefined;
     throw error;
   }

@@ -90,6 +90,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
     return session;
   } catch (error) {
     await session.close();
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- every path throws
     if (!(error instanceof DatabaseUnavailable || error instanceof PostgresToolFailed)) throw error;
     // `psql` shows no SQLSTATE for a failed login, and the server's message may be in any language.
     const { stderr, status } = await psql.ended;

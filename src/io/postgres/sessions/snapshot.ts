@@ -128,6 +128,7 @@ export async function queryDatabaseNotesOrEmpty(
   options: ToolOptions,
 ): Promise<{ readonly notes: Record<string, string>; readonly primary: Connection }> {
   await using session = await openSession(connection, options);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a backup without these notes is better than none
   const notes = await queryDatabaseNotesForReceipt(session).catch(ignoreError(CaptureFailed));
   return { notes: notes ?? {}, primary: session.connection };
 }

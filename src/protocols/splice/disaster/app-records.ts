@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { UserParty } from '../../../core/aws/probe.ts';
-import { LedgerholdError, queryWithFallback } from '../../../core/errors.ts';
+import { LedgerholdError, tryRead } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { tryParseJson } from '../../../core/parsing/json.ts';
 import type { DumpedRow } from '../../../io/postgres/dumped-rows.ts';
@@ -51,9 +51,11 @@ export async function readAppRecords(
   if (inBackup.hints.length > 0) return addLaterWallets(inBackup, live);
   if (live.hints.length > 0) return live;
 
-  const { answer, unasked } = await queryWithFallback(() => ports.readRdsUsers(APP), {});
-  const { own, foreign } = groupByNamespace(answer.walletParties ?? [], namespace);
-  if (own.length === 0) return { ...live, found: `${inBackup.found}; ${unasked ?? live.found}` };
+  const users = await tryRead(() => ports.readRdsUsers(APP));
+  if (users.failure !== undefined) return { ...live, found: `${inBackup.found}; ${users.failure.message}` };
+
+  const { own, foreign } = groupByNamespace(users.value.walletParties ?? [], namespace);
+  if (own.length === 0) return { ...live, found: `${inBackup.found}; ${live.found}` };
 
   const parties = [...new Set(own.map(({ party }) => party))];
   const found = `${inBackup.found}; only the wallets can be read from the validator app’s database in RDS`;

@@ -1,0 +1,37 @@
+import { expect, test } from '@jest/globals';
+import { toAssessment } from '../../../src/core/checks/assessment.ts';
+import { listProblems } from '../../../src/core/checks/problems.ts';
+import { toErrorFinding, toUnreadFinding } from '../../../src/core/checks/results.ts';
+import type { LedgerholdError } from '../../../src/core/errors.ts';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import { markFailedReads } from '../../../src/features/checks/failed-reads.ts';
+import { CheckTimedOut } from '../../../src/io/async/time-limit.ts';
+import { DatabaseUnavailable, LoginRefused } from '../../../src/io/postgres/errors.ts';
+
+const now = new Date('2026-11-01T00:00:00Z');
+
+/** One check throws the error, and another shows it. */
+function assess(error: LedgerholdError) {
+  const results = [toErrorFinding(error), toUnreadFinding('a fact', error)].map((finding, n) => ({
+    check: { id: `check-${n}`, title: `check ${n}`, needs: 'node' as const },
+    subject: 'bank',
+    checkedAt: now,
+    findings: [finding],
+  }));
+  const recovery = [{ node: 'bank', restorable: 'yes' as const }];
+  return toAssessment({ now, results: markFailedReads(results), skipped: [], recovery });
+}
+
+test.each([
+  ['a full server', new DatabaseUnavailable('sorry, too many clients already', 'Wait.'), 'unknown'],
+  ['a dropped connection', new DatabaseUnavailable('read ECONNRESET', 'Wait.'), 'unknown'],
+  ['a refused login', new LoginRefused('no pg_hba.conf entry', 'Allow it.'), 'unknown'],
+  ['an error of the vault', new VaultUnavailable('input/output error', 'Check the disk.'), 'unknown'],
+  ['a stopped server', new DatabaseUnavailable('connect ECONNREFUSED 127.0.0.1:1', 'Start it.'), 'warn'],
+  ['a server out of reach', new CheckTimedOut(20), 'warn'],
+])('%s is one problem without an alarm', (_, error, state) => {
+  const assessment = assess(error);
+
+  expect(assessment).toMatchObject({ state, needsAttention: state === 'unknown', findings: [] });
+  expect(listProblems(assessment)).toMatchObject([{ main: { state }, preventedChecks: ['check 0', 'check 1'] }]);
+});
