@@ -230,6 +230,7 @@ async function tryReadIdentityFromDatabase(
     const reading = await createValidatingPositionReader(protocol, part, undefined)(snapshot.queryFacts);
     return reading.status === 'known' ? (reading.identity ?? undefined) : undefined;
   } catch (error) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the capture of the database reports it
     if (error instanceof LedgerholdError) return undefined;
     throw error;
   }

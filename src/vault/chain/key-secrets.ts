@@ -22,7 +22,14 @@ import { fetchValidatorTest } from '../../protocols/ethereum/nodes/node-id.ts';
 import { findNodeKeys } from '../../protocols/ethereum/nodes/node-key.ts';
 import { resolveTrustedKeys } from '../logs/trust.ts';
 import { openTaskState, type StatePlace, type TaskState } from '../records/task-state.ts';
-import { appendIdentityRecord, NODE_FILES, NODE_IDS, readIdentityRecords } from './identity.ts';
+import {
+  appendIdentityRecord,
+  listCurrentRecords,
+  NODE_FILES,
+  NODE_IDS,
+  readIdentityLog,
+  readIdentityRecords,
+} from './identity.ts';
 import type { SealEvidencePorts } from './seal-evidence.ts';
 
 export interface KeySecrets {
@@ -48,6 +55,8 @@ interface Job extends Pick<ChainAgreement, 'network' | 'node'> {
   readonly recipients: readonly string[];
   readonly validators: Validators;
   readonly records: readonly StoredNodeFile[];
+  /** Those that no unreadable record can have replaced. */
+  readonly current: readonly StoredNodeFile[];
 }
 
 export const openKeySecretProblems = (
@@ -67,12 +76,14 @@ export async function storeKeySecrets(run: Run, source: ChainSource, ports: KeyS
   try {
     const { network, node } = run;
     const keys = [await signer.fingerprint(), ...((await ports.readPublicKeys?.()) ?? [])];
+    const log = await readIdentityLog(vault, NODE_FILES, node, keys);
     const job: Job = {
       network,
       node,
       recipients: keySecrets.recipients,
       validators: await readValidators(run, source, keys, ports),
-      records: await readIdentityRecords(vault, NODE_FILES, node, keys),
+      records: log.records,
+      current: listCurrentRecords(log),
     };
 
     const problems = await storeAll(keySecrets, job, ports);
@@ -141,7 +152,7 @@ async function storeIfChanged(
   job: Job,
   ports: KeySecretPorts,
 ): Promise<KeySecretProblem | undefined> {
-  const { network, node, recipients, records } = job;
+  const { network, node, recipients, current } = job;
   const keys = identifyKeys(secret.value, job);
   const owned = keys.filter(({ owner }) => owner !== undefined);
 
@@ -150,7 +161,7 @@ async function storeIfChanged(
   const mac = sha256(toCanonicalBytes([arn, secret.versionId, recipients.toSorted(), ...form]));
 
   // A secret may return to an earlier version, so only its last records count.
-  const ofSecret = records.filter(({ path }) => path === arn);
+  const ofSecret = current.filter(({ path }) => path === arn);
   const current = ofSecret.slice(ofSecret.findLastIndex((each) => each.mac !== mac) + 1);
 
   for (const { id, owner } of owned.length > 0 ? owned : [{ id: keys[0]?.id, owner: undefined }]) {

@@ -159,6 +159,7 @@ function holdSnapshot(opened: OpenedSnapshot, signal: AbortSignal): HeldSnapshot
     const hasGivenWay = await watching;
     onAbort[Symbol.dispose]();
 
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the query only tests whether the session is still open
     const isOpen = !hasGivenWay && (await snapshot.queryFacts([]).catch(ignoreError(CaptureFailed))) !== undefined;
     if (isOpen) return opened;
     await snapshot.close();

@@ -66,7 +66,7 @@ async function runChainWorkflow(
   const run = ChainRun.parse({ network, node: node.name, protocol: node.protocol, slot, reason });
   const vault = await openWritableVault(ctx.config.vault, ctx);
   await assertNoSlotCaseConflict(vault, node.name, slot);
-  await assertNoRecoveryInSecondVault(ctx, { vault, signal }, HISTORY, node.name);
+  await assertNoRecoveryInSecondVault(ctx, { vault, signal, warn }, HISTORY, node.name);
   const source = await openConfiguredChain(ctx, node, { clock, warn });
   let checked: ChainSource | undefined;
   const openChain = async () => {

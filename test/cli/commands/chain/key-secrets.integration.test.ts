@@ -119,6 +119,26 @@ beforeEach(async () => {
 });
 afterEach(() => stops.disposeAsync());
 
+test('an older key does not pass for a damaged newer one, and the next backup stores the keys again', async () => {
+  await backUp();
+  putSecret(OWN, KEYS.own.text.slice(2));
+  await backUp();
+
+  const newest = (await list('vault/ledgers/ethereum/node-files')).find(({ name }) => /^0+3_.*json$/.test(name));
+  const file = join(newest?.parentPath ?? '', newest?.name ?? '');
+  await rm(file);
+  await writeFile(file, '{');
+
+  const refused = await restoreKey('besu/own', '--to', 'key');
+  expect(refused).toMatchObject({ exit: 1, text: expect.stringContaining('--key-version 1') });
+  expect(await restoreKey('besu/own', '--to', 'older', '--key-version', '1')).toMatchObject({ exit: 0 });
+
+  await backUp();
+  expect(await restoreKey('besu/own', '--to', 'key')).toMatchObject({ exit: 0 });
+  expect(await restoreKey('besu/other', '--to', 'other')).toMatchObject({ exit: 0 });
+  expect(await read('key')).toBe(KEYS.own.text.slice(2));
+});
+
 test('a backup stores each changed key, and otherwise makes one request for each secret', async () => {
   expect(await backUp()).not.toContain('secretsmanager');
   expect(await countRecords()).toBe(2);

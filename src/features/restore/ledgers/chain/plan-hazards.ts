@@ -12,6 +12,7 @@ import {
   describeConsensusClientGap,
 } from '../../../../protocols/ethereum/restore/proof-of-stake.ts';
 import { listStorageHazards } from '../../../../protocols/ethereum/restore/storage-hazards.ts';
+import { listDamagedGenesisVersions } from '../../../../vault/chain/cited-genesis.ts';
 import { readStoredGenesis } from '../../../../vault/chain/genesis.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { type askClientIfInstalled, describeIncompatibility } from './compatible-client.ts';
@@ -48,6 +49,7 @@ export async function listPlanHazards(facts: HazardFacts): Promise<string[]> {
     ...(isEarlierBranch ? [EARLIER_BRANCH] : []),
     ...clientHazards,
     ...genesisHazards,
+    ...(await listDamagedGenesisVersions(vault, node, publicKeys)),
     ...(consensusGap === undefined ? [] : [`${consensusGap}. ${CONSENSUS_CLIENT_ADVICE}`]),
     ...listStorageHazards(client, args),
     ...(isParentMissing(ctx.resolvePath(datadir)) ? [describeMissingParent(datadir)] : []),

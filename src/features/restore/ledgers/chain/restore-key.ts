@@ -9,8 +9,16 @@ import {
 } from '../../../../core/chain/key-secrets.ts';
 import { findNodeKeys, type NodeKey } from '../../../../protocols/ethereum/nodes/node-key.ts';
 import { listFolderNames } from '../../../../vault/access/listing.ts';
-import { NODE_FILES, NODE_IDS, readIdentityRecords } from '../../../../vault/chain/identity.ts';
+import {
+  describeNewerDamage,
+  type IdentityLog,
+  NODE_FILES,
+  NODE_IDS,
+  readIdentityLog,
+  readIdentityRecords,
+} from '../../../../vault/chain/identity.ts';
 import { groupStoredKeys } from '../../../../vault/chain/key-secrets.ts';
+import { NotADocument } from '../../../../vault/logs/documents.ts';
 import { decryptNodeFile } from '../../../backup/chain/own-node.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
@@ -73,13 +81,17 @@ interface StoredKeys {
   readonly groups: readonly Versions[];
   /** The names that the backups have recorded for node ids. */
   readonly names: ReadonlyMap<string, string>;
+  /** By chain. */
+  readonly logs: ReadonlyMap<string, IdentityLog<StoredNodeFile>>;
 }
 
 /** Writes one stored key of a validator to a new file or a new secret. Nothing that exists is changed. */
 export async function restoreKey(ctx: VaultContext, request: RestoreKeyRequest): Promise<RestoredKey> {
   const write = chooseWriter(ctx, request);
-  const opened = await openNamedRecord(ctx, await readStoredKeys(ctx, request.node), request);
+  const stored = await readStoredKeys(ctx, request.node);
+  const opened = await openNamedRecord(ctx, stored, request);
   const { record, keys } = opened;
+  if (request.keyVersion === undefined) assertNotReplaced(record, stored);
 
   const key = keys.length === 1 ? keys[0] : keys.find((each) => hasName(each, request.key));
   const written = request.hex === true ? { value: toKeyFile(opened, key) } : opened;
@@ -95,6 +107,18 @@ export async function restoreKey(ctx: VaultContext, request: RestoreKeyRequest):
     isKeyFile: /^(0x)?[0-9a-f]{64}$/i.test(Buffer.from(written.value).toString().trim()),
   };
   return request.hex !== true && keys.length > 1 ? { ...result, keys: keys.map(getKeyName) } : result;
+}
+
+/** An unreadable record does not show whose key it held. */
+function assertNotReplaced(record: StoredNodeFile, { logs }: StoredKeys): void {
+  const log = logs.get(record.node);
+  const damage = log && describeNewerDamage(log, record);
+  if (damage === undefined) return;
+
+  throw new NotADocument(
+    `version ${record.version} of the key (stored ${record.storedAt}) may be outdated: ${damage}`,
+    `Try the second vault with --vault. To take this version all the same, add --key-version ${record.version}.`,
+  );
 }
 
 const hasName = ({ validator, field, id }: NamedKey, name: string | undefined): boolean =>
@@ -171,13 +195,16 @@ async function readStoredKeys(ctx: VaultContext, node: string | undefined): Prom
   const chains = node === undefined ? await listFolderNames(vault, NODE_FILES.folder.slice(0, -1)) : [node];
   const groups: Versions[] = [];
   const names = new Map<string, string>();
+  const logs = new Map<string, IdentityLog<StoredNodeFile>>();
   for (const chain of chains) {
-    groups.push(...groupStoredKeys(await readIdentityRecords(vault, NODE_FILES, chain, publicKeys)));
+    const log = await readIdentityLog(vault, NODE_FILES, chain, publicKeys);
+    logs.set(chain, log);
+    groups.push(...groupStoredKeys(log.records));
 
     const ids = (await readIdentityRecords(vault, NODE_IDS, chain, publicKeys)).at(-1)?.ids ?? {};
     for (const [name, id] of Object.entries(ids)) if (!names.has(id) || name !== 'the monitor') names.set(id, name);
   }
-  if (groups.length > 0) return { groups, names };
+  if (groups.length > 0) return { groups, names, logs };
 
   throw new UsageError(
     `${vault.url} has no key of a validator${node === undefined ? '' : ` of ${node}`} with a trusted signature`,
