@@ -17,7 +17,7 @@ import type { StoredManifest } from '../../vault/logs/manifests.ts';
 import { findNewestNumber } from '../../vault/logs/numbered.ts';
 import { readOrAddFinding } from '../../vault/logs/verify-log.ts';
 import { readLease } from '../../vault/records/leases.ts';
-import { findNewestRestoreOrUndo } from '../../vault/records/restores.ts';
+import { findNewestRestoreDamage, findNewestRestoreOrUndo } from '../../vault/records/restores.ts';
 import { readNewestTakeover } from '../../vault/records/takeovers.ts';
 import { listKeptSeqs } from '../../vault/sets/kept.ts';
 import { readManifestsNewestFirst } from '../../vault/sets/newest.ts';
@@ -64,7 +64,7 @@ export async function readNodeBackupStatus(vault: Vault, node: string, now: Date
     ...(await readNewestAttempts(vault, node, { now, sealedAt: last?.value.sealedAt }, damaged)),
     ...(await readNewestDrillRecords(vault, node, damaged)),
     takeover: await readOrAddFinding(damaged, getTakeoversPrefix(node), () => readNewestTakeover(vault, node)),
-    restored: await findNewestRestoreOrUndo(vault, node),
+    restored: await readNewestRestore(vault, node, damaged),
     damaged,
   };
 }
@@ -159,4 +159,10 @@ export async function readNewestDrillRecords(
     laterDrill ??= drill;
   }
   return { drill: laterDrill, laterDrill: undefined };
+}
+
+async function readNewestRestore(vault: Vault, node: string, damaged: Finding[]) {
+  const restore = await findNewestRestoreOrUndo(vault, node);
+  damaged.push(...(await findNewestRestoreDamage(vault, node)));
+  return restore;
 }

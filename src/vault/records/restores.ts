@@ -4,11 +4,13 @@ import type { Signer } from '../../core/ports.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
 import type { Vault } from '../../core/vault.ts';
+import { type Finding } from '../../core/verify/proof.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { getRestoreKey, getRestoresPrefix } from '../layout/layout.ts';
-import type { Document } from '../logs/documents.ts';
-import { appendRecord, readLogNewestFirst, toLog } from '../logs/numbered.ts';
+import { type Document, readDocument } from '../logs/documents.ts';
+import { appendRecord, readLogNewestFirst, recallNewestNumber, toLog } from '../logs/numbered.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
+import { readOrAddFinding } from '../logs/verify-log.ts';
 
 export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
 
@@ -40,6 +42,21 @@ export async function appendRestoreEntry(
 export async function* readRestoresNewestFirst(vault: Vault, node: string): AsyncGenerator<Document<RestoreEntry>> {
   for await (const entry of readLogNewestFirst(vault, toLog(getRestoresPrefix(node)), RestoreEntry))
     if (getRestoreKey(entry.value.node, entry.value.n) === entry.key) yield entry;
+}
+
+/**
+ * Readers skip an entry that they cannot read, so an older one would pass for a damaged newest one. Call it after such a
+ * reader, whose listing it reuses.
+ */
+export async function findNewestRestoreDamage(vault: Vault, node: string): Promise<Finding[]> {
+  const log = toLog(getRestoresPrefix(node));
+  const newest = await recallNewestNumber(vault, log);
+  if (newest === 0) return [];
+
+  const key = log.keyOf(newest);
+  const findings: Finding[] = [];
+  await readOrAddFinding(findings, key, () => readDocument(vault, key, RestoreEntry));
+  return findings;
 }
 
 /** The newest restore of a node's databases, or its undoing. Undefined if there was none. */

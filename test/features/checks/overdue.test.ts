@@ -17,7 +17,7 @@ import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { createLeaseHolderId } from '../../../src/local/holder.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { updateChainSettings } from '../../../src/vault/chain/settings.ts';
-import { getScheduleKey } from '../../../src/vault/layout/layout.ts';
+import { getRestoreKey, getScheduleKey } from '../../../src/vault/layout/layout.ts';
 import { SETS } from '../../../src/vault/logs/manifest-log.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
 import { claimSlotLease, recordRefusalAsFailedLease } from '../../../src/vault/records/leases.ts';
@@ -264,6 +264,14 @@ describe('the scheduler', () => {
     expect(await assess(3)).toMatchObject({ alarms: [], schedulerSeenAt: BACKED_UP_AT.toISOString() });
     expect((await assess(3)).notChecked).toContain('HEARTBEAT_UNREAD');
   });
+});
+
+test('a damaged newest record of a recovery is reported, because it may have paused the backups', async () => {
+  await backUp(0);
+  await folder.openVault().putOnce(getRestoreKey('toy-1', 1), Buffer.from('{'));
+
+  const { findings } = await assessNetwork(await folder.load([SET_NODE]), { reach: ['vault', 'config'] });
+  expect(findings).toContainEqual(expect.objectContaining({ problem: 'RECORD_DAMAGED', alarm: 'SET_DAMAGED' }));
 });
 
 test('the data-loss (RPO) alarm allows extra time if the last backup took hours to run', async () => {
