@@ -152,7 +152,7 @@ async function storeIfChanged(
   job: Job,
   ports: KeySecretPorts,
 ): Promise<KeySecretProblem | undefined> {
-  const { network, node, recipients, current } = job;
+  const { network, node, recipients } = job;
   const keys = identifyKeys(secret.value, job);
   const owned = keys.filter(({ owner }) => owner !== undefined);
 
@@ -161,7 +161,7 @@ async function storeIfChanged(
   const mac = sha256(toCanonicalBytes([arn, secret.versionId, recipients.toSorted(), ...form]));
 
   // A secret may return to an earlier version, so only its last records count.
-  const ofSecret = current.filter(({ path }) => path === arn);
+  const ofSecret = job.current.filter(({ path }) => path === arn);
   const current = ofSecret.slice(ofSecret.findLastIndex((each) => each.mac !== mac) + 1);
 
   for (const { id, owner } of owned.length > 0 ? owned : [{ id: keys[0]?.id, owner: undefined }]) {
