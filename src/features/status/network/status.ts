@@ -61,7 +61,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       network: config.network,
       vault: vault.url,
       hasSecondVault: config.secondVault !== undefined,
-      isOnOneMachine: await isOnOneMachine(ctx, statuses),
+      isOnOneMachine: await isOnOneMachine(ctx, overview.statuses),
       now,
       nodes,
       chains,
@@ -73,7 +73,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
   };
 }
 
-async function isOnOneMachine(ctx: Context, members: readonly MemberStatus[]): Promise<boolean> {
+async function isOnOneMachine(ctx: Context, members: readonly JudgedMember['status'][]): Promise<boolean> {
   const { config } = ctx;
   if (config.aws !== undefined || !(await areVaultsOnThisMachine(ctx))) return false;
   // Members receive only chains.
