@@ -50,7 +50,10 @@ test('a fleet with restore tests misses no backup, raises no alarm, and needs mo
 });
 
 test('nodes whose turns on one server take hours all get their backups', async () => {
-  expectHealthy(await play({ nodes: 6, sharing: 6, days: 0.5, snapshotMinutes: 25 }), 3);
+  expectHealthy(
+    await play({ nodes: 6, sharing: 6, days: 0.5, snapshotMinutes: 25, retention: { keepLast: 3, daily: 2 } }),
+    3,
+  );
 });
 
 test('the failed runs of one node leave the quota to the others', async () => {
@@ -72,7 +75,14 @@ test('RDS calls and listed snapshots grow linearly with the nodes', async () => 
 testInLongRun(
   '40 nodes run for 35 days within the quota that plan asks for',
   async () => {
-    const outcome = await play({ nodes: 40, sharing: 10, days: 35, snapshotMinutes: 4, testEveryDays: 7 });
+    const outcome = await play({
+      nodes: 40,
+      sharing: 10,
+      days: 35,
+      snapshotMinutes: 4,
+      testEveryDays: 7,
+      retention: { keepLast: 1 },
+    });
 
     expectHealthy(outcome, 35 * 6);
     expect(new Set(outcome.tests)).toEqual(new Set(['passed']));
