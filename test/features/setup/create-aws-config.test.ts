@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { findAwsProblems } from '../../../src/config/aws/problems.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
+import { computeRdsSnapshotBudgets } from '../../../src/features/backup/snapshot-budget.ts';
 import { writeAwsProject } from '../../../src/features/setup/create-aws-config.ts';
 
 let folder: string;
@@ -27,9 +28,9 @@ test.each(['splice', 'splice-sv', 'canton', 'ethereum', 'multichain'])(
       aws: { account: '123456789012', region: 'us-east-2' },
       nodes: [{ protocol, enabled: true }, ...archives],
     });
-    // Whether to lock a history for years is the user's decision.
-    const warnings = [{ id: 'notifies-nobody' }, ...archives.map(() => ({ id: 'short-locks' }))];
-    expect(findAwsProblems(config, { isDeploying: true })).toMatchObject(warnings);
+    expect(findAwsProblems(config, { isDeploying: true })).toMatchObject([{ id: 'notifies-nobody' }]);
+    // Neither a refusal nor the quota's alarm.
+    expect(computeRdsSnapshotBudgets(config).filter(({ request }) => request !== undefined)).toEqual([]);
     expect(read('c.yaml')).not.toMatch(/111111111111|eu-central-1/);
     expect(JSON.parse(read('cdk.json'))).toMatchObject({
       app: 'node ledgerhold-app.cjs',
