@@ -236,6 +236,7 @@ export const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'drill-image',
     'props.ts',
     'props-invalid.ts',
+    'refusals.ts',
     'bundler.ts',
     'bundle-step.ts',
     'permissions',
