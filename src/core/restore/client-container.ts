@@ -14,7 +14,7 @@ export const ClientContainer = z.strictObject({
     .string()
     .regex(/^\w[\w.-]*(?::\w[\w.-]*)?$/, { error: 'write a user as Docker takes it, such as "1000:1000"' })
     .optional()
-    .describe('The user of the node’s container, who gets the imported files; default: the image’s'),
+    .describe('The user that the client runs as, who gets the imported files; default: the image’s'),
   service: z
     .string()
     .regex(/^\w[\w.-]*$/, { error: 'write the name of a Compose service' })

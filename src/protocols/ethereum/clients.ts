@@ -85,3 +85,7 @@ export const isFinalityUnsupported = (error: RpcFailure): boolean =>
   error.code === BAD_ARGUMENT ||
   isBlockNotFound(error) ||
   (error.code === -32000 && /finalized|tag|invalid|unsupported/i.test(error.message));
+
+/** Whether an error means that the node has a block without its state. */
+export const isStateMissing = ({ message }: RpcFailure): boolean =>
+  /missing trie node|\bstate\b.*\b(?:not available|unavailable|not found)|\b(?:no|missing)\b.*\bstate\b/i.test(message);

@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   appendFileSync,
   existsSync,
@@ -17,7 +17,7 @@ import type { ContainerSpec } from './container.ts';
 
 /**
  * A stand-in for the `docker` program, after Docker's manual. It needs root, and no daemon. A container has its own root
- * file system, mounts, user, environment and network; its image is the machine's programs and the image's `files`.
+ * file system, mounts, user, environment and network, and a service also has its own processes. Its image is the machine's programs and the image's `files`.
  * The folder DOCKER_STAND_IN has `images.json`, and gets each command line in `commands.log`. `compose config` prints
  * `compose.yaml`, which must be JSON in Compose's normal form, unless DOCKER_COMPOSE names the real program.
  */
@@ -45,6 +45,7 @@ const findImage = (name = '', status = 1): StandInImage => images[name] ?? fail(
 const RUN_OPTIONS = {
   rm: { type: 'boolean' },
   'no-healthcheck': { type: 'boolean' },
+  'security-opt': { type: 'string' },
   pull: { type: 'string' },
   name: { type: 'string' },
   entrypoint: { type: 'string' },
@@ -102,7 +103,11 @@ function runContainer(): void {
 
   const inside = [process.execPath, join(import.meta.dirname, 'container.ts'), JSON.stringify(spec)];
   const environment = { ...process.env, PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
-  const child = spawn('unshare', ['--mount', '--net', ...inside], { stdio: 'inherit', env: environment });
+  const ownProcesses = process.env['DOCKER_SERVICE'] === undefined ? [] : ['--pid', '--fork', '--mount-proc'];
+  const child = spawn('unshare', ['--mount', '--net', ...ownProcesses, ...inside], {
+    stdio: 'inherit',
+    env: environment,
+  });
   process.on('SIGTERM', () => child.kill('SIGTERM'));
   child.on('exit', (status) => {
     rmSync(folder, { recursive: true });
@@ -150,9 +155,41 @@ function startService(name: string, service: Service): void {
   const command = [...args, ...(service.command ?? [])].map((word) => word.replaceAll('$$', '$'));
   const log = openSync(join(home, `${name}.log`), 'a');
   const argv = [import.meta.filename, 'run', ...options, service.image, ...command];
-  const child = spawn(process.execPath, argv, { detached: true, stdio: ['ignore', log, log] });
+  const child = spawn(process.execPath, argv, {
+    detached: true,
+    stdio: ['ignore', log, log],
+    env: { ...process.env, DOCKER_SERVICE: name },
+  });
   writeFileSync(getPidFile(name), String(child.pid));
   child.unref();
+}
+
+/** Runs a program in the namespaces and the root folder of a service. */
+function execute(services: Readonly<Record<string, Service>>): never {
+  const nameAt = words.findIndex((word, at) => at > 0 && !word.startsWith('-'));
+  const [name = '', ...argv] = words.slice(nameAt);
+  if (!isRunning(name)) fail(1, `service "${name}" is not running`);
+
+  // Below `docker run` come `unshare`, the inside of the container, and the entrypoint.
+  let pid = readFileSync(getPidFile(name), 'utf8');
+  for (let depth = 0; depth < 3; depth += 1)
+    pid = execFileSync('pgrep', ['--newest', '--parent', pid]).toString().trim();
+
+  const service = services[name];
+  const given = words
+    .slice(0, nameAt)
+    .find((word) => word.startsWith('--user='))
+    ?.slice('--user='.length);
+  const [uid = '0', gid = '0'] = (given ?? service?.user ?? findImage(service?.image).user).split(':');
+  const options = ['--target', pid, '--mount', '--net', '--pid', '--root', '--wd', '--setuid', uid, '--setgid', gid];
+  process.exit(spawnSync('nsenter', [...options, ...argv], { stdio: 'inherit' }).status ?? 137);
+}
+
+function inspectImage(name: string | undefined): void {
+  const { entrypoint, user, workingDir, environment } = findImage(name);
+  const Env = Object.entries(environment).map((pair) => pair.join('='));
+  const Config = { Entrypoint: entrypoint, Cmd: null, User: user, WorkingDir: workingDir, Env };
+  process.stdout.write(JSON.stringify([{ Config }]));
 }
 
 async function runCompose(): Promise<void> {
@@ -161,6 +198,7 @@ async function runCompose(): Promise<void> {
   const named = services.filter(([name]) => words.includes(name));
   const print = (lines: string[]) => process.stdout.write(`${lines.join('\n')}\n`);
 
+  if (words[0] === 'exec') execute(Object.fromEntries(services));
   if (words[0] === 'config') print(words.includes('--services') ? services.map(([name]) => name) : [project]);
   if (words[0] === 'ps')
     print(services.map(([name]) => JSON.stringify({ Service: name, State: isRunning(name) ? 'running' : 'exited' })));
@@ -177,5 +215,5 @@ async function runCompose(): Promise<void> {
 
 if (verb === 'run') runContainer();
 else if (verb === 'compose') await runCompose();
-else if (verb === 'image') findImage(words.at(-1));
+else if (verb === 'image') inspectImage(words.at(-1));
 else if (verb !== 'rm') fail(1, `the stand-in has no ${verb} ${words.join(' ')}`);

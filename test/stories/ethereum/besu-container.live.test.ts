@@ -91,9 +91,10 @@ run('a Besu validator under Compose is recovered, but never onto a new chain', a
   expect(parse(readFileSync(machine.at('ledgerhold.yaml'), 'utf8')).nodes[0].restore).toMatchObject({
     genesis: './genesis.json',
     args: ['--config-file=/config/config.toml'],
+    keyFile: machine.at('config/nodes/validator/nodekey'),
   });
 
-  await machine.backUpFiles('config/nodes/validator/nodekey', ['config/besu/config.toml']);
+  machine.changeRestore(['files'], ['config/besu/config.toml']);
   expect(await machine.run('backup')).toMatchObject({ exit: 0 });
   expect((await machine.run('doctor')).stdout).toContain('permissions_config.toml');
   const { hash } = (await machine.ask('eth_getBlockByNumber', '0xa', false)) as { hash: string };

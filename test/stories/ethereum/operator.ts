@@ -171,6 +171,7 @@ function buildConfig({ driver, nodes }: Network, own: Node): object {
         enabled: true,
         monitor: { rpc: nodes[0].url },
         validators: nodes.map(({ name, url }) => ({ name, rpc: url })),
+        agreement: 'all',
         restore: {
           genesis: './genesis.json',
           binary: driver.binary,

@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { parseDocument } from 'yaml';
 import type { StandInImage } from '../../fakes/docker/docker.ts';
 import { type CliResult, runCli } from '../cli/cli.ts';
@@ -11,7 +10,7 @@ import { pollUntilDefined } from '../processes.ts';
 
 /** The stand-in for Docker needs namespaces. */
 export const CAN_RUN_CONTAINERS =
-  process.getuid?.() === 0 && spawnSync('unshare', ['--mount', '--net', 'ip', 'link']).status === 0;
+  process.getuid?.() === 0 && spawnSync('unshare', ['--mount', '--net', '--pid', '--fork', 'ip', 'link']).status === 0;
 
 /** A machine without a client, whose node is the Compose service `validator`. Its only Docker is the stand-in. */
 export class ComposeMachine {
@@ -26,7 +25,7 @@ export class ComposeMachine {
   constructor(images: Readonly<Record<string, StandInImage>>, port: number) {
     const script = join(import.meta.dirname, '../../fakes/docker/docker.ts');
     this.write('docker/docker', `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`, 0o755);
-    this.write('docker/images.json', JSON.stringify(images));
+    this.defineImages(images);
     this.url = `http://127.0.0.1:${port}`;
   }
 
@@ -37,6 +36,10 @@ export class ComposeMachine {
   write(path: string, text: string, mode = 0o644): void {
     mkdirSync(dirname(this.at(path)), { recursive: true });
     writeFileSync(this.at(path), text, { mode });
+  }
+
+  defineImages(images: Readonly<Record<string, StandInImage>>): void {
+    this.write('docker/images.json', JSON.stringify(images));
   }
 
   /** `volumes`: for each path in the container, the folder of this machine. */
@@ -73,16 +76,14 @@ export class ComposeMachine {
     );
   }
 
-  /** Does what `init` advises: turns on encryption, and names the node's key and files. */
-  async backUpFiles(keyFile: string, files: readonly string[]): Promise<void> {
-    const identity = await generateIdentity();
-    this.write('identity.txt', identity, 0o600);
-
-    const config = parseDocument(readFileSync(this.at('ledgerhold.yaml'), 'utf8'));
-    config.set('encryption', { recipients: [await identityToRecipient(identity)] });
-    config.setIn(['nodes', 0, 'restore', 'keyFile'], keyFile);
-    config.setIn(['nodes', 0, 'restore', 'files'], files);
+  /** Changes a key of the chain's `restore`, and returns a function that reverts the change. */
+  changeRestore(key: readonly string[], value: unknown): () => void {
+    const text = readFileSync(this.at('ledgerhold.yaml'), 'utf8');
+    const config = parseDocument(text);
+    config.setIn(['nodes', 0, 'restore', ...key], value);
     this.write('ledgerhold.yaml', config.toString());
+
+    return () => this.write('ledgerhold.yaml', text);
   }
 
   /** A person says that no other node has newer blocks. */

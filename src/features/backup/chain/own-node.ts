@@ -1,10 +1,13 @@
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
+import type { Config } from '../../../config/schema.ts';
 import { FileContents, type StoredNodeFile } from '../../../core/chain/identity.ts';
 import { isKeySecretRecord } from '../../../core/chain/key-secrets.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import type { Vault } from '../../../core/vault.ts';
+import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
+import { isWithin } from '../../../protocols/ethereum/restore/mounts.ts';
 import { type EthereumNode, getOwnNodeName, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { NODE_FILES, NODE_IDS, readIdentityRecords } from '../../../vault/chain/identity.ts';
 
@@ -13,11 +16,24 @@ export interface OwnNode {
   readonly name: string;
   /** The id that it must have. Undefined if none is known. */
   readonly id: string | undefined;
-  /** The newest record for each path of the config that has one. The key's is that of `id`. */
+  /** The newest record for each path of the config, or of `listUnnamedFiles`, that has one. The key's is that of `id`. */
   readonly stored: ReadonlyMap<string, StoredNodeFile>;
   /** The records of all validators' keys from Secrets Manager, oldest first. Neither a test nor a recovery opens them. */
   readonly secrets: readonly StoredNodeFile[];
 }
+
+/** The places in the data directory from which the client reads without an option, unless the config names them. */
+export function listUnnamedFiles(chain: EthereumNode): string[] {
+  const datadir = chain.restore?.datadir;
+  if (datadir === undefined) return [];
+
+  const paths = CLIENT_COMMANDS[chain.client].unnamedFiles.map((name) => join(datadir, name));
+  return paths.filter((path) => !listOwnFiles(chain).some((named) => isWithin(named, path)));
+}
+
+/** The paths whose files each backup stores. A node's files are only stored encrypted. */
+export const listBackedUpPaths = ({ encryption }: Config, chain: EthereumNode): string[] =>
+  encryption === 'none' ? [] : [...listOwnFiles(chain), ...listUnnamedFiles(chain)];
 
 export async function readOwnNode(
   vault: Vault,
@@ -30,7 +46,7 @@ export async function readOwnNode(
   const all = records.filter((each) => !isKeySecretRecord(each));
   const own = all.filter(({ owner }) => owner === name);
   const id = chain.restore?.nodeId ?? recorded ?? own.findLast((each) => each.id !== undefined)?.id;
-  const paths = listOwnFiles(chain);
+  const paths = [...listOwnFiles(chain), ...listUnnamedFiles(chain)];
   const findRecord = (path: string) =>
     path === chain.restore?.keyFile
       ? all.findLast((each) => id !== undefined && each.id === id)

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type FileContents, formatNodeId, type StoredNodeFile } from '../../../core/chain/identity.ts';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
@@ -10,7 +10,7 @@ import type { ByteFilter } from '../../../core/ports.ts';
 import { decodeText } from '../../../core/text/decode-text.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { readAllBytes } from '../../../io/streams/chunks.ts';
-import { getFileErrorCodeOrFallback } from '../../../io/system/file-errors.ts';
+import { FileUnreadable, getFileErrorCodeOrFallback, ignoreMissingFile } from '../../../io/system/file-errors.ts';
 import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { appendIdentityRecord, NODE_FILES } from '../../../vault/chain/identity.ts';
@@ -18,7 +18,7 @@ import type { SigningPorts } from '../../../vault/logs/trust.ts';
 import { type LoadedConfig, openEncryption, openSigner } from '../../shared/config.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { readMacKey } from '../store-config.ts';
-import { formatOtherKeyRemedy, type OwnNode, readOwnNode } from './own-node.ts';
+import { formatOtherKeyRemedy, listBackedUpPaths, type OwnNode, readOwnNode } from './own-node.ts';
 
 export const NodeFileUnusable = defineError('NodeFileUnusable', 'usage');
 
@@ -30,8 +30,10 @@ type Ports = Pick<SigningPorts, 'vault' | 'clock'> & { readonly warn: (text: str
 /** Stores the own node's key and files that have changed. A failure only warns, and the stored version goes on counting. */
 export async function storeNodeFilesOrWarn(ctx: LoadedConfig, chain: EthereumNode, ports: Ports): Promise<void> {
   let own: OwnNode | undefined;
-  for (const path of listOwnFiles(chain)) {
+  for (const path of listBackedUpPaths(ctx.config, chain)) {
+    const isNamed = listOwnFiles(chain).includes(path);
     try {
+      if (!isNamed && !(await isPresent(ctx.path(path)))) continue;
       own ??= await readOwnNode(ports.vault, chain, await readConfigPublicKeys(ctx));
       await storeIfChanged(ctx, chain, own, path, ports);
     } catch (error) {
@@ -39,7 +41,18 @@ export async function storeNodeFilesOrWarn(ctx: LoadedConfig, chain: EthereumNod
       ports.warn(`${path} was not backed up: ${error.message}. ${error.remedy}`);
       // Beside a missing or new key, the other files may be those of a fresh installation.
       if (path === chain.restore?.keyFile || (own !== undefined && heldOwnKey(chain, own, path))) return;
+      // The other places in the data directory would fail in the same way.
+      if (!isNamed && error instanceof FileUnreadable) return;
     }
+  }
+}
+
+/** Rejects with `FileUnreadable` if this user may not open its folder. */
+async function isPresent(path: string): Promise<boolean> {
+  try {
+    return (await stat(path).catch(ignoreMissingFile)) !== undefined;
+  } catch (cause) {
+    throw new FileUnreadable(dirname(path), { cause });
   }
 }
 
@@ -62,6 +75,11 @@ async function storeIfChanged(
   const { mac, secret } = await deriveFromContents(ctx, path, contents);
   const stored = own.stored.get(path);
   if (stored?.mac === mac && stored.hasKeyOf === hasKeyOf) return;
+
+  // Docker makes an empty folder in place of a mounted file or folder that is lost.
+  if (isEmptyFolder(contents) && stored !== undefined && !stored.mac.startsWith(EMPTY_FOLDER_PREFIX))
+    throw new NodeFileUnusable('it has become an empty folder', 'Put its contents back, or remove it from the config.');
+
   const encryption = await openEncryption(ctx);
   const { encoding, recipients } = encryption;
   if (encoding === undefined) throw new TypeError('a valid config that names a node’s files has an encryption');
@@ -85,6 +103,11 @@ async function storeIfChanged(
   });
 }
 
+/** Starts the `mac` of a folder without files, because a backup cannot decrypt the stored version. */
+const EMPTY_FOLDER_PREFIX = 'empty-';
+
+const isEmptyFolder = (contents: FileContents): boolean => Object.keys(contents).length === 0;
+
 /** Only who has the contents and this machine's secret can make `secret`, so it opens nothing that they do not know. */
 async function deriveFromContents(
   ctx: LoadedConfig,
@@ -94,7 +117,8 @@ async function deriveFromContents(
   const key = await readMacKey(ctx);
   const text = JSON.stringify([path, ctx.config.encryption, contents]);
   const digest = (purpose: string): Buffer => createHmac('sha256', key).update(purpose).update(text).digest();
-  return { mac: digest('').toString('hex'), secret: digest('ledgerhold/secret/1\n') };
+  const prefix = isEmptyFolder(contents) ? EMPTY_FOLDER_PREFIX : '';
+  return { mac: prefix + digest('').toString('hex'), secret: digest('ledgerhold/secret/1\n') };
 }
 
 /** Lets a restore test decrypt a record without a private key. Undefined unless this machine has stored it, and has that file still. */
@@ -114,7 +138,7 @@ const heldOwnKey = (chain: EthereumNode, { id, stored }: OwnNode, path: string):
 
 /** The node's id, if one of the files is its key. */
 function findOwnKey(contents: FileContents, { id, name }: OwnNode, isRequired: boolean): string | undefined {
-  if (Object.values(contents).some((data) => deriveNodeId(atob(data), id) === id)) return id;
+  if (Object.values(contents).some((data) => id !== undefined && deriveNodeId(atob(data), id) === id)) return id;
   if (!isRequired) return undefined;
   throw new NodeFileUnusable(
     `it had the key of ${name}, and now has another or none`,
@@ -150,6 +174,9 @@ async function listNames(folder: string): Promise<string[]> {
 
 async function readContents(path: string, isKey: boolean): Promise<{ contents: FileContents; isOwnedByRoot: boolean }> {
   const top = await stat(path);
+  if (!top.isFile() && !top.isDirectory())
+    throw new NodeFileUnusable('it is neither a file nor a folder', 'Remove it from the config.');
+
   const names = top.isDirectory() ? await listNames(path) : [''];
   const contents: FileContents = {};
   let bytes = 0;
@@ -164,7 +191,6 @@ async function readContents(path: string, isKey: boolean): Promise<{ contents: F
       );
     contents[name] = await readFile(join(path, name), 'base64');
   }
-  if (bytes === 0) throw new NodeFileUnusable('it is empty', 'Put its contents back, or remove it from the config.');
   // No client reads a copy of the key that an editor has saved with a byte-order mark or as UTF-16.
   if (isKey) contents[''] = Buffer.from(decodeText(Buffer.from(contents[''] ?? '', 'base64'))).toString('base64');
   return { contents, isOwnedByRoot: top.uid === 0 };

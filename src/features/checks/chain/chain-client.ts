@@ -24,7 +24,8 @@ export async function checkChainClient(
   const gap = describeConsensusClientGap({ client, clientVersion }, genesis);
   if (gap !== undefined) findings.push({ ...toOkFinding(`${name}: ${gap}`), remedy: CONSENSUS_CLIENT_ADVICE });
 
-  const hazards = listStorageHazards(client, restore?.args ?? []);
+  // The options of a Compose service are compared with its process.
+  const hazards = restore?.container?.service === undefined ? listStorageHazards(client, restore?.args ?? []) : [];
   if (hazards.length > 0)
     findings.push({
       ...toOkFinding(`${name}: the node’s storage options cannot be checked`),

@@ -62,7 +62,8 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   await addFindings(async () => [
     await checkMonitorHasNeededBlocks(name, monitor, (found?.base?.number ?? -1) + 1, height, signal),
   ]);
-  return [...findings, ...(await checkGenesis(ctx, node, monitor))];
+  await addFindings(() => checkGenesis(ctx, node, monitor));
+  return findings;
 }
 
 async function checkValidator(

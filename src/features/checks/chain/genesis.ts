@@ -16,7 +16,6 @@ import {
   findUnsupportedConsensusProblem,
 } from '../../../protocols/ethereum/restore/genesis-check.ts';
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { readStoredGenesis } from '../../../vault/chain/genesis.ts';
 import {
   compareGenesisWithNodeRules,
@@ -41,7 +40,7 @@ export async function checkGenesis(
   const { signal } = ctx;
   const { name, client, restore } = node;
   const named = restore?.genesis;
-  const stored = named !== undefined && existsSync(ctx.path(named)) ? undefined : await tryReadStoredGenesis(ctx, name);
+  const stored = named !== undefined && existsSync(ctx.path(named)) ? undefined : await readStoredText(ctx, name);
   const file = stored === undefined ? named : 'in the vault';
   const checkClient = async (rules: unknown): Promise<CheckFinding[]> =>
     ctx.isProbing
@@ -103,10 +102,9 @@ export async function checkGenesis(
   });
 }
 
-/** Other checks report a vault or a key that cannot be read. */
-async function tryReadStoredGenesis(ctx: CheckContext, node: string): Promise<string | undefined> {
-  const reading = ctx.readTrustedKeys().then((keys) => readStoredGenesis(ctx.vault, node, keys));
-  return (await ignoreNodeError(reading))?.value.text;
+async function readStoredText(ctx: CheckContext, node: string): Promise<string | undefined> {
+  const stored = await readStoredGenesis(ctx.vault, node, await ctx.readTrustedKeys());
+  return stored?.value.text;
 }
 
 function describeRuleComparisonSuffix(client: EthereumNode['client'], comparedNodeCount: number): string {

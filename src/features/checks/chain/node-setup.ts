@@ -1,33 +1,65 @@
 import type { EthereumNode } from '../../../config/nodes.ts';
-import { type CheckFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toSkippedFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { isWithin } from '../../../protocols/ethereum/restore/mounts.ts';
-import { listOwnFiles } from '../../../protocols/schema/chain-node.ts';
+import { hasKeySecrets } from '../../../protocols/schema/chain-node.ts';
+import { listBackedUpPaths } from '../../backup/chain/own-node.ts';
 import { resolveDeployment } from '../../restore/deployment/open.ts';
+import { compareWithRunningNode, type NodeComparison } from '../../restore/ledgers/chain/compare-node.ts';
 import { assertImagePresent } from '../../restore/ledgers/chain/container.ts';
 import { tryReadConfigFile } from '../../restore/ledgers/chain/import-options.ts';
 import { findMountProblem } from '../../restore/ledgers/chain/mounted-datadir.ts';
+import type { ServiceFiles } from '../../restore/ledgers/chain/service-files.ts';
 import { resolveProgram } from '../../restore/ledgers/chain/settings.ts';
 import { describeUnsavedFiles, listUnsavedFiles } from '../../restore/ledgers/chain/unsaved-files.ts';
 import type { CheckContext } from '../check.ts';
 
 /** For `doctor`: what the own node needs besides its blocks, to start after a recovery. */
 export async function checkNodeSetup(ctx: CheckContext, node: EthereumNode): Promise<CheckFinding[]> {
-  const findings = [...(await checkReferencedFiles(ctx, node)), ...(await checkContainer(ctx, node))];
+  const comparison = await compareWithRunningNode(ctx, ctx, node);
+  const hasDifference = comparison !== undefined && comparison.differences.length > 0;
+
+  const findings = [
+    ...(comparison === undefined ? [] : toFindings(comparison)),
+    ...(await checkReferencedFiles(ctx, node, comparison?.files)),
+    ...(hasDifference ? [] : await checkContainer(ctx, node)),
+  ];
   return findings.map((finding) => ({ ...finding, text: `${node.name}: ${finding.text}` }));
 }
 
+function toFindings({ differences, unchecked }: NodeComparison): CheckFinding[] {
+  const findings = [
+    ...differences.map(({ text, remedy }) => toFailFinding('NODE_UNSUITED', text, remedy)),
+    ...unchecked.map(({ text, remedy }) => toSkippedFinding('NODE_NOT_COMPARED', text, remedy)),
+  ];
+  return findings.length > 0 ? findings : [toOkFinding('the restored data would suit the running node')];
+}
+
 /** Whether the vault has the files that the config lists is another check. */
-async function checkReferencedFiles(ctx: CheckContext, node: EthereumNode): Promise<CheckFinding[]> {
+async function checkReferencedFiles(
+  ctx: CheckContext,
+  node: EthereumNode,
+  ofProcess: ServiceFiles | undefined,
+): Promise<CheckFinding[]> {
   const { client, restore } = node;
   const { container } = resolveProgram(client, restore, ctx.path);
   const datadir = restore?.datadir === undefined ? 'DATADIR' : ctx.path(restore.datadir);
   const setup = { client, places: { args: restore?.args ?? [], container, datadir }, environment: ctx.childEnv };
 
+  // A start script may copy the key to where the client reads it.
+  const needsKeyFile = restore?.keyFile === undefined && restore?.keyKeptElsewhere !== true && !hasKeySecrets(node);
+
   const unsaved = listUnsavedFiles({
     ...setup,
     configText: await tryReadConfigFile(setup),
-    isBackedUp: (path) => listOwnFiles(node).some((each) => isWithin(ctx.path(each), path)),
+    seen: [ofProcess?.files ?? [], (needsKeyFile && ofProcess?.keyFile) || []].flat(),
+    isBackedUp: (path) => listBackedUpPaths(ctx.config, node).some((each) => isWithin(ctx.path(each), path)),
     isKeyKeptElsewhere: restore?.keyKeptElsewhere === true,
   });
   if (unsaved.length === 0) return [];
@@ -60,6 +92,7 @@ async function checkContainer(
       project,
       service: container.service,
       datadir: ctx.path(datadir),
+      args: restore?.args,
     });
     return problem === undefined ? [] : [toWarnFinding('DATADIR_NOT_MOUNTED', problem.text, problem.remedy)];
   } catch (error) {

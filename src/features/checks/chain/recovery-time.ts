@@ -2,7 +2,6 @@ import type { EthereumNode } from '../../../config/nodes.ts';
 import { describeRecoveryTime, isRecoverySlow, OPTIONS_STEP } from '../../../core/chain/recovery-time.ts';
 import { advise, DEPLOY, type Remedy, setting } from '../../../core/checks/remedy.ts';
 import { type CheckFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { readNewestDrillIfTrusted } from '../../../vault/sets/drills.ts';
 import { readCurrentRecoveryTime } from '../../restore/ledgers/chain/recovery-time.ts';
@@ -42,11 +41,10 @@ export const recoveryTimeCheck: Check = {
 const REMOVE_OPTIONS =
   'Remove them from `restore.args`, or name a copy of the client’s config file without them. Then run `ledgerhold restore test`. If the import needs them, remove `restore.storeState`.';
 
-/** What the newest restore test says about unknown options. Other checks report a test that cannot be read. */
+/** What the newest restore test says about unknown options. */
 async function findOptionsLeftOut(ctx: CheckContext, { name }: EthereumNode): Promise<string | undefined> {
-  const read = async () =>
-    readNewestDrillIfTrusted(ctx.vault, name, await resolveTrustedKeys(ctx.vault, await ctx.readTrustedKeys()));
-  const drill = await read().catch(ignoreError(LedgerholdError));
+  const trust = await resolveTrustedKeys(ctx.vault, await ctx.readTrustedKeys());
+  const drill = await readNewestDrillIfTrusted(ctx.vault, name, trust);
 
   return drill?.outcome === 'passed' ? drill.steps.find((step) => step.name === OPTIONS_STEP)?.text : undefined;
 }

@@ -13,7 +13,6 @@ import { fetchConsensusHeader } from '../../../protocols/ethereum/nodes/consensu
 import { fetchNodeIds, fetchValidatorTest } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { findSplit } from '../../../protocols/ethereum/nodes/split.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { openKeySecretProblems } from '../../../vault/chain/key-secrets.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { decryptNodeFile, formatOtherKeyRemedy, type OwnNode, readOwnNode } from '../../backup/chain/own-node.ts';
@@ -146,7 +145,7 @@ async function maySign(
   heads: readonly NodeHead[],
 ): Promise<boolean> {
   const own = heads.find(({ node }) => node.name === name);
-  const header = own && (await ignoreNodeError(fetchConsensusHeader(own.node, own.head, signal)));
+  const header = own && (await fetchConsensusHeader(own.node, own.head, signal));
   if (own === undefined || header?.isFinal !== true) return false;
   const known = id ?? (await fetchNodeIds([own.node], signal)).get(name);
   const isValidator = known === undefined ? undefined : (await fetchValidatorTest(own.node, own.head, signal))(known);

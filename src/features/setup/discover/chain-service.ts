@@ -1,27 +1,17 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ignoreError } from '../../../core/errors.ts';
-import type { ClientContainer } from '../../../core/restore/client-container.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import type { ComposeProject } from '../../../core/restore/compose-call.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import type { Client } from '../../../protocols/ethereum/clients.ts';
-import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
-import { toHostPath } from '../../../protocols/ethereum/restore/mounts.ts';
-import { KEY_OPTIONS, listReferencedFiles } from '../../../protocols/ethereum/restore/referenced-files.ts';
-import { DeploymentUnreadable } from '../../restore/deployment/deployment.ts';
+import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import {
-  adviseMount,
   type ComposeModel,
   type ComposeService,
-  locateServicePath,
   readComposeModel,
-  readServiceClient,
-  readServiceMounts,
-  type ServiceClient,
-  type ServiceMounts,
 } from '../../restore/ledgers/chain/compose-service.ts';
+import { readRunningClient } from '../../restore/ledgers/chain/running-service.ts';
+import { type AnsweringNode, describeService, type ServiceSettings } from './chain-settings.ts';
 import { type DiscoveryContext, NodeNotFound } from './discovery.ts';
-import { selectServiceArgs } from './service-args.ts';
 
 const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
 
@@ -30,29 +20,17 @@ export const isComposeProject = (path: string): boolean =>
   COMPOSE_FILES.some((name) => existsSync(join(path, name))) || (/\.ya?ml$/.test(path) && existsSync(path));
 
 /** What the config gets from the Compose service of the own node. */
-export interface ChainService {
-  readonly restore: {
-    readonly container: ClientContainer;
-    readonly binary?: string;
-    readonly datadir: string;
-  };
-  /** Undefined if the client's call was not found. */
-  readonly args: readonly string[] | undefined;
+export interface ChainService extends ServiceSettings {
   readonly deployment: { readonly compose: Pick<ComposeProject, 'dir' | 'start' | 'stop'> };
-  /** Paths on this machine. */
-  readonly genesis: string | undefined;
-  readonly keyFile: string | undefined;
-  readonly files: readonly string[];
 }
 
 /**
- * Finds the service that answers at `url`, in the given project or else in that of the working directory. Rejects with
+ * Finds the service that answers for the node, in the given project or else in that of the working directory. Rejects with
  * `NodeNotFound` or `DeploymentUnreadable` only for a given one.
  */
 export async function discoverChainService(
   ctx: DiscoveryContext,
-  client: Client,
-  url: URL,
+  node: AnsweringNode,
   given: string | undefined,
 ): Promise<ChainService | undefined> {
   const path = given ?? ctx.resolvePath('.');
@@ -61,101 +39,66 @@ export async function discoverChainService(
   const isFolder = statSync(path).isDirectory();
   const dir = isFolder ? path : dirname(path);
   const call = isFolder ? 'docker compose' : `docker compose -f ${quoteShellArg(basename(path))}`;
-  const reading = readComposeModel(ctx, { dir, start: `${call} up`, stop: '', postgresService: '' });
-  const model = await (given === undefined ? reading.catch(ignoreError(DeploymentUnreadable)) : reading);
+  const project = { dir, start: `${call} up`, stop: '', postgresService: '' };
 
-  const found = model && findService(model, client, url);
-  if (model === undefined || found === undefined) {
-    const text = `no single service of the compose files in ${dir} was found to answer at ${url.host}`;
+  const model = await readOrElse(
+    () => readComposeModel(ctx, project),
+    (failure) => {
+      if (given !== undefined) throw failure;
+      ctx.report({ type: 'warning', message: `the Compose project in ${dir} was not read: ${failure.message}` });
+      return undefined;
+    },
+  );
+  if (model === undefined) return undefined;
+
+  const found = await findService(ctx, project, model, node);
+  if (found === undefined) {
+    const text = `no single service of the compose files in ${dir} was found to answer at ${node.url.host}`;
     const remedy = 'For a node in a container, give the address of its published port first.';
     if (given !== undefined) throw new NodeNotFound(text, remedy);
     ctx.report({ type: 'warning', message: `${text}. ${remedy}` });
     return undefined;
   }
 
-  const [name] = found;
+  const [name, service] = found;
   const compose = { dir, start: `${call} up -d --no-deps ${name}`, stop: `${call} stop ${name}` };
-  return { ...(await describeService(ctx, client, model, found, dir)), deployment: { compose } };
+  return { ...(await describeService(ctx, node, { project, model, name, service })), deployment: { compose } };
 }
 
 type NamedService = readonly [name: string, service: ComposeService];
 
 const DEFAULT_RPC_PORT = '8545';
 
-function findService({ services }: ComposeModel, client: Client, { hostname, port }: URL): NamedService | undefined {
-  const answers = ([name, service]: NamedService): boolean => {
-    if (hostname === name || hostname === service.container_name) return true;
-    if (service.network_mode !== 'host') return service.ports.some(({ published }) => published === port);
+async function findService(
+  ctx: DiscoveryContext,
+  project: ComposeProject,
+  { services }: ComposeModel,
+  { client, url: { hostname, port } }: AnsweringNode,
+): Promise<NamedService | undefined> {
+  const all = Object.entries(services);
+  const isNamed = ([name, service]: NamedService) => hostname === name || hostname === service.container_name;
+  const isPublished = ([, { network_mode, ports }]: NamedService) =>
+    network_mode !== 'host' && ports.some(({ published }) => published === port);
 
-    const { values } = readServiceClient(client, service, {}) ?? {};
+  // In the host's network, only the process shows its port.
+  const listens = async ([name]: NamedService): Promise<boolean> => {
+    const { values } = await readRunningClient(ctx, client, project, name);
     return (
-      values !== undefined &&
-      (values.get(client === 'besu' ? 'rpc-http-port' : 'http-port') ?? DEFAULT_RPC_PORT) === port
+      (values.get(client === 'besu' ? 'rpc-http-port' : 'http-port') ??
+        values.get('node-httpport') ??
+        DEFAULT_RPC_PORT) === port
     );
   };
+  const noteUnread = ({ message }: Error): false => {
+    ctx.report({ type: 'detail', message });
+    return false;
+  };
 
-  const matching = Object.entries(services).filter(answers);
+  let matching = all.filter((each) => isNamed(each) || isPublished(each));
+  if (matching.length === 0) {
+    const onHost = all.filter(([, service]) => service.network_mode === 'host');
+    const answers = await mapConcurrent(onHost, (each) => readOrElse(() => listens(each), noteUnread));
+    matching = onHost.filter((_, at) => answers[at]);
+  }
   return matching.length === 1 ? matching[0] : undefined;
-}
-
-async function describeService(
-  ctx: DiscoveryContext,
-  client: Client,
-  model: ComposeModel,
-  [name, service]: NamedService,
-  dir: string,
-): Promise<Omit<ChainService, 'deployment'>> {
-  const warn = (message: string) => ctx.report({ type: 'warning', message });
-  const volumes = await readServiceMounts(ctx, model, service);
-  const found = readServiceClient(client, service, volumes.mounts);
-  if (found === undefined)
-    warn(`The client’s options were not found in the service ${name}. Write its storage options as \`restore.args\`.`);
-
-  const mounted = found?.datadir === undefined ? undefined : locateServicePath(volumes, found.datadir);
-  const datadir = mounted ?? join(dir, `${name}-data`);
-  if (mounted === undefined) warn(describeMissingVolume(name, found?.datadir, datadir));
-
-  // Compose names an image that it builds after the project and the service.
-  const { image = `${model.name}-${name}`, user } = service;
-  const container = { image, service: name, ...(user !== undefined && { user }), mounts: volumes.mounts };
-  const binary = found?.program?.startsWith('/') === true ? found.program : undefined;
-
-  return {
-    restore: { container, ...(binary !== undefined && { binary }), datadir },
-    args: found && selectServiceArgs(client, found, warn),
-    ...locateServiceFiles(client, found, volumes),
-  };
-}
-
-function describeMissingVolume(name: string, inContainer: string | undefined, datadir: string): string {
-  if (inContainer === undefined)
-    return `The data directory of the service ${name} was not found. Write its folder on this machine as \`restore.datadir\`.`;
-
-  return `The service ${name} keeps its data in ${inContainer}, which is no folder of this machine. A recovery needs one. ${adviseMount(datadir, inContainer)}`;
-}
-
-function locateServiceFiles(
-  client: Client,
-  found: ServiceClient | undefined,
-  { mounts }: ServiceMounts,
-): Pick<ChainService, 'genesis' | 'keyFile' | 'files'> {
-  if (found === undefined) return { genesis: undefined, keyFile: undefined, files: [] };
-
-  const { datadir = '/', values, configText } = found;
-  const locate = (path: string | undefined): string | undefined => {
-    const onHost = path === undefined ? undefined : toHostPath(mounts, found.resolve(path));
-    return onHost !== undefined && existsSync(onHost) ? onHost : undefined;
-  };
-
-  const referenced = listReferencedFiles(client, found, configText);
-  const key = referenced.find(({ option }) => KEY_OPTIONS.includes(option));
-  const others = referenced
-    .filter((each) => each !== key)
-    .flatMap(({ path, isInDatadir }) => locate(isInDatadir ? join(datadir, path) : path) ?? []);
-
-  return {
-    genesis: locate(values.get('genesis-file') ?? found.genesis),
-    keyFile: locate(key?.path ?? join(datadir, CLIENT_COMMANDS[client].nodeKey)),
-    files: [...new Set(others)],
-  };
 }

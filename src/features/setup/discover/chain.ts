@@ -10,6 +10,7 @@ import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
 import { CLIENTS, type Client, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
 import { callOne } from '../../../protocols/ethereum/nodes/calls.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from '../../../protocols/ethereum/nodes/chain-node.ts';
+import { fetchNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
 import { findGenesisDifferences } from '../../../protocols/ethereum/restore/genesis-check.ts';
 import { LAST_PRE_POS_GETH } from '../../../protocols/ethereum/restore/geth-versions.ts';
@@ -18,7 +19,7 @@ import { listStorageHazards } from '../../../protocols/ethereum/restore/storage-
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { toRpcEndpoint } from '../../../protocols/schema/rpc-address.ts';
 import { systemRetryTiming, withRateLimitWaits } from '../../../protocols/shared/retry.ts';
-import { askClient, requireCompatibleClientBinary } from '../../restore/ledgers/chain/compatible-client.ts';
+import { askClient, assertClientSupports } from '../../restore/ledgers/chain/compatible-client.ts';
 import { ClientTooNew } from '../../restore/ledgers/chain/errors.ts';
 import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -55,17 +56,20 @@ export async function discoverChain(
     // A login, a path or a query may have a key.
     return { name, rpc: /^https?:\/\/[^/?#@]*\/?$/i.test(url) ? url : addSecret(files, `chain-${name}`, url) };
   });
-  const service = await discoverChainService(ctx, client, new URL(first), compose);
-  const genesis = await readGenesis(ctx, request.genesis ?? service?.genesis, node, chainId);
-  if (genesis !== undefined) files.set(GENESIS, genesis.text);
-  if (genesis !== undefined && genesis.path !== ctx.resolvePath(GENESIS))
-    ctx.report({
-      type: 'progress',
-      message: `${GENESIS} is a copy of the genesis: update it at each fork or transition.`,
-    });
+  const id = await fetchNodeId((method) => node.tryCall?.(method, ctx.signal));
+  const service = await discoverChainService(ctx, { client, url: new URL(first), id }, compose);
+  const genesis = await chooseGenesis(ctx, request.genesis, service);
+  if (genesis !== undefined) {
+    await assertGenesisOfChain(ctx, genesis, node, chainId);
+    files.set(GENESIS, genesis.text);
+
+    const message = `${GENESIS} is a copy of the genesis: update it at each fork or transition.`;
+    if (ctx.resolvePath(genesis.path) !== ctx.resolvePath(GENESIS)) ctx.report({ type: 'progress', message });
+  }
+
   const args = service?.args ?? (await askStorageOptions(ctx, client));
   const restore = { ...(genesis && { genesis: GENESIS }), ...(args.length > 0 && { args }), storeState: true };
-  await warnIfClientUnusable(ctx, client, service, genesis?.path);
+  await warnIfClientUnusable(ctx, client, service, genesis && tryParseJson(genesis.text));
   const config = { name: 'chain', protocol: 'ethereum', client, monitor: { rpc: validators[0]?.rpc } };
   return {
     protocol: 'ethereum',
@@ -88,34 +92,39 @@ export async function discoverChain(
     ],
     postgresVersions: [],
     testFolder: service && TEST_FOLDER,
-    finish: async () => [
-      'The blocks do not contain your node’s key. If node-1 is your validator, name its key file as `restore.keyFile`: docs/protocols/ethereum.md.',
-      ...describeServiceFiles(service),
-    ],
+    hasNodeFiles: service !== undefined,
+    finish: async () => describeOwnFiles(service),
   };
 }
 
-/** The lines for `restore`. They need `encryption`, which a chain's new config does not have. */
-function describeServiceFiles(service: ChainService | undefined): string[] {
-  const { keyFile, files = [] } = service ?? {};
+function describeOwnFiles(service: ChainService | undefined): string[] {
+  const { keyFile, files = [] } = service?.restore ?? {};
+  const paths = keyFile === undefined ? files : [keyFile, ...files];
 
   const lines = [];
-  if (keyFile !== undefined) lines.push(`  keyFile: ${JSON.stringify(keyFile)}`);
-  if (files.length > 0) lines.push(`  files: ${JSON.stringify(files)}`);
-  return lines.length === 0 ? [] : ['Its service has these. Set `encryption`, and add them to `restore`:', ...lines];
+  if (keyFile === undefined)
+    lines.push(
+      'The blocks do not contain your node’s key. If node-1 is your validator, name its key file as `restore.keyFile`: docs/protocols/ethereum.md.',
+    );
+  if (paths.length > 0)
+    lines.push(
+      'Each backup stores these files of the node, encrypted. Run backups as a user who can read them:',
+      ...paths.map((path) => `  ${path}`),
+    );
+  return lines;
 }
 
 async function warnIfClientUnusable(
   ctx: DiscoveryContext,
   client: Client,
   service: ChainService | undefined,
-  genesis: string | undefined,
+  genesis: unknown,
 ): Promise<void> {
-  const program = { binary: CLIENT_COMMANDS[client].program, ...service?.restore };
+  const { binary = CLIENT_COMMANDS[client].program, container } = service?.restore ?? {};
 
   try {
-    if (genesis === undefined) await askClient(client, program, ctx.childEnv);
-    else await requireCompatibleClientBinary(client, { ...program, genesis }, ctx.childEnv);
+    const installed = await askClient(client, { binary, container }, ctx.childEnv);
+    if (genesis !== undefined) await assertClientSupports(client, installed, async () => genesis);
   } catch (error) {
     const wanted = error instanceof ClientTooNew ? `geth ${LAST_PRE_POS_GETH}` : 'the client';
     const install = `Install ${wanted}, and put its path into the config as \`restore.binary\`.`;
@@ -182,21 +191,45 @@ async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: 
   return { client, node, genesisHash, chainId: 'result' in id ? id.result : undefined };
 }
 
+interface GenesisFile {
+  readonly path: string;
+  readonly text: string;
+}
+
+const createGenesisError = (file: string, why: string): Error =>
+  new UsageError(`the genesis ${file} ${why}`, 'Give the genesis file that the nodes run with: --genesis FILE.');
+
 /** No node serves its genesis file, and a restore starts from it. */
-async function readGenesis(ctx: DiscoveryContext, given: string | undefined, node: ChainNode, chainId: unknown) {
+async function chooseGenesis(
+  ctx: DiscoveryContext,
+  named: string | undefined,
+  service: ChainService | undefined,
+): Promise<GenesisFile | undefined> {
+  if (named === undefined && service?.genesis !== undefined) return service.genesis;
+
   const file =
-    given ?? (existsSync(ctx.resolvePath(GENESIS)) ? GENESIS : await ctx.ask?.('Path of the chain’s genesis file: '));
+    named ?? (existsSync(ctx.resolvePath(GENESIS)) ? GENESIS : await ctx.ask?.('Path of the chain’s genesis file: '));
   if (file === undefined || file === '') {
     const message =
       'A restore needs the chain’s genesis file, and so do restore tests. Add `genesis: FILE` to `restore` in the config’s node.';
     ctx.report({ type: 'warning', message });
     return undefined;
   }
-  const createError = (why: string) =>
-    new UsageError(`the genesis ${file} ${why}`, 'Give the genesis file that the nodes run with: --genesis FILE.');
+
   const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch((error: unknown) => {
-    throw createError(`cannot be read: ${getErrorMessage(error)}`);
+    throw createGenesisError(file, `cannot be read: ${getErrorMessage(error)}`);
   });
+  return { path: file, text };
+}
+
+async function assertGenesisOfChain(
+  ctx: DiscoveryContext,
+  { path, text }: GenesisFile,
+  node: ChainNode,
+  chainId: unknown,
+): Promise<void> {
+  const createError = (why: string) => createGenesisError(path, why);
+
   const genesis = tryParseJson(text);
   if (genesis === undefined) throw createError(`is not valid JSON: ${describeJsonError(text)}`);
   if (typeof genesis !== 'object' || genesis === null || !('config' in genesis))
@@ -213,5 +246,4 @@ async function readGenesis(ctx: DiscoveryContext, given: string | undefined, nod
     if (differing.length > 0)
       throw createError(`belongs to another chain: ${differing.join(', ')} differ from block 0`);
   }
-  return { text, path: ctx.resolvePath(file) };
 }

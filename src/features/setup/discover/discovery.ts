@@ -42,7 +42,7 @@ export interface Discovery {
   readonly postgresVersions: readonly number[];
   /** The folders of the node's sockets and files, which the service must see. */
   readonly sockets?: readonly string[];
-  /** A chain's node has a key or other files. Its blocks alone need no encryption. */
+  /** A chain's node was found, so its key and files can be backed up. Its blocks alone need no encryption. */
   readonly hasNodeFiles?: boolean;
   /** For restore tests, if the system's temporary folder will not do. */
   readonly testFolder?: string | undefined;

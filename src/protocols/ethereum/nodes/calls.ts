@@ -1,9 +1,17 @@
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { markPushback } from '../../../io/async/pushback.ts';
 import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/http/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/http/json-rpc-errors.ts';
 import { type NodeRetry, withNetworkRetry } from '../../shared/retry.ts';
-import { isBlockNotFound, isFinalityUnsupported, isRateLimited, namesRateLimit, toHexQuantity } from '../clients.ts';
+import {
+  isBlockNotFound,
+  isFinalityUnsupported,
+  isMethodUnavailable,
+  isRateLimited,
+  isStateMissing,
+  namesRateLimit,
+  toHexQuantity,
+} from '../clients.ts';
 import { AnswerUnreadable, NodeRefused, OtherBlock } from './errors.ts';
 
 /** A node to call. `name` is its name in the config. */
@@ -69,7 +77,11 @@ export async function callOne(node: NodeConnection, call: RpcCall, signal: Abort
 
 /** The result of a call, or undefined if it fails. */
 export async function tryCallOne(node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<unknown> {
-  const outcome = await callOne(node, call, signal).catch(ignoreError(LedgerholdError));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- undefined is no answer, and callers treat it as unknown
+  const outcome = await readOrElse(
+    () => callOne(node, call, signal),
+    () => undefined,
+  );
   return outcome === undefined || 'error' in outcome ? undefined : outcome.result;
 }
 
@@ -78,6 +90,22 @@ export async function fetchHeadNumber(node: NodeConnection, signal: AbortSignal)
   const outcome = await callOne(node, { method, params: [] }, signal);
   if ('error' in outcome) throw new NodeRefused(node.name, method, outcome.error);
   return parseBlockNumber(node, method, outcome.result);
+}
+
+/** Asks for an account's balance, which needs the block's state. Undefined if the node does not offer that method. */
+export async function fetchHasState(
+  node: NodeConnection,
+  number: number,
+  signal: AbortSignal,
+): Promise<boolean | undefined> {
+  const method = 'eth_getBalance';
+  const outcome = await callOne(node, { method, params: [`0x${'0'.repeat(40)}`, toHexQuantity(number)] }, signal);
+
+  // Without the state, Besu answers with null.
+  if ('result' in outcome) return outcome.result !== null;
+  if (isStateMissing(outcome.error)) return false;
+  if (isMethodUnavailable(outcome.error)) return undefined;
+  throw new NodeRefused(node.name, method, outcome.error);
 }
 
 const BY_NUMBER = 'eth_getBlockByNumber';

@@ -61,6 +61,8 @@ export interface ClientCommands {
   readonly database: readonly string[];
   /** Keys, and the other paths that belong to one node and not to the chain. Stored state leaves them out. */
   readonly ownFiles: readonly string[];
+  /** The lists of peers and permissions that the client reads from its data directory, although no option names them. */
+  readonly unnamedFiles: readonly string[];
   readonly hazards: readonly string[];
   readonly notInFiles: readonly string[];
   readonly after: readonly string[];
@@ -154,6 +156,13 @@ const ONE_NODE_PER_KEY = 'Never start the node while another node with the same 
 const KEYS =
   'the node’s keys: nodekey (its identity, which a validator needs to sign blocks) and the keystore, which signs transactions';
 
+const GETH_PEER_LISTS = [
+  'static-nodes.json',
+  'trusted-nodes.json',
+  'geth/static-nodes.json',
+  'geth/trusted-nodes.json',
+];
+
 const geth: ClientCommands = {
   title: 'geth',
   program: 'geth',
@@ -168,6 +177,7 @@ const geth: ClientCommands = {
   nodeKey: 'geth/nodekey',
   database: ['geth/chaindata', 'geth/lightchaindata', 'geth/triedb', 'geth/triecache'],
   ownFiles: ['geth/nodekey', 'geth/jwtsecret', 'geth/nodes', 'keystore'],
+  unnamedFiles: GETH_PEER_LISTS,
   serve: (paths, isolation) => [
     ...buildGethArgv(paths),
     ...buildGethIsolationArgs(isolation),
@@ -193,6 +203,7 @@ const quorum: ClientCommands = {
   ...geth,
   title: 'GoQuorum',
   environment: { PRIVATE_CONFIG: 'ignore' },
+  unnamedFiles: [...GETH_PEER_LISTS, 'permissioned-nodes.json', 'disallowed-nodes.json', 'permission-config.json'],
   version: ['version', /^Quorum Version: *v?(\d+\.\d+\.\d+)/m],
   serve: (paths, isolation) => [
     ...buildGethArgv(paths),
@@ -229,6 +240,7 @@ const besu: ClientCommands = {
   nodeKey: 'key',
   database: ['database', 'private', 'caches', 'DATABASE_METADATA.json', 'VERSION_METADATA.json'],
   ownFiles: ['key', 'jwt.hex', 'besu.ports', 'besu.networks'],
+  unnamedFiles: ['static-nodes.json', 'permissions_config.toml'],
   serve: (paths, isolation) => [...buildBesuArgv(paths), ...buildBesuIsolationArgs(isolation)],
   hazards: [
     ONE_AT_A_TIME,

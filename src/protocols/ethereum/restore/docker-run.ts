@@ -53,7 +53,9 @@ function formatMount({ source, target, isWritable }: Mount): string {
 export function buildDockerRun(run: DockerRun, [program = '', ...args]: readonly string[]): string[] {
   const { image, name, user, network, port, mounts = [], variables = [] } = run;
 
-  const argv = ['docker', 'run', '--rm', '--pull=never', '--no-healthcheck', `--entrypoint=${program}`];
+  // Under SELinux, a container may open only files with its label, and a new label would lock the node out of its own.
+  const argv = ['docker', 'run', '--rm', '--pull=never', '--no-healthcheck', '--security-opt=label=disable'];
+  argv.push(`--entrypoint=${program}`);
   if (name !== undefined) argv.push(`--name=${name}`);
   if (user !== undefined) argv.push(`--user=${user}`);
   if (network !== undefined) argv.push(`--network=${network}`);

@@ -4,7 +4,7 @@ import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
 import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
 import { IMMEDIATE_RETRIES, systemRetryTiming } from '../../shared/retry.ts';
-import { fetchBlockHashes, fetchHeadNumber, type NodeConnection, tryCallOne } from '../nodes/calls.ts';
+import { fetchBlockHashes, fetchHasState, fetchHeadNumber, type NodeConnection, tryCallOne } from '../nodes/calls.ts';
 import { openChainNode, RPC_BODY_BYTES } from '../nodes/chain-node.ts';
 import { normalizeRules } from './rules.ts';
 
@@ -17,6 +17,8 @@ export interface LiveNode {
   streamBlocks(first: number, last: number): AsyncIterable<Uint8Array>;
   /** The node's active chain config. Undefined if the node is unreachable or does not offer `admin_nodeInfo`. */
   readConfig(): Promise<unknown>;
+  /** Whether the node has the state of a block. Undefined if it has no method that tells. A file has no such method. */
+  hasState?(number: number): Promise<boolean | undefined>;
   /** The result of any call, or undefined if it fails. A file of blocks has no such method. */
   tryCall?(method: string, ...params: readonly unknown[]): Promise<unknown>;
 }
@@ -35,6 +37,7 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
   const tryCall = (method: string, ...params: readonly unknown[]) => tryCallOne(node, { method, params }, signal);
   return {
     tryCall,
+    hasState: (number) => fetchHasState(node, number, signal),
     readHead: () => fetchHeadNumber(node, signal),
     readHash: async (number) => (await fetchBlockHashes(node, [number], signal))[0],
     streamBlocks(first, last) {

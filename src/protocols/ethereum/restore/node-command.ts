@@ -1,5 +1,6 @@
 import { CLIENT_COMMANDS, type ClientPaths } from './client-commands.ts';
 import { buildDockerRun, placeOwnPaths, toContainerWord } from './docker-run.ts';
+import { isWithin } from './mounts.ts';
 import { type ClientShell, formatShellLine } from './restore.ts';
 
 /** Stands for the data directory in a command that a person runs for several nodes. */
@@ -24,11 +25,15 @@ export function formatForNode(
     ...mount,
     target: mount.target.replace(NODE_DATADIR, 'data'),
   }));
+
+  // Docker must be able to create the mount point of an inner mount.
+  const targets = Object.keys(container.mounts ?? {});
   const ofNode = Object.entries(container.mounts ?? {}).map(([target, source]) => ({
     source,
     target,
-    isWritable: false,
+    isWritable: targets.some((inner) => inner !== target && isWithin(target, inner)),
   }));
+
   const variables = shell === undefined ? [] : Object.keys(CLIENT_COMMANDS[shell.client].environment);
   const run = { ...container, user: NODE_OWNER, mounts: [...ofNode, ...own], variables };
 

@@ -198,6 +198,38 @@ test('a key in UTF-16, a volume with a dead link, and a file that Docker has mad
   expect([await read('secrets/key'), await read('peers.json')]).toEqual([KEYS.own.text, '[]']);
 });
 
+test('an empty file, an empty folder and the peers in the data directory come back', async () => {
+  await writeFile(at('secrets/password'), '');
+  await mkdir(at('secrets/plugins'));
+  await writeFile(at('data/static-nodes.json'), '["a peer"]');
+  const stop = await configure([OWN], { ...FILES, files: ['secrets/password', 'secrets/plugins'] });
+  expect(await backUp()).not.toContain('not backed up');
+  await stop();
+  for (const path of ['secrets', 'data']) await rm(at(path), { recursive: true });
+
+  expect(await recover('--identity', 'identity.txt')).toMatchObject({ step: { id: 'start-node' } });
+
+  expect([await read('secrets/password'), await read('data/static-nodes.json')]).toEqual(['', '["a peer"]']);
+  expect(await list('secrets/plugins')).toEqual([]);
+});
+
+test('the empty folder that Docker makes for a lost mount does not replace its backup', async () => {
+  await configure([OWN], FILES);
+  await backUp();
+  const stored = await list('vault/ledgers');
+  await rm(at('data/keystore/account'));
+
+  expect(await backUp()).toContain('it has become an empty folder');
+  expect(await list('vault/ledgers')).toEqual(stored);
+});
+
+test('without encryption, `doctor` names the peers in the data directory', async () => {
+  await writeFile(at('data/static-nodes.json'), '[]');
+  await configure([OWN], { datadir: 'data' }, { encryption: 'none' });
+
+  expect((await cli('doctor')).stdout).toContain(`no backup has: ${at('data/static-nodes.json')}`);
+});
+
 test('a config that names a node’s key is refused without encryption', async () => {
   await configure([OWN], FILES, { encryption: 'none' });
   expect(await cli('backup')).toMatchObject({ exit: 2, stdout: expect.stringContaining('only stored encrypted') });

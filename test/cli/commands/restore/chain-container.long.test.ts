@@ -1,4 +1,4 @@
-import { createECDH } from 'node:crypto';
+import { createECDH, randomUUID } from 'node:crypto';
 import { chownSync, existsSync, globSync, mkdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
@@ -12,36 +12,48 @@ const IMAGE = 'ethereum/client-go:v1.13.15';
 const UID = 1500;
 const VOLUMES = { '/config': 'config', '/keys': 'keys', '/data': 'data', '/data/keystore': 'keys/keystore' };
 
-/** The only signer of a Clique chain, as an unprivileged user. Resolves to the machine, and the node's service. */
+/** It starts as root, builds the options in branches and an array, and changes to another user. */
+const ENTRYPOINT = `#!/bin/bash
+set -e
+if [ -z "$MODE" ]; then MODE=full; fi
+options=(--datadir ../data --networkid 13374 --nodiscover --nat none --cache 64 --syncmode full --gcmode "$MODE")
+case "$ROLE" in
+  signer) options+=(--mine --miner.etherbase "$SIGNER" --unlock "$SIGNER" --allow-insecure-unlock --password /keys/password) ;;
+  *) options+=(--datadir /unused) ;;
+esac
+for api in eth net web3 debug admin; do apis+="\${apis:+,}$api"; done
+export GETH_STATE_SCHEME=hash
+cd /config
+as_node() { exec setpriv --reuid ${UID} --regid ${UID} --clear-groups "$@"; }
+(as_node geth "\${options[@]}" init genesis.json)
+as_node geth "\${options[@]}" --nodekey ../keys/nodekey --identity "$TOKEN" --http --http.addr 0.0.0.0 --http.api "$apis"
+`;
+
+const TOKEN = randomUUID();
+
+/** The only signer of a Clique chain. Resolves to the machine, and the node's service. */
 async function startSigner(geth: string): Promise<[ComposeMachine, object]> {
   const [port = 0] = await reserveFreePorts(1);
-  const environment = { PATH: '/opt/bin:/usr/bin:/bin' };
-  const image = { entrypoint: ['geth'], user: '0', workingDir: '/', environment, files: { '/opt/bin/geth': geth } };
-  const machine = new ComposeMachine({ [IMAGE]: image }, port);
+  const machine = new ComposeMachine({}, port);
+  machine.write('image/start.sh', ENTRYPOINT, 0o755);
+
+  const environment = { PATH: '/opt/bin:/usr/bin:/bin', ROLE: 'signer' };
+  const files = { '/opt/bin/geth': geth, '/start.sh': machine.at('image/start.sh') };
+  machine.defineImages({ [IMAGE]: { entrypoint: ['/start.sh'], user: '0', workingDir: '/', environment, files } });
 
   const curve = createECDH('secp256k1');
   curve.generateKeys();
   machine.write('keys/nodekey', curve.getPrivateKey('hex').padStart(64, '0'));
-  machine.write('keys/password', 'of this test');
+  machine.write('keys/password', '');
   const account = ['--keystore', machine.at('keys/keystore'), '--password', machine.at('keys/password')];
   const created = await runGeth(geth, ['--datadir', machine.at('unused'), 'account', 'new', '--lightkdf', ...account]);
   const signer = /0x(\w{40})/.exec(created)?.[1]?.toLowerCase() ?? '';
   machine.write('config/genesis.json', JSON.stringify(buildCliqueGenesis([signer])));
 
-  mkdirSync(machine.at('data'));
+  machine.write('data/static-nodes.json', '[]');
   for (const path of globSync(machine.at('{data,keys,keys/**}'))) chownSync(path, UID, UID);
 
-  const script = `geth --datadir /data init /config/genesis.json
-    exec geth --datadir /data --networkid 13374 --nodiscover --nat none --cache 64 --syncmode full \\
-      --nodekey /keys/nodekey --password /keys/password --identity $$(hostname) \\
-      --http --http.addr 0.0.0.0 --http.api eth,net,web3,debug,admin \\
-      --mine --miner.etherbase 0x${signer} --unlock 0x${signer} --allow-insecure-unlock`;
-  const service = {
-    image: IMAGE,
-    user: `${UID}:${UID}`,
-    entrypoint: ['sh', '-c', script],
-    environment: { GETH_STATE_SCHEME: 'hash' },
-  };
+  const service = { image: IMAGE, environment: { MODE: 'archive', SIGNER: `0x${signer}`, TOKEN } };
   machine.defineService(service, VOLUMES);
   await machine.compose('up');
   return [machine, service];
@@ -53,25 +65,44 @@ describeWithGeth('1.13.15', 'a geth signer under Compose, on a host without geth
     await using machine = started;
     await machine.waitForBlock(3);
 
-    const init = await machine.run('init', machine.url);
-    expect(init).toMatchObject({ exit: 0 });
-    expect(init.stdout + init.stderr).toContain(machine.at('keys/keystore'));
-    expect(parse(readFileSync(machine.at('ledgerhold.yaml'), 'utf8')).nodes[0].restore).toMatchObject({
+    expect(await machine.run('init', machine.url, '--genesis', 'config/genesis.json')).toMatchObject({ exit: 0 });
+    const config = readFileSync(machine.at('ledgerhold.yaml'), 'utf8');
+    expect(config).not.toContain(TOKEN);
+    expect(parse(config).nodes[0].restore).toMatchObject({
       datadir: machine.at('data'),
-      args: expect.arrayContaining(['--state.scheme=hash', '--nodekey=/keys/nodekey']),
+      args: expect.arrayContaining(['--state.scheme=hash', 'archive', '--nodekey=/keys/nodekey']),
       container: { image: IMAGE, service: 'validator', user: `${UID}:${UID}` },
+      keyFile: machine.at('keys/nodekey'),
+      files: [machine.at('keys/password'), machine.at('keys/keystore')],
     });
-    const unsaved = ['keys/password', 'keys/keystore'].map((path) => machine.at(path)).join(', ');
-    expect((await machine.run('doctor')).stdout).toContain(unsaved);
 
-    await machine.backUpFiles('keys/nodekey', ['keys/keystore', 'keys/password']);
-    expect(await machine.run('backup')).toMatchObject({ exit: 0 });
-    expect((await machine.run('doctor')).stdout).not.toContain('no backup has');
+    expect(await machine.run('backup')).toMatchObject({
+      exit: 0,
+      stderr: expect.not.stringContaining('not backed up'),
+    });
+    const { stdout } = await machine.run('doctor');
+    expect(stdout).toContain('would suit the running node');
+    expect(stdout).not.toContain('no backup has');
+
+    const revert = machine.changeRestore(['args'], ['--state.scheme=hash']);
+    expect(await machine.run('doctor')).toMatchObject({ exit: 1, stdout: expect.stringContaining('--gcmode=archive') });
+    expect(await machine.run('restore', 'test')).toMatchObject({
+      exit: 1,
+      stdout: expect.stringContaining('NodeUnsuited'),
+    });
+    revert();
+    expect(await machine.run('restore', 'test')).toMatchObject({
+      exit: 0,
+      stdout: expect.stringContaining('suits it'),
+    });
     const { hash } = (await machine.ask('eth_getBlockByNumber', '0x3', false)) as { hash: string };
 
     await machine.compose('stop');
     const before = await describeFolders(machine.at('data'));
-    expect((await machine.run('restore', 'test')).json()).toMatchObject({ outcome: 'passed' });
+    expect(await machine.run('restore', 'test')).toMatchObject({
+      exit: 0,
+      stdout: expect.stringContaining('not checked'),
+    });
     expect(await describeFolders(machine.at('data'))).toEqual(before);
     const ofNode = machine
       .takeClientRuns()
@@ -95,6 +126,7 @@ describeWithGeth('1.13.15', 'a geth signer under Compose, on a host without geth
     const recovered = await machine.recover();
     expect(recovered).toMatchObject({ exit: 0 });
     expect(await machine.ask('eth_getBlockByNumber', '0x3', false)).toMatchObject({ hash });
+    expect(readFileSync(machine.at('data/static-nodes.json'), 'utf8')).toBe('[]');
     const owners = globSync(machine.at('{data,keys}/**')).map((path) => statSync(path).uid);
     expect(new Set(owners)).toEqual(new Set([UID]));
   });

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { importFile } from '../../../../src/features/restore/ledgers/chain/client.ts';
 import { askClient } from '../../../../src/features/restore/ledgers/chain/compatible-client.ts';
 import { readComposeModel, readServiceMounts } from '../../../../src/features/restore/ledgers/chain/compose-service.ts';
+import { askContainerUser } from '../../../../src/features/restore/ledgers/chain/container.ts';
 import { findMountProblem } from '../../../../src/features/restore/ledgers/chain/mounted-datadir.ts';
 import { listNodeMounts } from '../../../../src/features/restore/ledgers/chain/node-mounts.ts';
 import { listUnsavedFiles } from '../../../../src/features/restore/ledgers/chain/unsaved-files.ts';
@@ -18,6 +19,38 @@ beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'lh-container-'))));
 afterEach(() => rmSync(dir, { recursive: true }));
 
 const container = { image: 'geth:1' };
+
+/** Docker with a project, an image that has this entrypoint, and the volume p_made. */
+const installProject = (model: object, Entrypoint: readonly string[]) =>
+  installDocker(`case "$*" in
+    compose*) echo '${JSON.stringify(model)}';;
+    image*) echo '${JSON.stringify([{ Config: { Entrypoint, WorkingDir: '/node' } }])}';;
+    *p_made) echo '[{"Mountpoint":"/srv/data"}]';;
+    *p_all) echo '[{"Mountpoint":"/srv"}]';;
+    *) echo 'no such volume' >&2; exit 1;;
+  esac`);
+
+test('the image of a service that Compose builds is not pulled', async () => {
+  installDocker(`echo 'No such image' >&2; exit 1`);
+  const built = { binary: 'geth', container: { image: 'net-validator', service: 'validator' } };
+
+  await expect(askClient('geth', built, getEnvironment())).rejects.toMatchObject({
+    remedy: expect.stringMatching(/^Run `docker compose build validator`/),
+  });
+});
+
+test.each([
+  [['BESU_USER_NAME=besu'], 1000],
+  [[], 0],
+])('the client of an image that starts as root with %j runs as user %i', async (Env, uid) => {
+  installDocker(`case "$*" in
+    image*) echo '${JSON.stringify([{ Config: { Env } }])}';;
+    *--user=besu*) echo 'uid=1000(besu) gid=1000(besu)';;
+    *) echo 'uid=0(root) gid=0(root)';;
+  esac`);
+
+  expect(await askContainerUser({ image: 'besu:1' }, getEnvironment())).toMatchObject({ uid });
+});
 
 test.each([
   ['No such image: geth:1', { name: 'ClientMissing', remedy: 'Run `docker pull geth:1`.' }],
@@ -48,24 +81,23 @@ test.each<[string | undefined, string[], object[]]>([
   [undefined, DATA, [bind('/srv/data', '/data/')]],
   [undefined, ['--data-path=/srv2/data'], [bind('/srv', '/srv2')]],
   [undefined, DATA, [volume('made')]],
-  [undefined, ['sh', '-c', 'cd /node && besu --data-path=data'], [bind('/srv', '/node')]],
-  [undefined, ['sh', '-c', 'cd $(dirname $0) && besu --data-path=data'], [bind('/srv', '/node')]],
+  [undefined, ['--data-path=data'], [bind('/srv', '/node')]],
+  [undefined, DATA, [{ ...volume('all'), volume: { subpath: 'data' } }]],
+  [undefined, ['/start.sh', '--data-path=/elsewhere'], [bind('/srv/data', '/data')]],
+  ['does not mount /srv/data', ['/start.sh'], [bind('/srv/old', '/data')]],
   [undefined, ['--config-file=/in-the-image.toml'], [bind('/srv/data', '/anywhere')]],
   ['does not mount /srv/data', ['--config-file=/in-the-image.toml'], []],
   ['where /srv/data is not mounted', DATA, [bind('/srv/data', '/elsewhere')]],
-  ['keeps its data in /opt/besu', [], [bind('/srv/data', '/data')]],
   ['which is /srv/old on this machine', DATA, [bind('/srv/old', '/data')]],
   ['on the volume lost', DATA, [volume('lost')]],
   ['another volume for database', DATA, [bind('/srv/data', '/data'), { type: 'tmpfs', target: '/data/database' }]],
 ])('the problem is %s for a service with %j and %j', async (text, command, volumes) => {
   const model = {
     name: 'p',
-    services: { node: { command, volumes } },
-    volumes: { made: { name: 'p_made' }, lost: { name: 'p_lost' } },
+    services: { node: { [command[0] === '/start.sh' ? 'entrypoint' : 'command']: command, volumes } },
+    volumes: { made: { name: 'p_made' }, lost: { name: 'p_lost' }, all: { name: 'p_all' } },
   };
-  installDocker(
-    `case "$*" in compose*) echo '${JSON.stringify(model)}';; *p_made) echo '[{"Mountpoint":"/srv/data"}]';; *) exit 1;; esac`,
-  );
+  installProject(model, ['besu-entry.sh']);
   const ctx = { childEnv: getEnvironment(), signal: AbortSignal.any([]) };
   const project = { dir, start: 'docker compose up', stop: '', postgresService: '' };
 
@@ -80,7 +112,7 @@ test.each([
 ])('a volume over geth’s old blocks is refused unless an option names it: %j', async (options, remedy) => {
   const volumes = [bind('/srv/data', '/data'), bind('/srv/slow', '/data/geth/chaindata/ancient')];
   const node = { command: ['--datadir=/data', ...options], volumes };
-  installDocker(`echo '${JSON.stringify({ name: 'p', services: { node } })}'`);
+  installProject({ name: 'p', services: { node } }, ['geth']);
   const ctx = { childEnv: getEnvironment(), signal: AbortSignal.any([]) };
   const project = { dir, start: 'docker compose up', stop: '', postgresService: '' };
 
@@ -120,7 +152,7 @@ test('a read-only folder is mounted entry by entry only if it lacks a mount poin
 });
 
 test('no volume is advised that would hide Besu’s program, or the data of a running node', async () => {
-  installDocker(`echo '${JSON.stringify({ name: 'p', services: { node: {} } })}'`);
+  installProject({ name: 'p', services: { node: { command: ['--data-path=/opt/besu'] } } }, ['besu']);
   const ctx = { childEnv: getEnvironment(), signal: AbortSignal.any([]) };
   const project = { dir, start: 'docker compose up', stop: '', postgresService: '' };
 

@@ -48,6 +48,14 @@ test('a node keeps running if the other nodes share its branch, also while one o
   expect(world.own.isUp).toBe(true);
 });
 
+test('a node is stopped if one other node shares its branch, and another is on the backup’s', async () => {
+  await using world = new ChainWorld('running');
+  const change = () => [world.own, world.peers[0]].forEach((node) => moveToNewChain(node, 4));
+
+  expect(await recover(world, change)).toMatchObject({ remedy: expect.stringMatching(/^own was stopped/) });
+  expect(world.own.isUp).toBe(false);
+});
+
 test.each<[string, Partial<FakeNode>]>([
   ['the node itself under another address', { blocks: NEW_CHAIN, height: 4, id: KEYS.own.id }],
   ['at the genesis', { height: 0 }],

@@ -40,3 +40,12 @@ test('a printed command runs the image as the owner of the directory', () => {
   expect(line).toContain(`source="$(realpath "\${NODE:?}")",target=/ledgerhold/0/data`);
   expect(line).toMatch(/ geth:1 --datadir \/ledgerhold\/0\/data import \/ledgerhold\/1\/saved.rlp$/);
 });
+
+test('a printed command lets Docker create the mount point of an inner mount, and SELinux let it open the files', () => {
+  const mounts = { '/data': '/srv/data', '/data/keystore': '/srv/accounts' };
+  const line = formatForNode({ container: { image: 'geth:1', mounts } }, ['geth', 'version'], []);
+
+  expect(line).toContain('target=/data ');
+  expect(line).toContain('target=/data/keystore,readonly');
+  expect(line).toContain('--security-opt=label=disable');
+});

@@ -35,8 +35,10 @@ export function verifyHeadWithClient(chain: QueriedClient, expected: ExpectedHea
     }
     // A client can have a block without its state. Querying any account's balance at that block tests for the state.
     const balance = await call('eth_getBalance', `0x${'0'.repeat(40)}`, toHexQuantity(head.number));
-    if ('result' in balance) return head;
-    throw new RestoredChainDiffers(`it has block ${head.number}, but not its state: ${balance.error.message}`);
+    if ('result' in balance && balance.result !== null) return head;
+
+    const cause = 'error' in balance ? `: ${balance.error.message}` : '';
+    throw new RestoredChainDiffers(`it has block ${head.number}, but not its state${cause}`);
   });
 }
 

@@ -1,18 +1,17 @@
 import * as z from 'zod';
 import { BlockNumber } from '../../../../core/chain/chain.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
+import { LedgerholdError, type ReadResult, tryRead } from '../../../../core/errors.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import { CheckedStep } from '../../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { pause } from '../../../../local/timers.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { findChainConfig, listNamedNodes, type NamedNode, toNamedNode } from './survey.ts';
 
 const CheckedNode = z.strictObject({
   name: z.string(),
-  /** `crashed`: the node has stored blocks that it does not show. */
+  /** `crashed`: the node has stored blocks that it does not show, or lacks the state of its newest one. */
   state: z.enum(['ready', 'behind', 'crashed', 'other-branch', 'unknown']),
   text: z.string(),
 });
@@ -42,14 +41,28 @@ const POLL_INTERVAL_SECONDS = 2;
 export async function checkRestoredChain(ctx: VaultContext, request: ChainCheckRequest): Promise<ChainCheck> {
   const { plan, wait } = request;
   const nodes = listCheckedNodes(ctx, request);
-  const readHead = async ({ open }: NamedNode) => (await open()).readHead();
-  const heads = await mapConcurrent(nodes, async (node) => (await ignoreNodeError(readHead(node))) ?? 0);
   const surviving = (plan.survivors ?? []).map(({ state, head = 0 }) => (state === 'ahead' ? head : 0));
-  // Fixed once, so that the nodes of a growing chain can reach it.
-  const block = Math.max(plan.head.number, plan.saved?.last.number ?? 0, ...surviving, ...heads);
+  let block = Math.max(plan.head.number, plan.saved?.last.number ?? 0, ...surviving);
+
+  // Each node's first answer counts, so that the nodes of a growing chain can reach the block.
+  const heads = new Map<NamedNode, ReadResult<number>>();
+  const readHead = async (node: NamedNode): Promise<void> => {
+    const known = heads.get(node);
+    if (known !== undefined && known.failure === undefined) return;
+
+    const read = await tryRead(async () => (await node.open()).readHead());
+    heads.set(node, read);
+    if (read.failure === undefined) block = Math.max(block, read.value);
+  };
+
   for (let reported = ''; ; await pause(POLL_INTERVAL_SECONDS, ctx.signal)) {
+    await mapConcurrent(nodes, readHead);
+
     const hashes = new Map([plan.head, plan.saved?.last ?? plan.head].map(({ number, hash }) => [number, hash]));
-    const checked = await mapConcurrent(nodes, (node) => checkNode(node, block, hashes));
+    const checked = await mapConcurrent(nodes, async (node) => {
+      const failure = heads.get(node)?.failure;
+      return failure === undefined ? checkNode(node, block, hashes) : toUncompared(node.name, failure);
+    });
     const has = (...states: CheckedNode['state'][]) => checked.some(({ state }) => states.includes(state));
     if (wait !== true || has('other-branch', 'crashed') || !has('behind', 'unknown')) {
       const open = has('unknown') ? 'not-compared' : 'fits';
@@ -70,6 +83,12 @@ function listCheckedNodes({ signal, findConfig }: VaultContext, { plan, rpc }: C
   throw new UsageError(`no config names the nodes of ${plan.node}`, 'Name them with --rpc URL.');
 }
 
+const toUncompared = (name: string, failure: Error): CheckedNode => ({
+  name,
+  state: 'unknown',
+  text: `${name} was not compared: ${failure.message}`,
+});
+
 /** `hashes` has the known blocks. The first node that has `block` adds its hash, and the others must agree. */
 export async function checkNode(
   { name, open }: NamedNode,
@@ -89,11 +108,18 @@ export async function checkNode(
     // The head is read again, because a node that runs may have got the next block meanwhile.
     if ((await node.readHash(head + 1)) !== undefined && (await node.readHead()) === head)
       return toResult('crashed', `has crashed: it shows block ${head}, and has stored later ones`);
-    return head < block
-      ? toResult('behind', `is at block ${head} of ${block}`)
-      : toResult('ready', `has block ${block}`);
+    if (head < block) return toResult('behind', `is at block ${head} of ${block}`);
+
+    const hasState = await node.hasState?.(head);
+    if (hasState === false)
+      return toResult('crashed', `has block ${head} without its state, so it cannot continue. Restore that node too`);
+    const unchecked = hasState === undefined && node.hasState !== undefined;
+    return toResult(
+      'ready',
+      `has block ${block}${unchecked ? '; its state was not checked, because it refuses eth_getBalance' : ''}`,
+    );
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
-    return toResult('unknown', `was not compared: ${error.message}`);
+    return toUncompared(name, error);
   }
 }

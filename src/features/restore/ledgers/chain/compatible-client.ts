@@ -77,9 +77,17 @@ export async function requireCompatibleClientBinary(
   places: Pick<ClientPaths, 'binary' | 'container' | 'genesis'>,
   environment: NodeJS.ProcessEnv,
 ): Promise<InstalledClient> {
-  const { binary, version } = await askClient(client, places, environment);
+  const installed = await askClient(client, places, environment);
+  await assertClientSupports(client, installed, () => readGenesisJson(places.genesis));
+  return installed;
+}
+
+/** Rejects with `ClientTooNew` if the client does not support the chain. Reads the genesis only if that depends on it. */
+export async function assertClientSupports(
+  client: Client,
+  { binary, version }: InstalledClient,
+  readGenesis: () => Promise<unknown>,
+): Promise<void> {
   const mayBeTooNew = client === 'geth' && version !== undefined && isProofOfStakeOnlyGeth(version);
-  if (mayBeTooNew && needsPreMergeGeth(await readGenesisJson(places.genesis)))
-    throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);
-  return { binary, version };
+  if (mayBeTooNew && needsPreMergeGeth(await readGenesis())) throw new ClientTooNew(binary, version, LAST_PRE_POS_GETH);
 }

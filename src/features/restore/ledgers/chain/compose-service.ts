@@ -1,18 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import * as z from 'zod';
-import { tryOrUndefined } from '../../../../core/errors.ts';
 import { type ComposeProject, formatCompose } from '../../../../core/restore/compose-call.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import {
-  type ClientOptions,
-  CONFIG_FILE_OPTION,
-  findOptionValue,
-} from '../../../../protocols/ethereum/restore/client-options.ts';
 import { findMountPoint, type Mounts, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
-import { readOptionValues } from '../../../../protocols/ethereum/restore/referenced-files.ts';
-import { COMPUTED, findStartCommand, type StartCommand } from '../../../../protocols/ethereum/restore/start-command.ts';
 import { type Asker, askShell, parseAnswer, requireOutput } from '../../deployment/deployment.ts';
 
 // What Compose says about a chain's node. Compose itself resolves variables, anchors, `env_file` and overrides.
@@ -20,7 +10,12 @@ import { type Asker, askShell, parseAnswer, requireOutput } from '../../deployme
 /** Compose prints a literal `$` as `$$`. */
 const Text = z.string().transform((text) => text.replaceAll('$$', '$'));
 
-const Volume = z.object({ type: z.string(), source: Text.optional(), target: Text });
+const Volume = z.object({
+  type: z.string(),
+  source: Text.optional(),
+  target: Text,
+  volume: z.object({ subpath: Text.optional() }).optional(),
+});
 
 /** A secret or a config that a service gets as a file. */
 const Grant = z.object({ source: z.string(), target: Text.optional() });
@@ -53,6 +48,10 @@ const ComposeModel = z.object({
 });
 export type ComposeModel = z.infer<typeof ComposeModel>;
 
+/** Compose names an image that it builds after the project and the service. */
+export const getServiceImage = (model: ComposeModel, name: string): string =>
+  model.services[name]?.image ?? `${model.name}-${name}`;
+
 /** `service`: one that may belong to a profile. Rejects with `DeploymentUnreadable`. */
 export async function readComposeModel(ctx: Asker, project: ComposeProject, service = ''): Promise<ComposeModel> {
   const answer = await askShell(ctx, formatCompose(project, `config --format json ${service}`.trim()), project.dir);
@@ -79,7 +78,7 @@ export async function readServiceMounts(
   for (const volume of service.volumes) {
     const source = volume.type === 'bind' ? volume.source : await askVolumeFolder(ctx, model, volume.source);
     if (source === undefined) unplaced.push(volume);
-    else mounts[posix.resolve(volume.target)] = source;
+    else mounts[posix.resolve(volume.target)] = posix.join(source, volume.volume?.subpath ?? '');
   }
   return { mounts: { ...mounts, ...listGrantedFiles(model, service) }, unplaced };
 }
@@ -99,6 +98,8 @@ function listGrantedFiles(model: ComposeModel, service: ComposeService): Mounts 
   return files;
 }
 
+export const DOCKER_ACCESS_REMEDY = 'Run this on the node’s machine, as a user who may use Docker.';
+
 const VolumeFolder = z.object({
   Mountpoint: z.string(),
   Options: z.object({ o: z.string().optional(), device: z.string().optional() }).nullish(),
@@ -108,76 +109,15 @@ async function askVolumeFolder(ctx: Asker, { volumes }: ComposeModel, key = ''):
   const name = volumes[key]?.name;
   if (name === undefined) return undefined;
 
-  const { isOk, output } = await askShell(ctx, `docker volume inspect ${quoteShellArg(name)}`);
-  if (!isOk) return undefined;
+  const answer = await askShell(ctx, `docker volume inspect ${quoteShellArg(name)}`);
+  if (!answer.isOk && /no such volume/i.test(answer.error)) return undefined;
+  const output = requireOutput(answer, 'Docker', DOCKER_ACCESS_REMEDY);
 
   const [volume] = parseAnswer('Docker', () => z.array(VolumeFolder).parse(JSON.parse(output)));
   // Docker mounts a device onto the volume's folder only while a container uses it.
   const { o = '', device } = volume?.Options ?? {};
   if (device === undefined) return volume?.Mountpoint;
   return o.split(',').includes('bind') ? device : undefined;
-}
-
-/** How a service runs the client. Its paths are the container's. */
-export interface ServiceClient extends StartCommand, ClientOptions {
-  readonly configText: string | undefined;
-  /** By the options' names, from all their sources. */
-  readonly values: ReadonlyMap<string, string>;
-  /** Undefined if a shell computes it, or a config file that cannot be read may name it. */
-  readonly datadir: string | undefined;
-  /** Makes a path of the client absolute. */
-  readonly resolve: (path: string) => string;
-}
-
-/** Reads a file of this machine. Undefined if there is none. */
-export type ReadHostFile = (path: string) => string | undefined;
-
-export const tryReadHostFile: ReadHostFile = (path) => tryOrUndefined(() => readFileSync(path, 'utf8'));
-
-/** The working directories of the official images. */
-const WORKING_FOLDERS: Readonly<Record<Client, string>> = { besu: '/opt/besu', geth: '/', quorum: '/' };
-
-/** Undefined if the client's call cannot be found in the service's entrypoint and command. */
-export function readServiceClient(
-  client: Client,
-  service: ComposeService,
-  mounts: Mounts,
-  readHostFile: ReadHostFile = tryReadHostFile,
-): ServiceClient | undefined {
-  const workingFolder = service.working_dir ?? WORKING_FOLDERS[client];
-  const readMounted = (path: string) => {
-    const onHost = toHostPath(mounts, posix.resolve(workingFolder, path));
-    return onHost === undefined ? undefined : readHostFile(onHost);
-  };
-
-  const variables = Object.entries(service.environment ?? {}).flatMap(([name, value]) =>
-    value === null ? [] : [[name, value]],
-  );
-  const environment: Record<string, string> = Object.fromEntries(variables);
-  const words = [...(service.entrypoint ?? []), ...(service.command ?? [])];
-  const command = findStartCommand(client, { words, environment, readScript: readMounted });
-  if (command === undefined) return undefined;
-
-  const resolve = (path: string) => posix.resolve(workingFolder, ...(command.folders ?? []), path);
-  const options = { args: command.args, environment };
-  const configFile = findOptionValue(client, options, CONFIG_FILE_OPTION[client]);
-  const configText = configFile === undefined ? undefined : readMounted(resolve(configFile));
-  const values = readOptionValues(client, options, configText);
-
-  // A word that a shell computes may be any option.
-  const isComplete = (configFile === undefined || configText !== undefined) && !command.args.includes(COMPUTED);
-  const named = client === 'besu' ? values.get('data-path') : (values.get('datadir') ?? values.get('node-datadir'));
-  const datadir = named ?? (isComplete ? getDefaultDatadir(client, service) : undefined);
-  const isKnown = datadir !== undefined && !resolve(datadir).includes(COMPUTED);
-
-  return { ...command, environment, configText, values, datadir: isKnown ? resolve(datadir) : undefined, resolve };
-}
-
-function getDefaultDatadir(client: Client, { user = 'root', environment }: ComposeService): string | undefined {
-  if (client === 'besu') return WORKING_FOLDERS.besu;
-
-  const home = environment?.['HOME'] ?? (/^(?:root|0)(?::|$)/.test(user) ? '/root' : undefined);
-  return home === undefined ? undefined : `${home}/.ethereum`;
 }
 
 /** Where a path of the service is on this machine. Undefined if no volume with a place here has it. */
@@ -189,7 +129,7 @@ export function locateServicePath({ mounts, unplaced }: ServiceMounts, path: str
 /** The advice for a service that keeps its data in `inContainer`, where no volume is. */
 export function adviseMount(datadir: string, inContainer: string): string {
   // A volume there would hide the program.
-  const isImageFolder = Object.values(WORKING_FOLDERS).includes(inContainer);
+  const isImageFolder = ['/', '/opt/besu'].includes(inContainer);
   const change = isImageFolder
     ? `Add \`- ${datadir}:/data\` to its volumes, and name /data as the data directory in its options.`
     : `Add \`- ${datadir}:${inContainer}\` to its volumes.`;

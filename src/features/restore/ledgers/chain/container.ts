@@ -15,6 +15,7 @@ import {
 } from '../../../../protocols/ethereum/restore/docker-run.ts';
 import type { Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
 import { ClientFailed, ClientMissing, OwnerUnreachable } from './errors.ts';
+import { readImageDefaults } from './image-defaults.ts';
 import { listNodeMounts } from './node-mounts.ts';
 
 // The client's container runs as this process's user, so that both can work in the same folders. The data directory is
@@ -42,14 +43,27 @@ const runDocker = (argv: readonly string[], environment: NodeJS.ProcessEnv) =>
   runProgram({ argv, environment }, { timeoutSeconds: TIMEOUT_SECONDS });
 
 /** Never pulls. Rejects with `ClientMissing`, or with `ClientFailed` if Docker does not answer. */
-export async function assertImagePresent({ image }: ClientContainer, environment: NodeJS.ProcessEnv): Promise<void> {
+export async function assertImagePresent(
+  { image, service }: ClientContainer,
+  environment: NodeJS.ProcessEnv,
+): Promise<void> {
   const { status, stderr } = await runDocker(['docker', 'image', 'inspect', '--format={{.Id}}', image], environment);
   if (status === 0) return;
 
   if (status === 127) throw new ClientMissing('program docker', `Install Docker, which runs the client from ${image}.`);
   if (/no such image|image not known/i.test(stderr))
-    throw new ClientMissing(`image ${image}`, `Run \`docker pull ${image}\`.`);
+    throw new ClientMissing(`image ${image}`, adviseGettingImage(image, service));
   throw new ClientFailed(`Docker cannot be asked for the image ${image}`, stderr.trim());
+}
+
+/** Compose names an image that it builds PROJECT-SERVICE, unless the service gives it a name. */
+function adviseGettingImage(image: string, service: string | undefined): string {
+  const pull = `\`docker pull ${image}\``;
+  if (service === undefined) return `Run ${pull}.`;
+
+  const build = `\`docker compose build ${service}\` in the project’s folder`;
+  if (image.endsWith(`-${service}`) && !/[/:]/.test(image)) return `Run ${build}.`;
+  return `If the Compose project builds the image, run ${build}. Otherwise run ${pull}.`;
 }
 
 export interface Owner {
@@ -59,11 +73,25 @@ export interface Owner {
 
 const getOwnUser = (): Owner => ({ uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 });
 
-/** Only the image knows its default user, and the numbers behind a name. Rejects with `ClientFailed`. */
-async function askContainerUser({ image, user }: ClientContainer, environment: NodeJS.ProcessEnv): Promise<Owner> {
+/** The user that the client runs as, by the config and the image. Rejects with `ClientFailed` or `DeploymentUnreadable`. */
+export async function askContainerUser(
+  { image, user }: ClientContainer,
+  environment: NodeJS.ProcessEnv,
+): Promise<Owner> {
   const [, uid, gid] = /^(\d+):(\d+)$/.exec(user ?? '') ?? [];
   if (uid !== undefined) return { uid: Number(uid), gid: Number(gid) };
 
+  const first = await askImageUser(image, user, environment);
+  if (first.uid !== 0) return first;
+
+  // Besu's official image starts as root, and its entrypoint changes to this user.
+  const defaults = await readImageDefaults({ childEnv: environment, signal: AbortSignal.any([]) }, image);
+  const later = defaults.environment['BESU_USER_NAME'];
+  return later === undefined ? first : askImageUser(image, later, environment);
+}
+
+/** Only the image knows its default user, and the numbers behind a name. */
+async function askImageUser(image: string, user: string | undefined, environment: NodeJS.ProcessEnv): Promise<Owner> {
   const { stdout, stderr } = await runDocker(buildDockerRun({ image, user }, ['id']), environment);
   const [, askedUid, askedGid] = /uid=(\d+).*?gid=(\d+)/.exec(stdout.toString()) ?? [];
   if (askedUid !== undefined) return { uid: Number(askedUid), gid: Number(askedGid) };

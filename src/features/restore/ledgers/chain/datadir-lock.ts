@@ -1,6 +1,7 @@
 import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { getErrorCode } from '../../../../core/errors.ts';
+import { FileUnreadable } from '../../../../io/system/file-errors.ts';
 import { createLeaseHolderId, isHolderVisible, isLocalHolderDead } from '../../../../local/holder.ts';
 import { DatadirBusy, DatadirUnusable } from './errors.ts';
 
@@ -38,8 +39,13 @@ export async function withDatadirLock<T>(work: string, use: () => Promise<T>): P
   }
 }
 
+/** A holder that has ended has removed its file. Rejects with `FileUnreadable`: that holder may still work. */
 async function isHeld(file: string): Promise<boolean> {
-  const [holder, stats] = await Promise.all([readFile(file, 'utf8'), stat(file)]).catch(() => []);
+  const explainUnread = (cause: unknown): undefined => {
+    if (getErrorCode(cause) !== 'ENOENT') throw new FileUnreadable(file, { cause });
+  };
+
+  const [holder, stats] = (await Promise.all([readFile(file, 'utf8'), stat(file)]).catch(explainUnread)) ?? [];
   if (holder === undefined || stats === undefined || isLocalHolderDead(holder)) return false;
   const isSeen = process.platform === 'linux' && isHolderVisible(holder);
   return isSeen || Math.abs(Date.now() - stats.mtimeMs) < MAX_SILENCE_MS;

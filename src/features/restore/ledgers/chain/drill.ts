@@ -56,6 +56,7 @@ import {
   selectOptionsWithoutConfig,
 } from './test-client.ts';
 import { GENESIS_NEED, locateTestedFiles, requireStoredGenesis } from './test-needs.ts';
+import { RUNNING_NODE_STEP, testAgainstRunningNode } from './test-running-node.ts';
 import { assertHistoryVerified, hasPayloadSets, readValidHistory, type ValidHistory } from './valid-history.ts';
 
 export interface ChainDrillOptions extends TestOptions, StateOptions {
@@ -185,8 +186,9 @@ export async function drillChain(node: string, options: ChainDrillOptions): Prom
 
   const tested = { ...options, ignoresFindings: rules.isAsMember, ...(skipsStates && { states: { found: [] } }) };
   if (history !== undefined) await testRecovery(history, steps, tested, writer);
+  await testAgainstRunningNode(head.value, options, runStep);
   steps.push(...rules.listClosingSteps(steps));
-  const timed = steps.filter(({ name }) => name !== NEW_STATE_STEP);
+  const timed = steps.filter(({ name }) => name !== NEW_STATE_STEP && name !== RUNNING_NODE_STEP);
   return buildDrillRecord(head, { startedAt, endedAt: toInstant(options.clock.now()), steps }, timed);
 }
 

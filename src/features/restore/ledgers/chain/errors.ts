@@ -45,6 +45,9 @@ export const OwnerUnreachable = defineError('OwnerUnreachable', 'usage', (uid: n
   'Run this with sudo, or as that user.',
 ]);
 
+/** A recovery by this config would give the running node data that it cannot use. */
+export const NodeUnsuited = defineError('NodeUnsuited', 'violation');
+
 export const DatadirNotMounted = defineError('DatadirNotMounted', 'refused');
 
 /** The client failed for a reason that says nothing about the chain. */

@@ -1,21 +1,22 @@
 import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import type { ComposeProject } from '../../../../core/restore/compose-call.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
-import { isWithin } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { isWithin, type Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { readOptionValues } from '../../../../protocols/ethereum/restore/referenced-files.ts';
 import type { Asker } from '../../deployment/deployment.ts';
 import { DEFAULT_ANCIENT_FOLDER } from './ancient-folder.ts';
 import {
   adviseMount,
+  getServiceImage,
   locateServicePath,
-  type ReadHostFile,
   readComposeModel,
-  readServiceClient,
   readServiceMounts,
-  type ServiceClient,
   type ServiceMounts,
 } from './compose-service.ts';
+import { readImageDefaults } from './image-defaults.ts';
+import { type ReadHostFile, readDeclaredClient, type ServiceClient } from './service-client.ts';
 
 export interface MountQuestion {
   readonly client: Client;
@@ -23,6 +24,8 @@ export interface MountQuestion {
   /** Without it, any service that mounts the directory will do. */
   readonly service: string | undefined;
   readonly datadir: string;
+  /** The config's `restore.args`. */
+  readonly args?: readonly string[] | undefined;
   readonly readHostFile?: ReadHostFile;
 }
 
@@ -31,38 +34,59 @@ export interface MountProblem {
   readonly remedy: string;
 }
 
-/** Why the node's container would not see a restored data directory. Rejects with `DeploymentUnreadable`. */
+const MOUNT_REMEDY = 'Mount it as the client’s data directory, or name the mounted folder as `restore.datadir`.';
+
+/**
+ * Why Docker shows, also while the node is down, that its container would not see a restored data directory. Rejects
+ * with `DeploymentUnreadable`.
+ */
 export async function findMountProblem(ctx: Asker, question: MountQuestion): Promise<MountProblem | undefined> {
-  const { client, project, service: name, datadir } = question;
+  const { client, project, service: name, datadir, args = [], readHostFile } = question;
   const model = await readComposeModel(ctx, project, name);
   const service = name === undefined ? undefined : model.services[name];
-  const remedyForAny = 'Mount it as the client’s data directory, or name the mounted folder as `restore.datadir`.';
 
-  if (service === undefined) {
+  if (name === undefined || service === undefined) {
     for (const each of Object.values(model.services))
-      if (mountsFolder(await readServiceMounts(ctx, model, each), datadir)) return undefined;
-    return { text: `no service of the compose files mounts ${datadir}`, remedy: remedyForAny };
+      if (findContainerPath((await readServiceMounts(ctx, model, each)).mounts, datadir) !== undefined)
+        return undefined;
+    return { text: `no service of the compose files mounts ${datadir}`, remedy: MOUNT_REMEDY };
   }
 
   const volumes = await readServiceMounts(ctx, model, service);
-  const { datadir: inContainer, values } =
-    readServiceClient(client, service, volumes.mounts, question.readHostFile) ?? {};
-  if (inContainer !== undefined)
-    return compareDatadirs(question, volumes, inContainer) ?? findAncientVolume(name, volumes, inContainer, values);
+  const image = await readImageDefaults(ctx, getServiceImage(model, name));
+  const declared = await readDeclaredClient(client, { service, image, mounts: volumes.mounts, readHostFile });
 
-  if (mountsFolder(volumes, datadir)) return undefined;
-  return { text: `the service ${name} does not mount ${datadir}`, remedy: remedyForAny };
+  const inContainer = declared?.datadir ?? findContainerPath(volumes.mounts, datadir);
+  if (inContainer === undefined) {
+    const hasMissingVolume = volumes.unplaced.some(({ source }) => source !== undefined);
+    const create = hasMissingVolume
+      ? `If its volume is missing, run \`docker compose create ${name}\`. Otherwise: `
+      : '';
+    return { text: `the service ${name} does not mount ${datadir}`, remedy: `${create}${MOUNT_REMEDY}` };
+  }
+
+  const values = new Map([...readOptionValues(client, { args, environment: {} }), ...(declared?.values ?? [])]);
+  return compareDatadirs(question, volumes, inContainer) ?? findAncientVolume(name, volumes, inContainer, values);
 }
 
-const mountsFolder = ({ mounts }: ServiceMounts, folder: string): boolean =>
-  Object.values(mounts).some((source) => isWithin(resolveLinks(source), resolveLinks(folder)));
+/** Where a container sees a folder of this machine, by the innermost mount that has it. */
+function findContainerPath(mounts: Mounts, folder: string): string | undefined {
+  const real = resolveLinks(folder);
+  const [innermost] = Object.entries(mounts)
+    .map(([target, source]) => ({ target, source: resolveLinks(source) }))
+    .filter(({ source }) => isWithin(source, real))
+    .toSorted((one, other) => other.source.length - one.source.length);
+
+  return innermost && join(innermost.target, relative(innermost.source, real));
+}
 
 /** Also for a path whose end does not exist yet. */
 const resolveLinks = (path: string): string =>
   existsSync(path) ? realpathSync(path) : join(resolveLinks(dirname(path)), basename(path));
 
-function compareDatadirs(
-  { client, service, datadir }: MountQuestion,
+/** Why a client that keeps its data in `inContainer` would not find it in the config's directory. */
+export function compareDatadirs(
+  { client, service, datadir }: Pick<MountQuestion, 'client' | 'service' | 'datadir'>,
   volumes: ServiceMounts,
   inContainer: string,
 ): MountProblem | undefined {
@@ -98,9 +122,9 @@ function findAncientVolume(
   service: string | undefined,
   { mounts, unplaced }: ServiceMounts,
   inContainer: string,
-  values: ServiceClient['values'] | undefined,
+  values: ServiceClient['values'],
 ): MountProblem | undefined {
-  if (values?.has('datadir-ancient') === true || values?.has('eth-databasefreezer') === true) return undefined;
+  if (values.has('datadir-ancient') || values.has('eth-databasefreezer')) return undefined;
 
   const folder = join(inContainer, DEFAULT_ANCIENT_FOLDER);
   const targets = [...Object.keys(mounts), ...unplaced.map(({ target }) => target)];

@@ -11,7 +11,12 @@ import { matchOwnerOfParent } from '../../../../local/state/state-folder.ts';
 import { deriveNodeId } from '../../../../protocols/ethereum/nodes/node-id.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { type EthereumNode, listOwnFiles } from '../../../../protocols/schema/chain-node.ts';
-import { decryptNodeFile, formatOtherKeyRemedy, type OwnNode } from '../../../backup/chain/own-node.ts';
+import {
+  decryptNodeFile,
+  formatOtherKeyRemedy,
+  listUnnamedFiles,
+  type OwnNode,
+} from '../../../backup/chain/own-node.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { FileNotWritten } from '../../../shared/system/new-file.ts';
@@ -30,6 +35,8 @@ export interface NodeIdentity {
   readonly keyPath: string;
   /** What the config names, by absolute path. Undefined for what the vault lacks. */
   readonly files: ReadonlyMap<string, StoredNodeFile | undefined>;
+  /** Those of `files` that the config does not name, because the client reads them without an option. */
+  readonly unnamed?: ReadonlySet<string>;
   /** Where a path of the config is on this machine. */
   readonly locate: (file: string) => string;
 }
@@ -46,11 +53,14 @@ export function locateNodeFiles(
     const inner = relative(path(usual), path(file));
     return inner.startsWith('..') ? path(file) : join(datadir, inner);
   };
+  const unnamed = listUnnamedFiles(chain).filter((file) => stored.has(file));
+
   return {
     id,
     isListed: chain.validators.some((each) => each.name === name),
     keyPath: keyFile === undefined ? join(datadir, CLIENT_COMMANDS[chain.client].nodeKey) : locate(keyFile),
-    files: new Map(listOwnFiles(chain).map((file) => [locate(file), stored.get(file)])),
+    files: new Map([...listOwnFiles(chain), ...unnamed].map((file) => [locate(file), stored.get(file)])),
+    unnamed: new Set(unnamed.map(locate)),
     locate,
   };
 }
@@ -61,9 +71,18 @@ export const readKeyFileId = async ({ keyPath, id }: NodeIdentity): Promise<stri
 
 /** Whether the node would start with its own key and files. */
 export async function checkNodeFiles(identity: NodeIdentity): Promise<StepCheck> {
+  const missing = [...identity.files.keys()].filter((path) => !existsSync(path));
+  if (missing.some((path) => identity.unnamed?.has(path) !== true)) return notDone(`there is no ${missing.join(', ')}`);
+
+  const key = await checkKeyFile(identity);
+  if (key.state !== 'done' || missing.length === 0) return key;
+  return cannotTell(
+    `there is no ${missing.join(', ')}, which the node had. Put it back, unless the node does not need it`,
+  );
+}
+
+async function checkKeyFile(identity: NodeIdentity): Promise<StepCheck> {
   const { id, keyPath, files } = identity;
-  const missing = [...files.keys()].filter((path) => !existsSync(path));
-  if (missing.length > 0) return notDone(`there is no ${missing.join(', ')}`);
   if (!existsSync(keyPath)) return cannotTell(`there is no ${keyPath}; the key may be kept elsewhere`);
   if (id === undefined) return DONE;
   const found = await readKeyFileId(identity);
@@ -73,6 +92,9 @@ export async function checkNodeFiles(identity: NodeIdentity): Promise<StepCheck>
     ? cannotTell(`${keyPath} belongs to root, and belonged to another user`)
     : DONE;
 }
+
+/** Ends the path of an empty folder among the missing files. */
+const FOLDER_SUFFIX = '/.';
 
 /** Decrypts the stored files that are not in place. Any file but a wrong key stays, because a person may have updated it. */
 export async function readMissingFiles(
@@ -90,13 +112,25 @@ export async function readMissingFiles(
   for (const [path, record] of node.files) {
     if (record === undefined || !(await isMissing(path))) continue;
     const decrypt = await openDecryption(ctx, record.encoding === 'age' ? decryptionKey : 'kms');
+    // A lost decryption key must not block a recovery whose config names no such file.
+    if (decrypt === undefined && node.unnamed?.has(path) === true) {
+      ctx.report({
+        type: 'warning',
+        message: `${path} is not put back, because its backup is encrypted. Add --identity FILE.`,
+      });
+      continue;
+    }
     if (decrypt === undefined)
       throw new UsageError(
         `the backup of ${record.path} is encrypted`,
         'Add --identity FILE. If that key is lost, remove the path from the config, and put the file back yourself.',
       );
+
+    const contents = Object.entries(await decryptNodeFile(record, decrypt));
+    if (contents.length === 0 && !existsSync(path)) missing.set(`${path}${FOLDER_SUFFIX}`, new Uint8Array());
+
     // The key comes first, and a folder around it may have been stored with another.
-    for (const [name, data] of Object.entries(await decryptNodeFile(record, decrypt)))
+    for (const [name, data] of contents)
       if (!missing.has(join(path, name)) && (await isMissing(join(path, name))))
         missing.set(join(path, name), Buffer.from(data, 'base64'));
   }
@@ -111,7 +145,11 @@ export async function putBackSettings(
   owner?: Owner,
 ): Promise<void> {
   const isInside = (path: string) => !relative(datadir, path).startsWith('..');
-  const missing = [...(await readMissingFiles(run, node))].filter(([path]) => path !== node.keyPath);
+  // With the list of peers, the client of an import could contact them.
+  const named = new Map([...node.files].filter(([path]) => node.unnamed?.has(path) !== true));
+  const missing = [...(await readMissingFiles(run, { ...node, files: named }))].filter(
+    ([path]) => path !== node.keyPath,
+  );
   const mayEnter = missing.some(([path]) => isInside(path)) && (await claimDatadir(datadir));
   await writeNodeFiles(
     run,
@@ -133,6 +171,8 @@ async function writeNodeFiles(
   for (const [path, bytes] of files) {
     try {
       await createFolders(dirname(path), owner);
+      if (path.endsWith(FOLDER_SUFFIX)) continue;
+
       if (existsSync(path)) {
         const aside = `${path}.replaced-${randomUUID().slice(0, 8)}`;
         await rename(path, aside);

@@ -1,20 +1,19 @@
-import { ignoreError } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import { isProjectKnown } from '../../../../core/restore/compose-call.ts';
 import { isWithin } from '../../../../protocols/ethereum/restore/mounts.ts';
 import type { RunState } from '../../contracts/recovery.ts';
-import { DeploymentUnreadable } from '../../deployment/deployment.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
-import { type ReadHostFile, tryReadHostFile } from './compose-service.ts';
 import { DatadirNotMounted } from './errors.ts';
 import { locateConfigFile } from './import-options.ts';
 import type { Job } from './job.ts';
 import { findMountProblem } from './mounted-datadir.ts';
+import { type ReadHostFile, tryReadHostFile } from './service-client.ts';
 import { findChainNode } from './settings.ts';
 import { describeUnsavedFiles, listUnsavedFiles } from './unsaved-files.ts';
 
 /**
  * Checks before the stop that the node could start on the restored directory. `missing`: the files that the vault will
- * put back. Rejects with `DatadirNotMounted` or `DeploymentUnreadable`.
+ * put back. Rejects with `DatadirNotMounted`.
  */
 export async function checkNodeSetup(
   job: Job,
@@ -57,15 +56,21 @@ async function assertDatadirMounted(
   if (project === undefined) return;
 
   const container = node?.restore?.container;
-  const question = { client: plan.client, project, service: container?.service, datadir: paths.datadir, readHostFile };
-  if (container !== undefined) {
-    const problem = await findMountProblem(ctx, question);
-    if (problem === undefined) return;
-    throw new DatadirNotMounted(`the node would not see the restored blocks: ${problem.text}`, problem.remedy);
+  if (container === undefined && !isProjectKnown(project)) return;
+
+  const { datadir, args } = paths;
+  const question = { client: plan.client, project, service: container?.service, datadir, args, readHostFile };
+  const read = await tryRead(() => findMountProblem(ctx, question));
+  if (read.failure !== undefined) {
+    const message = `whether the node’s service mounts ${datadir} was not checked: ${read.failure.message}`;
+    return ctx.report({ type: 'warning', message });
   }
 
+  const problem = read.value;
+  if (problem === undefined) return;
+  if (container !== undefined)
+    throw new DatadirNotMounted(`the node would not see the restored blocks: ${problem.text}`, problem.remedy);
+
   // With a client on the host, the start script may hand the directory over in another way.
-  if (!isProjectKnown(project)) return;
-  const problem = await findMountProblem(ctx, question).catch(ignoreError(DeploymentUnreadable));
-  if (problem !== undefined) ctx.report({ type: 'warning', message: `${problem.text}. ${problem.remedy}` });
+  ctx.report({ type: 'warning', message: `${problem.text}. ${problem.remedy}` });
 }

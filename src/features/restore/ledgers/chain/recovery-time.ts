@@ -50,6 +50,7 @@ export async function readCurrentRecoveryTime(
     );
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an estimate, on which no verdict depends
     return undefined;
   }
 }

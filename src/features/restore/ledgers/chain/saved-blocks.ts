@@ -5,7 +5,7 @@ import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { getErrorCode, LedgerholdError } from '../../../../core/errors.ts';
 import type { SavedBlocks, Survivor } from '../../../../core/restore/chain-plan.ts';
 import { succeeds } from '../../../../io/async/succeeds.ts';
-import { getWriteRemedy } from '../../../../io/system/file-errors.ts';
+import { FileUnreadable, getWriteRemedy } from '../../../../io/system/file-errors.ts';
 import { syncFolder, UNFINISHED_SUFFIX } from '../../../../io/system/replace-file.ts';
 import { createKeccak256 } from '../../../../protocols/ethereum/blocks/keccak.ts';
 import { ChainBroken } from '../../../../protocols/ethereum/errors.ts';
@@ -25,7 +25,10 @@ export interface SaveOptions extends Pick<BaseContext, 'report'> {
 
 /** Lists the files that earlier plans saved from the restored branch: their survivor may be stopped or gone by now. */
 export async function listSavedBlockFiles({ folder, node }: Pick<SaveOptions, 'folder' | 'node'>): Promise<string[]> {
-  const names = await readdir(folder).catch(() => []);
+  const names = await readdir(folder).catch((cause: unknown) => {
+    if (getErrorCode(cause) === 'ENOENT') return [];
+    throw new FileUnreadable(folder, { cause });
+  });
   return names
     .filter((name) => /^(.+)-blocks-\d+-\d+-\w{8}\.rlp$/.exec(name)?.[1] === node)
     .map((name) => join(folder, name));

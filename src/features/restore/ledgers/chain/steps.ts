@@ -142,7 +142,8 @@ export function listFilesOutsideBackup(network: NetworkClient, genesis: unknown)
 }
 
 function listFileSteps(job: Job): Step[] {
-  const { plan, paths, identity, hasFiles = false } = job;
+  const { plan, paths, identity } = job;
+  const hasFiles = job.hasFiles === true || (identity?.unnamed?.size ?? 0) > 0;
   const { nodeKey } = CLIENT_COMMANDS[plan.client];
   const stored: Step = {
     id: 'stored-files',

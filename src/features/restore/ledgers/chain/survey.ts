@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EthereumNode } from '../../../../config/nodes.ts';
 import type { BlockFile } from '../../../../core/chain/chain.ts';
-import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { isSubscribedToChain, wantsChainFiles } from '../../../../core/members/delivery.ts';
 import type { Conflict, SavedBlocks, Survivor } from '../../../../core/restore/chain-plan.ts';
 import { isSameVault, type Vault } from '../../../../core/vault.ts';
@@ -207,7 +207,12 @@ async function openCopyIfPrefix(
 ): Promise<BlockHashSource | undefined> {
   if (records.length < FIRST_SUMMARIZED_RUN) return undefined;
 
-  const head = (await readHeadManifest(copy, HISTORY, node).catch(ignoreError(LedgerholdError)))?.value.head;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller then reads the whole copy, and reports its failure
+  const manifest = await readOrElse(
+    () => readHeadManifest(copy, HISTORY, node),
+    () => undefined,
+  );
+  const head = manifest?.value.head;
   const index = records.findLastIndex(({ end }) => end.hash === head?.hash);
   return index === -1 ? undefined : openHistoryBranch(vault, records.slice(0, index + 1));
 }

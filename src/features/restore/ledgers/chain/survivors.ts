@@ -1,10 +1,9 @@
 import { type BlockFile, getEndBlock } from '../../../../core/chain/chain.ts';
-import { LedgerholdError } from '../../../../core/errors.ts';
+import { LedgerholdError, tryRead } from '../../../../core/errors.ts';
 import type { Survivor } from '../../../../core/restore/chain-plan.ts';
 import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { findStoredBlockHash } from '../../../../vault/chain/replaced-blocks.ts';
 
 /** The part of a node or a history that a comparison needs. */
@@ -90,8 +89,15 @@ export async function markSurvivorsOffHighestBranch(
   return mapConcurrent(survivors, async (each): Promise<Survivor> => {
     const { name, state, head = 0 } = each;
     if (highest === undefined || each === highest || state !== 'ahead') return each;
-    const own = await ignoreNodeError(readHash(each, head));
-    const other = await ignoreNodeError(readHash(highest, head));
+
+    const read = await tryRead(() => Promise.all([readHash(each, head), readHash(highest, head)]));
+    if (read.failure !== undefined)
+      return {
+        ...each,
+        text: `${each.text}; its branch was not compared with ${highest.name}: ${read.failure.message}`,
+      };
+
+    const [own, other] = read.value;
     if (own === undefined || other === undefined || own === other) return each;
     const text = `${name} and ${highest.name} are both ahead of the backup, on different branches: their block ${head} differs`;
     return { ...each, state: 'other-branch', text };

@@ -1,6 +1,7 @@
+import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
-import type { ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { CLIENT_COMMANDS, type ClientPaths } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { isWithin, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
 import { KEY_OPTIONS, listReferencedFiles } from '../../../../protocols/ethereum/restore/referenced-files.ts';
 import { getMounts } from './container.ts';
@@ -11,21 +12,27 @@ export interface NodeSetup {
   readonly environment: NodeJS.ProcessEnv;
   /** The text of the client's config file, if it is known. */
   readonly configText: string | undefined;
+  /** More files on this machine, which the running node was seen to use. */
+  readonly seen?: readonly string[];
   /** Gets an absolute path. */
   readonly isBackedUp: (path: string) => boolean;
   readonly isKeyKeptElsewhere: boolean;
 }
 
-/** The files on this machine that the node's options name and no backup has. The files of an image do not count. */
+/** The files on this machine that the node reads and no backup has. The files of an image do not count. */
 export function listUnsavedFiles(setup: NodeSetup): string[] {
-  const { client, places, environment, configText, isBackedUp, isKeyKeptElsewhere } = setup;
+  const { client, places, environment, configText, isBackedUp, isKeyKeptElsewhere, seen = [] } = setup;
 
   const paths = listReferencedFiles(client, { args: places.args, environment }, configText)
     .filter(({ option }) => !(isKeyKeptElsewhere && KEY_OPTIONS.includes(option)))
     .map(({ path, isInDatadir }) => (isInDatadir ? locateInDatadir(places, path) : toHostPath(getMounts(places), path)))
     .filter((path) => path !== undefined);
 
-  return [...new Set(paths)].filter((path) => !isBackedUp(resolve(path)));
+  const unnamed = CLIENT_COMMANDS[client].unnamedFiles
+    .flatMap((name) => locateInDatadir(places, name) ?? [])
+    .filter((path) => existsSync(path));
+
+  return [...new Set([...paths, ...unnamed, ...seen])].filter((path) => !isBackedUp(resolve(path)));
 }
 
 /** A container may have another mount at that place of its data directory. */
@@ -41,4 +48,4 @@ function locateInDatadir(places: NodeSetup['places'], path: string): string | un
 }
 
 export const describeUnsavedFiles = (paths: readonly string[]): string =>
-  `the node’s options name files that no backup has: ${paths.join(', ')}`;
+  `the node reads files that no backup has: ${paths.join(', ')}`;

@@ -1,0 +1,178 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { EthereumNode } from '../../../../config/nodes.ts';
+import { tryRead } from '../../../../core/errors.ts';
+import { tryParseJson } from '../../../../core/parsing/json.ts';
+import type { ClientContainer } from '../../../../core/restore/client-container.ts';
+import { getLowercasedGenesisConfig } from '../../../../protocols/ethereum/restore/rules.ts';
+import {
+  listStorageDifferences,
+  readImportSettings,
+  readStorageSettings,
+  type StorageDifference,
+} from '../../../../protocols/ethereum/restore/storage-settings.ts';
+import type { LoadedConfig } from '../../../shared/config.ts';
+import { readGenesisJson } from '../../../verify/genesis.ts';
+import { type Asker, DeploymentUnreadable } from '../../deployment/deployment.ts';
+import { resolveDeployment } from '../../deployment/open.ts';
+import { askClient } from './compatible-client.ts';
+import { readComposeModel, readServiceMounts } from './compose-service.ts';
+import { askContainerUser } from './container.ts';
+import { tryReadConfigFile } from './import-options.ts';
+import { compareDatadirs } from './mounted-datadir.ts';
+import { type RunningClient, readRunningClient } from './running-service.ts';
+import { locateServiceFiles, type ServiceFiles } from './service-files.ts';
+import { resolveProgram } from './settings.ts';
+
+export interface NodeDifference {
+  readonly text: string;
+  readonly remedy: string;
+}
+
+export interface NodeComparison {
+  /** Why the data that this config restores would not suit the node. */
+  readonly differences: readonly NodeDifference[];
+  /** What could not be compared, and why. */
+  readonly unchecked: readonly NodeDifference[];
+  /** Undefined if the node was not seen. */
+  readonly files: ServiceFiles | undefined;
+}
+
+interface Compared extends Asker {
+  readonly loaded: LoadedConfig;
+  readonly node: EthereumNode;
+  readonly binary: string;
+  readonly container: ClientContainer;
+  readonly running: RunningClient;
+}
+
+/** Compares the config with the process of the node. Undefined if the client does not run in a container. */
+export async function compareWithRunningNode(
+  loaded: LoadedConfig,
+  asker: Asker,
+  node: EthereumNode,
+): Promise<NodeComparison | undefined> {
+  const { client, restore, deployment } = node;
+  const { binary, container } = resolveProgram(client, restore, loaded.path);
+  if (container === undefined) return undefined;
+
+  const seen = await tryRead(() => readService(loaded, asker, { client, deployment }, container.service));
+  if (seen.failure !== undefined) {
+    const text = `the config was not compared with the running node: ${seen.failure.message}`;
+    return { differences: [], unchecked: [{ text, remedy: seen.failure.remedy }], files: undefined };
+  }
+
+  const { running, volumes } = seen.value;
+  const compared = { childEnv: asker.childEnv, signal: asker.signal, loaded, node, binary, container, running };
+  const compareDatadir = async (): Promise<NodeDifference[]> => {
+    if (restore?.datadir === undefined) return [];
+    if (running.datadir === undefined) throw createUnreadError(running);
+
+    const question = { client, service: container.service, datadir: loaded.path(restore.datadir) };
+    return [compareDatadirs(question, volumes, running.datadir) ?? []].flat();
+  };
+  const parts = {
+    'data directory': compareDatadir,
+    'storage options': () => compareStorage(compared),
+    user: () => compareUser(compared),
+    genesis: () => compareGenesis(compared),
+  };
+
+  const differences: NodeDifference[] = [];
+  const unreadParts = new Map<string, { readonly parts: string[]; readonly remedy: string }>();
+  for (const [part, compare] of Object.entries(parts)) {
+    const read = await tryRead(compare);
+    if (read.failure === undefined) differences.push(...read.value);
+    else {
+      const { message, remedy } = read.failure;
+      unreadParts.set(message, { parts: [...(unreadParts.get(message)?.parts ?? []), part], remedy });
+    }
+  }
+
+  const unchecked = Array.from(unreadParts, ([cause, { parts, remedy }]) => ({
+    text: `the config was not compared with the running node’s ${parts.join(' and ')}: ${cause}`,
+    remedy,
+  }));
+  return { differences, unchecked, files: locateServiceFiles(client, running, volumes) };
+}
+
+async function readService(
+  loaded: LoadedConfig,
+  asker: Asker,
+  { client, deployment }: Pick<EthereumNode, 'client' | 'deployment'>,
+  name: string | undefined,
+) {
+  const { compose: project } = resolveDeployment(loaded, deployment);
+  const remedy =
+    'Name the node’s Compose project as `deployment.compose`, and its service as `restore.container.service`.';
+  if (project === undefined || name === undefined) throw new DeploymentUnreadable('its service is not known', remedy);
+
+  const model = await readComposeModel(asker, project, name);
+  const service = model.services[name];
+  if (service === undefined) throw new DeploymentUnreadable(`the compose files have no service ${name}`, remedy);
+
+  return {
+    running: await readRunningClient(asker, client, project, name),
+    volumes: await readServiceMounts(asker, model, service),
+  };
+}
+
+const createUnreadError = ({ unread = 'its options name no data directory' }: RunningClient): Error =>
+  new DeploymentUnreadable(unread, 'Compare `restore` in the config with the node’s options yourself.');
+
+async function compareStorage({ node, binary, container, running, childEnv }: Compared): Promise<NodeDifference[]> {
+  const { client, restore } = node;
+  const options = { args: restore?.args ?? [], environment: childEnv };
+  const configText = await tryReadConfigFile({ client, places: { ...options, container }, environment: childEnv });
+
+  const ofNode = readStorageSettings(client, running, running.configText);
+  const ofImport = readImportSettings(client, options, configText);
+  const needsDefault = ofNode.has('--state.scheme') && !ofImport.has('--state.scheme');
+  const version = needsDefault ? (await askClient(client, { binary, container }, childEnv)).version : undefined;
+
+  // A file that cannot be read may set what the node seems to lack.
+  const all = listStorageDifferences(ofNode, ofImport, version);
+  const certain = all.filter((each) => running.unread === undefined || each.ofNode !== undefined);
+  if (certain.length === 0 && running.unread !== undefined) throw createUnreadError(running);
+
+  return certain.map(describeStorageDifference);
+}
+
+function describeStorageDifference({ flag, ofNode, ofImport }: StorageDifference): NodeDifference {
+  const describe = (value: string | undefined) => (value === undefined ? `without ${flag}` : `with ${flag}=${value}`);
+  const text = `the node runs ${describe(ofNode)}, and a restore would build its database ${describe(ofImport)}`;
+
+  if (ofNode === undefined) return { text, remedy: `Remove ${flag} from \`restore.args\`.` };
+  return { text, remedy: `Write ${flag}=${ofNode} in \`restore.args\`.` };
+}
+
+async function compareUser({ container, running, childEnv }: Compared): Promise<NodeDifference[]> {
+  const uid = Number.parseInt(running.user, 10);
+  if (uid === 0) return [];
+
+  const owner = await askContainerUser(container, childEnv);
+  if (owner.uid === uid) return [];
+
+  const text = `the node runs as user ${uid}, and a restore would give its files to user ${owner.uid}`;
+  return [{ text, remedy: `Set \`restore.container.user: "${running.user}"\`.` }];
+}
+
+/** Only Besu reads its genesis at each start. Other checks compare block 0, which the rules do not change. */
+async function compareGenesis({ loaded, node, running }: Compared): Promise<NodeDifference[]> {
+  const named = node.restore?.genesis;
+  const file = running.values.get('genesis-file');
+  if (named === undefined || file === undefined) return [];
+
+  const ofNode = tryParseJson((await running.readFile(running.resolve(file))) ?? '');
+  if (ofNode === undefined)
+    throw new DeploymentUnreadable(`${file} cannot be read as JSON`, `Compare that file with ${named} yourself.`);
+
+  const own = getLowercasedGenesisConfig(await readGenesisJson(loaded.path(named), named));
+  const theirs = getLowercasedGenesisConfig(ofNode);
+  // `discovery` only lists peers.
+  const rules = Object.keys({ ...own, ...theirs }).filter((rule) => rule !== 'discovery');
+  const differing = rules.filter((rule) => !isDeepStrictEqual(own[rule], theirs[rule]));
+  if (differing.length === 0) return [];
+
+  const text = `the node runs with the genesis ${file}, which differs from ${named} in ${differing.join(', ')}`;
+  return [{ text, remedy: `Copy the node’s genesis to ${named}, and run \`ledgerhold backup\`.` }];
+}
