@@ -216,8 +216,13 @@ nodes:
       faults: {
         'the snapshot is gone': async () => {
           const { metadata, ...rest } = JSON.parse(await kubectl(`get ${newest} -o json`));
+          const setHandle = (snapshotHandle: string) => setStatus('volumesnapshotcontent/one', { snapshotHandle }, '');
           await kubectl(`delete ${newest}`);
-          return () => create({ ...rest, metadata: { ...metadata, resourceVersion: undefined } });
+          await setHandle('another');
+          return async () => {
+            await setHandle('handle');
+            return create({ ...rest, metadata: { ...metadata, resourceVersion: undefined } });
+          };
         },
         'the storage has lost its content': async () => {
           await setStatus(newest, { readyToUse: false }, '');

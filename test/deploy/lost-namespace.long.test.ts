@@ -188,6 +188,9 @@ function defineTests() {
 
     expect(await cli('verify', '--all')).toMatchObject({ exit: 0 });
     expect(await cli('prune')).toMatchObject({ exit: 0 });
+    // Retention keeps the newest backup that was restored.
+    await writeFile(join(folder, 'ledgerhold.yaml'), `${CONFIG}    enabled: false\n`);
+    expect(await cli('prune', '--forget', 'bank/2')).toMatchObject({ exit: 0 });
 
     await pollUntilDefined(
       async () => (await listPolicies()).every((each) => each === 'Retain') || undefined,

@@ -7,6 +7,9 @@ import { ignoreForbidden, type Kubectl } from './kubectl.ts';
 export const NODE_LABEL = 'ledgerhold/node';
 export const ATTEMPT = { network: 'ledgerhold/network', slot: 'ledgerhold/slot', fence: 'ledgerhold/fence' } as const;
 
+/** The API server cuts a longer `generateName` to this length. */
+export const getSnapshotNamePrefix = (node: string): string => `ledgerhold-${node}-`.slice(0, 58);
+
 /** The label with the node's name on each content that we have set to `Retain`. */
 export const RETAINED_LABEL = 'ledgerhold/retained-for';
 

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { ManagedVolumeSnapshot, VolumeJanitor } from '../../core/sets/volumes.ts';
 import {
   ATTEMPT,
+  getSnapshotNamePrefix,
   isOwnContent,
   listContents,
   listOwnContents,
@@ -46,12 +47,15 @@ export function createVolumeJanitor(
 
 /** Sets the contents of a node's finished snapshots to `Retain`, if their own backups have not. */
 export async function retainEarlierSnapshots(kubectl: Kubectl, network: string, node: string): Promise<void> {
-  const snapshots = await listSnapshotObjects(kubectl, node);
-  const contents = await listContents(kubectl);
-  const exposed = contents.filter((each) => each.spec.deletionPolicy === 'Delete' && !isOwnContent(each));
-  const names = new Set(exposed.map(({ metadata }) => metadata.name));
+  const names = new Set<string>();
+  for (const content of await listContents(kubectl)) {
+    const { deletionPolicy, volumeSnapshotRef } = content.spec;
+    const mayBeOfNode = volumeSnapshotRef.name?.startsWith(getSnapshotNamePrefix(node)) === true;
+    if (mayBeOfNode && deletionPolicy === 'Delete' && !isOwnContent(content)) names.add(content.metadata.name);
+  }
+  if (names.size === 0) return;
 
-  for (const { metadata, status } of snapshots) {
+  for (const { metadata, status } of await listSnapshotObjects(kubectl, node)) {
     const content = status?.boundVolumeSnapshotContentName ?? '';
     if (metadata.annotations[ATTEMPT.network] === network && status?.readyToUse === true && names.has(content))
       await retainContent(kubectl, content, node, metadata.annotations);

@@ -8,7 +8,7 @@ import {
   VOLUME_FACT,
   type VolumeAttempt,
 } from '../../core/sets/volumes.ts';
-import { ATTEMPT, NODE_LABEL, removeSnapshot, retainContent } from './contents.ts';
+import { ATTEMPT, getSnapshotNamePrefix, NODE_LABEL, removeSnapshot, retainContent } from './contents.ts';
 import { VolumeNotCut, VolumeNotReady } from './errors.ts';
 import { retainEarlierSnapshots } from './janitor.ts';
 import type { Kubectl } from './kubectl.ts';
@@ -122,7 +122,7 @@ export async function beginVolumeSnapshot(
     apiVersion: `${API}/v1`,
     kind: 'VolumeSnapshot',
     metadata: {
-      generateName: `ledgerhold-${attempt.node}-`,
+      generateName: getSnapshotNamePrefix(attempt.node),
       namespace,
       labels: { [NODE_LABEL]: attempt.node },
       annotations,
