@@ -2,13 +2,14 @@ import * as z from 'zod';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { formatSetId } from '../../core/names.ts';
 import { formatCount } from '../../core/text/format-count.ts';
+import { isOnMemoryFileSystem } from '../../io/system/memory-file-system.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';
 import { describeDamagedWalletRisk, describeUnencryptedDumpOnDiskRisk } from './health/risks.ts';
 import { countBackedUpAddresses } from './new-addresses.ts';
 import { createWalletRpc } from './rpc.ts';
 import type { MultiChainNode } from './schema.ts';
 import { createNoPrivateKeysError, isOwnKey, listWalletAddresses } from './wallet.ts';
-import { assertNodeCanWriteToFolder, isOnMemoryFileSystem } from './wallet-files.ts';
+import { assertNodeCanWriteToFolder } from './wallet-files.ts';
 import {
   isEncrypted,
   LONG_UNLOCK_SECONDS,

@@ -1,7 +1,5 @@
-import { statfsSync } from 'node:fs';
 import { lstat, mkdtemp, open, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { tryOrUndefined } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { getFileErrorCodeOrFallback } from '../../io/system/file-errors.ts';
@@ -38,15 +36,6 @@ export function listWalletFileComponents(node: MultiChainNode): readonly Fetched
     call: `${file.method} of ${node.blockchain} at ${node.rpc}, by way of ${folder}`,
     capture: (ports) => captureWalletFile(file, node, folder, ports),
   }));
-}
-
-/** Magic numbers of Linux (`statfs(2)`): tmpfs and ramfs. */
-const MEMORY_FILE_SYSTEMS = new Set([0x01021994, 0x858458f6]);
-
-/** False if the folder cannot be inspected, for example because it is missing: it is then not known to be in memory. */
-export function isOnMemoryFileSystem(folder: string): boolean {
-  const stats = tryOrUndefined(() => statfsSync(folder));
-  return stats !== undefined && MEMORY_FILE_SYSTEMS.has(stats.type);
 }
 
 /**

@@ -1,9 +1,9 @@
 import { warnOfMissingCopies } from '../../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
+import { isOnMemoryFileSystem } from '../../../io/system/memory-file-system.ts';
 import { warnOfUnreadFiles } from '../../shared/node-files.ts';
 import { OUTSIDE_PARTS } from '../multichain.ts';
 import type { MultiChainNode } from '../schema.ts';
-import { isOnMemoryFileSystem } from '../wallet-files.ts';
 
 /** A warning with its remedy, reported by both `doctor` and `backup`. */
 export interface Risk {
