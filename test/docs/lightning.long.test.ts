@@ -18,7 +18,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { deriveNodeId } from '../../src/protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
-import { OtherDisk } from '../fakes/lightning/other-disk.ts';
+import { MEMORY_FOLDER, OtherDisk } from '../fakes/lightning/other-disk.ts';
 import { readCodeBlocks, startGuide } from '../support/guide.ts';
 import { startLightningRpc } from '../support/lightning-rpc.ts';
 
@@ -37,7 +37,7 @@ const commandsOf = (section: string): string[] =>
 let folder = '';
 const running: ChildProcess[] = [];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'ledgerhold-walk-'));
+  folder = mkdtempSync(join(MEMORY_FOLDER, 'ledgerhold-walk-'));
   mkdirSync(join(folder, 'bin'));
   // As npm does when it installs the package.
   for (const program of ['ledgerhold.js', 'ledgerhold-lightning-plugin.js'])
@@ -169,7 +169,7 @@ test('the Lightning guide’s commands restore a node from changes queued while 
   await type('first', snapshot);
 
   const [makeFolder = '', link = '', goAlone = ''] = commandsOf('If the node must not wait for the replica');
-  using otherDisk = new OtherDisk();
+  using otherDisk = new OtherDisk(tmpdir());
   const usb = otherDisk.path;
   for (const line of [makeFolder, link]) await type('first', line.replace('/mnt/usb', usb).replace('~', '$HOME'));
   await type('first', goAlone.replace('60', '1'));

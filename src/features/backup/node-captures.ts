@@ -18,7 +18,7 @@ import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registr
 import { storeAbsentIdentitiesMarker } from '../../vault/sets/absent-identities.ts';
 import { readCommitmentsNote } from '../../vault/sets/commitments.ts';
 import { findNewestManifest } from '../../vault/sets/newest.ts';
-import { readReplicaCopy } from '../lightning/use-cases/replica-copy.ts';
+import { readReplicaForBackup } from '../lightning/use-cases/replica-copy.ts';
 import { readStandbyCopy, readWitnessNotes } from '../lightning/wallet/copy.ts';
 import type { LoadedConfig } from '../shared/config.ts';
 import { getDatabaseVolumes } from '../shared/inventory/node-snapshots.ts';
@@ -187,16 +187,17 @@ function createFetchedCapture(
       };
       const snapshotContext = { attempt: order, environment, signal, onBegun: ports.onBegun };
       const form = { earlier: earlier ?? new Map(), recipients, signal, onBytes, onStored: addChunkSizesToNotes };
+      const readPreviousFacts = async () => (await findNewestManifest(ports.vault, order.node))?.facts;
       const captured = await fetched.capture({
         ...createNodePorts(ctx, () => ports.clock.now(), signal),
         environment,
         isEncrypted: ctx.config.encryption !== 'none',
-        readReplica: (folder) => readReplicaCopy(folder, ports.clock.now()),
+        readReplica: async (folder) => readReplicaForBackup(folder, ports.clock.now(), await readPreviousFacts()),
         readWallet: async (folder) => ({
           copy: await readStandbyCopy(folder, environment, signal),
           notes: await readWitnessNotes(folder, environment, signal),
         }),
-        readPreviousFacts: async () => (await findNewestManifest(ports.vault, order.node))?.facts,
+        readPreviousFacts,
         snapshot: (volume) => takeVolumeSnapshot(volume, snapshotContext, (message) => progress({ bytes: 0, message })),
         store: (bytes, form) => storeCaptureArtifact(ports, order, toByteStream(bytes), { ...form, signal }),
         storeChunks: (chunks, named) => storeChunks(ports, order, chunks, { ...named, ...form }),

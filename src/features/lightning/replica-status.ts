@@ -29,6 +29,8 @@ export const ReplicaStatus = z.object({
   committed: z.int().optional(),
   /** The `node_id` of the stored database, in hex. */
   nodeId: z.string().optional(),
+  /** The random id of the node's folder on the replica. Older replicas omit it. */
+  copyId: z.string().optional(),
   /** A version that the node has reached but the replica is missing. Nothing is restored while this is set. */
   newerVersion: z.int().optional(),
   /** Whether the node is known to have stopped at `version`. If not, it runs, crashed, or outlived its plugin. */

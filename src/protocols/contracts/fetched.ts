@@ -87,8 +87,8 @@ export interface FetchPorts extends NodePorts {
 export interface LocalFetchPorts extends FetchPorts {
   /** Whether `store` encrypts. If not, the node's config files are left out: they can hold other systems' passwords. */
   readonly isEncrypted?: boolean;
-  /** Asks the replica of the node in this folder. */
-  readReplica?(folder: string): Promise<LedgerCopy | undefined>;
+  /** Compares the database of the node in this folder with its replica. `notes` has the versions for the backup. */
+  readReplica?(folder: string): Promise<{ copy: LedgerCopy | undefined; notes: Record<string, string> }>;
   /** Reads the database of the node in this folder, if Ledgerhold does not replicate it. */
   readWallet?(folder: string): Promise<{ copy: LedgerCopy | undefined; notes: Record<string, string> }>;
   /** The facts of the node's newest backup. */

@@ -17,16 +17,10 @@ import {
   toCommandLine,
   UNREAD_REPLICA,
 } from './options.ts';
+import { identifyReplica, toReplicaNotes } from './replica-facts.ts';
 import type { LightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
-import {
-  CERTIFICATES,
-  findReplicaPin,
-  parseSettingsReading,
-  SETTINGS_CONTENT,
-  SETTINGS_FILE,
-  StoredSettings,
-} from './settings.ts';
+import { CERTIFICATES, parseSettingsReading, SETTINGS_CONTENT, SETTINGS_FILE, StoredSettings } from './settings.ts';
 
 /** Stores what it can learn: no failed call here may cost the backup of the secret. */
 export async function captureSettings(
@@ -62,7 +56,9 @@ export async function captureSettings(
   const answer = await ignoreNodeError(readChannelsCopy(rpc));
   const seen = answer ?? (await inferChannelsCopy(settings, ports));
   const wallet = seen.isExternal && (await ports.readWallet?.(folder));
-  const asked = seen === UNREAD_REPLICA ? await ports.readReplica?.(folder) : wallet?.copy;
+  // Also without the plugin: that is when the replica must learn that it is behind.
+  const replica = seen.isExternal ? undefined : await ports.readReplica?.(folder);
+  const asked = seen === UNREAD_REPLICA ? replica?.copy : wallet?.copy;
 
   const isUnanswered =
     asked === undefined ? answer === undefined : asked.isUnchecked === true || asked.silent !== undefined;
@@ -71,9 +67,11 @@ export async function captureSettings(
 
   const bytes = Buffer.from(JSON.stringify(settings));
   const artifact = await ports.store(bytes, { name: '.json', content: SETTINGS_CONTENT });
-  const replica = findReplicaPin(text);
+  const identity = identifyReplica(text);
+  const isPluginOff = identity.replica !== undefined && answer !== undefined && answer !== UNREAD_REPLICA;
   const notes = {
-    ...(replica !== undefined && { replica }),
+    ...toReplicaNotes({ ...identity, isPluginOff }),
+    ...replica?.notes,
     ...buildCopyNotes([copy], acceptLoss),
     ...(copy.isExternal && { database: 'external', ...wallet?.notes }),
     ...(settings.args.length > 0 && { args: String(settings.args.length) }),

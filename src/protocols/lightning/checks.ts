@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { formatSetId } from '../../core/names.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
 import { ignoreMissingFile } from '../../io/system/file-errors.ts';
@@ -9,10 +9,11 @@ import { NodeInfo, readOrThrow } from './captures.ts';
 import { describeNewFundings } from './channel-backups.ts';
 import { HsmSecretUnusable } from './errors.ts';
 import { PLUGIN_FILE, readOptions } from './options.ts';
+import { identifyReplica, isReplicaChanged, parseReplicaFacts } from './replica-facts.ts';
 import { createLightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { deriveNodeId, detectSecretFormat } from './secret.ts';
-import { findReplicaPin, SETTINGS_FILE } from './settings.ts';
+import { SETTINGS_FILE } from './settings.ts';
 
 /** Checks that the `hsm_secret` in the node's folder belongs to the running node. */
 export const secretCheck: NodeCheck<LightningNode> = {
@@ -41,38 +42,47 @@ export const secretCheck: NodeCheck<LightningNode> = {
   },
 };
 
-/** Checks that the newest backup leads to the node's replica, and that lightningd would stop if the plugin ended. */
+/** Checks that the newest backup leads to the node's replica and database, and that the node needs the plugin. */
 export const databaseCheck: NodeCheck<LightningNode> = {
   id: 'lightning-database',
   title: 'Lightning database',
-  run: async ({ name, folder }, { signal, newestSet }) => {
-    const pin = findReplicaPin(await readFile(join(folder, SETTINGS_FILE), 'utf8').catch(() => ''));
-    const { facts } = (await newestSet()) ?? {};
-    if (pin !== undefined && facts !== undefined && facts['settings.replica'] !== pin) {
+  run: async (node, { signal, newestSet }) => {
+    const { name, folder } = node;
+    const current = identifyReplica(await readFile(join(folder, SETTINGS_FILE), 'utf8').catch(() => ''));
+    const newest = await newestSet();
+    if (newest === undefined) return findOptionalPlugin(node, signal);
+
+    const stored = parseReplicaFacts(newest.facts);
+    if (isReplicaChanged(stored, current)) {
       // An earlier replica has an old state, which must never be restored.
-      const toFinding = facts['settings.replica'] === undefined ? toWarnFinding : toFailFinding;
-      return [
-        toFinding(
-          'REPLICA_NOT_IN_BACKUP',
-          `${name}: its newest backup does not lead to its replica`,
-          `Run \`ledgerhold backup --node ${name}\`.`,
-        ),
-      ];
+      const toFinding = stored.replica === undefined ? toWarnFinding : toFailFinding;
+      const finding = toFinding(
+        'REPLICA_NOT_IN_BACKUP',
+        `${name}: its newest backup does not lead to its replica`,
+        `Run \`ledgerhold backup --node ${name}\`.`,
+      );
+      return [{ ...finding, endsWithBackup: true }];
     }
-    const options = await readOptions(createLightningRpc({ folder }, signal));
-    const names = options.filter(({ value = '' }) => PLUGIN_FILE.test(value)).map((option) => option.name);
-    if (names.includes('important-plugin') || !names.includes('plugin')) return [];
-    const text = `${name}: it would continue without its replica: the plugin is set with plugin=, not important-plugin=`;
+
+    if (stored.wentBackTo === undefined) return findOptionalPlugin(node, signal);
     return [
-      {
-        problem: 'PLUGIN_OPTIONAL',
-        level: 'warn',
-        text,
-        remedy: 'Run `ledgerhold lightning setup`, and restart the node.',
-      },
+      toFailFinding(
+        'DATABASE_WENT_BACK',
+        `${name}: its database has gone back from version ${stored.databaseVersion} to ${stored.wentBackTo}, so its channels may be in a revoked state, and a restore refuses it`,
+        'Close no channel yourself before its peer has confirmed it. If the newer database is lost, replicate this one under a new name with `ledgerhold lightning setup --node NAME`.',
+      ),
     ];
   },
 };
+
+async function findOptionalPlugin({ name, folder }: LightningNode, signal: AbortSignal): Promise<CheckFinding[]> {
+  const options = await readOptions(createLightningRpc({ folder }, signal));
+  const names = options.filter(({ value = '' }) => PLUGIN_FILE.test(value)).map((option) => option.name);
+  if (names.includes('important-plugin') || !names.includes('plugin')) return [];
+
+  const text = `${name}: it would continue without its replica: the plugin is set with plugin=, not important-plugin=`;
+  return [toWarnFinding('PLUGIN_OPTIONAL', text, 'Run `ledgerhold lightning setup`, and restart the node.')];
+}
 
 /** Checks that the newest backup could close every channel. That matters only if the database is lost, replica included. */
 export const channelsCheck: NodeCheck<LightningNode> = {

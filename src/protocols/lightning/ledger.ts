@@ -6,6 +6,7 @@ import { describeNewFundings } from './channel-backups.ts';
 import { channelsCheck, databaseCheck, secretCheck, spoolCheck } from './checks.ts';
 import { lightning } from './lightning.ts';
 import { readChannelsCopy } from './options.ts';
+import { describeReplicaChange } from './replica-facts.ts';
 import { createLightningRpc } from './rpc.ts';
 import { LightningNode } from './schema.ts';
 
@@ -18,7 +19,10 @@ export const lightningLedger: SetLedger<LightningNode> = {
   fetched: listLightningComponents,
   getReplicationFolder: ({ folder }) => folder,
   readCopies: async (node, { signal }) => [await readChannelsCopy(createLightningRpc(node, signal))],
-  describeAdditions: (node, { facts }, { signal }) => describeNewFundings(createLightningRpc(node, signal), facts),
+  describeAdditions: async (node, { facts }, { signal }) => {
+    const rpc = createLightningRpc(node, signal);
+    return (await describeReplicaChange(node.folder, rpc, facts)) ?? (await describeNewFundings(rpc, facts));
+  },
   listAcceptedLosses: ({ acceptLoss }) => acceptLoss,
   listSetRisks: ({ name }, facts) => [
     ...warnOfMissingCopies(name, facts, lightning.outside ?? {}),

@@ -41,13 +41,19 @@ export const PLUGIN_FILE = /(?:^|\/)ledgerhold-lightning-plugin(?:\.js)?$/;
 
 const Plugins = z.object({ plugins: z.array(z.object({ name: z.string() })) });
 
+const listRunningPlugins = async (rpc: LightningRpc): Promise<string[]> =>
+  (await rpc('plugin', { subcommand: 'list' }, Plugins)).plugins.map(({ name }) => name);
+
+export const isPluginRunning = async (rpc: LightningRpc): Promise<boolean> =>
+  (await listRunningPlugins(rpc)).some((name) => PLUGIN_FILE.test(name));
+
 /** The plugins that do not come with lightningd, wherever it has found them. It refuses the options of a missing one. */
 export async function listNeededPlugins(
   rpc: LightningRpc,
   options: readonly RunningOption[],
   folder: string,
 ): Promise<string[]> {
-  const running = (await rpc('plugin', { subcommand: 'list' }, Plugins)).plugins.map(({ name }) => name);
+  const running = await listRunningPlugins(rpc);
   const builtIn = dirname(running.find((path) => path.endsWith('/topology')) ?? '');
   const given = options.filter(({ source }) => source !== 'default');
   const named = given.map(({ name, value, plugin }) => (/^(important-)?plugin$/.test(name) ? value : plugin));
@@ -71,7 +77,7 @@ export const UNREAD_REPLICA = toChannelsCopy('unconfirmed', 'its replica was not
 /** What lightningd itself knows about a copy of its database. */
 export async function readChannelsCopy(rpc: LightningRpc): Promise<LedgerCopy> {
   const options = await readOptions(rpc);
-  const running = (await rpc('plugin', { subcommand: 'list' }, Plugins)).plugins.map(({ name }) => name);
+  const running = await listRunningPlugins(rpc);
   // Never print it: it can contain a password.
   const wallet = options.find(({ name }) => name === 'wallet')?.value ?? '';
   if (wallet.startsWith('postgres'))

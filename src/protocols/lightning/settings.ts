@@ -33,6 +33,3 @@ export const SETTINGS_FILE = 'ledgerhold-lightning.json';
 
 /** The gRPC and REST plugins make these where they find none. Their clients trust no others. */
 export const CERTIFICATES = ['ca', 'server', 'client'].flatMap((name) => [`${name}.pem`, `${name}-key.pem`]);
-
-export const findReplicaPin = (settingsText: string): string | undefined =>
-  z.object({ replica: z.object({ pin: z.string() }) }).safeParse(tryParseJson(settingsText)).data?.replica.pin;

@@ -48,6 +48,10 @@ export async function findSocket({ folder, options }: NodePlace): Promise<Socket
   return found;
 }
 
+/** The options of the node in this network folder, with its command line if it runs. Undefined if a file cannot be read. */
+export const readNodeOptions = (folder: string): Promise<readonly LightningdOption[] | undefined> =>
+  readFolderOptions(folder, findLightningdProcess(folder)?.args ?? []);
+
 /** Undefined if a file cannot be read. */
 async function readFolderOptions(
   folder: string,
@@ -60,16 +64,21 @@ async function readFolderOptions(
   return (await reading.catch(ignoreError(LightningdConfigUnreadable)))?.options;
 }
 
+/** Where an absolute path of lightningd leads on this machine: below the node's base folder if it runs in a container. */
+export function listHostPaths(folder: string, path: string): string[] {
+  const [, inUsualBase] = /\/\.lightning\/(.+)/.exec(path) ?? [];
+  return inUsualBase === undefined ? [path] : [join(dirname(folder), inUsualBase), path];
+}
+
 /** An absolute path may be that of a container, which has the node's base folder in another place than this machine. */
 async function probeNamedSocket(folder: string, named: string): Promise<SocketState> {
   if (!isAbsolute(named)) return probeSocket(resolve(folder, named));
 
   const base = dirname(folder);
-  const [, inUsualBase] = /\/\.lightning\/(.+)/.exec(named) ?? [];
   const parts = named.split('/');
   const inBase = parts.map((_, at) => join(base, ...parts.slice(at))).filter(existsSync);
 
-  const paths = new Set([...(inUsualBase === undefined ? [] : [join(base, inUsualBase)]), named, ...inBase]);
+  const paths = new Set([...listHostPaths(folder, named), ...inBase]);
   const probed = await Promise.all([...paths].map(probeSocket));
 
   const isVisible = ({ path }: SocketState) => existsSync(dirname(path));

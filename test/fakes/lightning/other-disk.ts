@@ -2,9 +2,17 @@ import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { SPOOLS_FOLDER } from '../../../src/features/lightning/plugin/spool.ts';
 
-/** A folder on another device than the temporary folder, as a spool needs it. Removed with its scope. */
+/** For the node whose spool must pass `lightning check`, which refuses one in memory. */
+export const MEMORY_FOLDER = '/dev/shm';
+
+/** A folder on another device than the node, as a spool needs it. Removed with its scope. */
 export class OtherDisk implements Disposable {
-  readonly path: string = mkdtempSync('/dev/shm/ledgerhold-disk-');
+  readonly path: string;
+
+  /** For a node in `MEMORY_FOLDER`, give the temporary folder. */
+  constructor(parent: string = MEMORY_FOLDER) {
+    this.path = mkdtempSync(join(parent, 'ledgerhold-disk-'));
+  }
 
   /** Makes it the spool of the node in this network folder, as the manual does. */
   linkAsSpool(folder: string): void {

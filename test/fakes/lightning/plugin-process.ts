@@ -1,10 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 
 /** The plugin executable that lightningd starts. */
 export const PLUGIN: string = join(import.meta.dirname, '../../../bin/lightning-plugin.ts');
+
+export const listChildProcesses = (pid: number): number[] =>
+  readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
 
 export interface PluginProcess extends Worker {
   readonly process: ChildProcess;

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import type { ReplicaConnection } from '../../../src/features/lightning/plugin/persistent-connection.ts';
 import {
@@ -7,6 +8,8 @@ import {
 } from '../../../src/features/lightning/plugin/supervisor.ts';
 import { serveDbWriteRequests, type WorkerOptions } from '../../../src/features/lightning/plugin/worker.ts';
 import type { NodeReport } from '../../../src/features/lightning/ports.ts';
+
+const RUNE_KEYS = [randomBytes(64)] as const;
 
 /** Never settles. Stands for work that a killed process would not finish. */
 const hangForever = (): Promise<never> => new Promise(() => {});
@@ -57,6 +60,7 @@ export function startInProcessWorker({ open, pause, spooling }: InProcessWorkerO
   void serveDbWriteRequests({
     open: openAlive,
     pause: pauseAlive,
+    readRuneKeys: async () => RUNE_KEYS,
     input: workerInput,
     output: pluginOutput,
     ...(spooling && { spooling }),

@@ -68,7 +68,11 @@ function uploadDatabase() {
 test('`lightning check` fails if lightningd’s config does not load the plugin', async () => {
   const setup = await setUpPlugin(ctx, { ...OLD, aloneAfter: 30 });
   expect(setup).toMatchObject({ node: 'shop', replica: { host: '127.0.0.1' } });
-  expect(setup.steps).toContainEqual([`Add this line to ${join(cwd, 'old/bitcoin/config')}:`, setup.line]);
+  expect(setup.steps).toContainEqual([
+    expect.stringContaining(join(cwd, 'old/bitcoin/config')),
+    setup.line,
+    'ledgerhold-plugin-required',
+  ]);
   assertMatchesSchema(json.PluginSetupJson, json.toPluginSetupJson(setup));
   const check = await checkBeforeStart(ctx, OLD);
   expect(check).toMatchObject({

@@ -63,6 +63,38 @@ describe('the config of lightningd', () => {
     expect(getLastOptionValue(config.options, 'alias')).toBeUndefined();
   });
 
+  test('a file that is too large is refused by its name, and so are too many bytes or files in all', async () => {
+    write('.lightning/config', 'include log\n');
+    write('.lightning/log', 'a line\n'.repeat(200_000));
+    await expect(read()).rejects.toThrow(/\.lightning\/log is larger than the limit of 1 MiB/);
+
+    write('.lightning/log', 'a\n'.repeat(400_000));
+    expect((await read()).options).toHaveLength(400_000);
+    write('.lightning/config', 'include log\ninclude log\n');
+    await expect(read()).rejects.toThrow('exceeds the limit');
+
+    write('.lightning/config', 'include 0\n');
+    for (let n = 0; n <= 50; n += 1) write(`.lightning/${n}`, n === 50 ? '' : `include ${n + 1}\n`.repeat(2));
+    await expect(read()).rejects.toThrow('in 1000 files');
+  });
+
+  test.each([
+    ['NETWORK=regtest', 'only in lowercase'],
+    ['network = regtest', 'without spaces'],
+    ['regtest # for now', 'or a comment'],
+    ['network=regtest # for now', 'refuses a value of `network`'],
+    ['network="regtest"', 'refuses a value of `network`'],
+    ['wallet="postgres://shop@127.0.0.1/shop"', 'refuses a value of `wallet`'],
+  ])('the line %s, which lightningd refuses, does not lead to another folder or database', async (line, why) => {
+    write('.lightning/config', `alias=shop\n${line}\n`);
+    await expect(read()).rejects.toThrow(new RegExp(`config:2 .*${why}`));
+  });
+
+  test('as in lightningd, quotes and a comment are part of any other value', async () => {
+    write('.lightning/config', 'alias="shop"\nrpc-file=rpc # ours\n');
+    expect((await read()).options.map(({ value }) => value)).toEqual(['"shop"', 'rpc # ours']);
+  });
+
   test('lightningd’s config is refused if a named file is missing, or files include each other', async () => {
     await expect(read('--conf=none')).rejects.toMatchObject({
       name: 'LightningdConfigUnreadable',

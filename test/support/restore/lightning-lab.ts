@@ -38,6 +38,9 @@ export let build: WalletBackup['build'];
 beforeAll(async () => {
   world = new LightningWorld(folder);
   world.copyOldDisk();
+  // The start makes version 100, which the backup records, and which every later world's replica has.
+  world.writeDatabase(99);
+  world.replica.version = 99;
   await world.start();
   const backup = await backUpWallet(cwd, { protocol: 'lightning', folder });
   world.stop();

@@ -130,7 +130,10 @@ export function define(command: Command, act: HandlerFactory): void {
   command
     .command('restore')
     .description('restore the newest database on a new machine, or nothing: an older one would lose channel funds')
-    .option(VAULT_OPTION[0], 'the vault that `ship` writes to; it is checked for newer changes too')
+    .option(
+      VAULT_OPTION[0],
+      'the vault that `ship` writes to, which is checked for newer changes (default: ask the replica)',
+    )
     .option('--spool <folder>', 'the old node’s current `ledgerhold-spool`, if any (default: next to the new database)')
     .addOption(new Option('--lost <place...>', 'a source that is lost for good').choices(RESTORE_SOURCES))
     .argument(...LIGHTNINGD_ARGUMENTS)

@@ -50,7 +50,7 @@ export function formatDatabaseRestore(result: DatabaseRestore, lightningdArgs: r
     return [
       `Nothing was restored: ${result.why}.`,
       'It may have a newer state, and an older one would lose the funds of the channels.',
-      'Make it reachable, and run this again. Only if it is lost for good:',
+      `Make it reachable${result.places.includes('vault') ? ', or give its address with --vault' : ''}, and run this again. Only if it is lost for good:`,
       `  ledgerhold lightning restore --lost ${result.places.join(' ')}${formatLightningdArgsSuffix(lightningdArgs)}`,
     ];
   }

@@ -5,6 +5,7 @@ import type { ReplicaHealth } from '../../../features/lightning/use-cases/status
 
 export const formatReplicaHealth = (health: ReplicaHealth, lightningdArgs: readonly string[]): string[] => [
   ...formatVerdict(health, `\`ledgerhold lightning check${formatLightningdArgsSuffix(lightningdArgs)}\``),
+  ...(health.warnings ?? []).map((warning) => `Warning: ${warning}`),
   ...formatRecentActivity(health.replica),
 ];
 

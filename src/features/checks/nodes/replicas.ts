@@ -2,9 +2,11 @@ import { access, constants } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type CheckFinding, toFailFinding, toSkippedFinding } from '../../../core/checks/results.ts';
 import { getFileErrorCodeOrFallback } from '../../../io/system/file-errors.ts';
+import { readNodeOptions } from '../../../protocols/lightning/socket.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import { SETTINGS_FILE } from '../../lightning/plugin/settings.ts';
 import { findSpoolOrReplicaFault } from '../../lightning/use-cases/faults.ts';
+import { listPluginWarnings } from '../../lightning/use-cases/plugin-warnings.ts';
 import type { Check } from '../check.ts';
 
 /** Checks that a Lightning node's replica is reachable and could replace the node. The plugin alone protects nothing. */
@@ -32,6 +34,9 @@ export const replicasCheck: Check = {
           ...toFailFinding('REPLICA_FAULT', `${node.name}: ${fault.what}`, fault.remedy),
           occurrence: fault.code,
         });
+
+      for (const warning of await listPluginWarnings(folder, (await readNodeOptions(folder)) ?? []))
+        findings.push({ ...warning, text: `${node.name}: ${warning.text}` });
     }
     return findings;
   },

@@ -1,5 +1,6 @@
 import { DatabaseSync, type SQLOutputValue } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
+import { getRuneRestrictions } from '../runes.ts';
 
 /**
  * Returns the first table that is missing from one of two databases, or differs in its rows or their order. Reads one
@@ -35,7 +36,13 @@ export type SqliteRow = Record<string, SQLOutputValue>;
 export function iterateRows(database: DatabaseSync, table: string): Iterator<SqliteRow, undefined> {
   const statement = database.prepare(`SELECT * FROM "${table.replaceAll('"', '""')}" NOT INDEXED`);
   statement.setReadBigInts(true);
-  return statement.iterate() as Iterator<SqliteRow, undefined>;
+  const rows = statement.iterate() as IterableIterator<SqliteRow, undefined>;
+  return table === 'runes' ? omitRuneCodes(rows) : rows;
+}
+
+/** The replica has a rune sealed, and the node has it in the clear. */
+function* omitRuneCodes(rows: Iterable<SqliteRow>): Generator<SqliteRow, undefined> {
+  for (const row of rows) yield { ...row, rune: getRuneRestrictions(String(row['rune'])) };
 }
 
 function haveSameRows(leftRows: Iterator<unknown>, rightRows: Iterator<unknown>): boolean {

@@ -1,12 +1,18 @@
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
+import { tryOrUndefined } from '../../../core/errors.ts';
 import type { NodeReport } from '../ports.ts';
+import { GUARD_REMEDY, GUARD_RISK, writeGuardProblems } from './guard-problems.ts';
+import { armGuards, findParentLightningd, type Guards } from './guards.ts';
 import { createLastPluginCheck } from './last-plugin.ts';
 import { superviseWorker, type Worker } from './supervisor.ts';
 
 const WORKER = 'worker';
 /** Second argument for a restarted worker whose predecessor already had a write acknowledged. */
 const WRITE_ACCEPTED_ARG = 'compared';
+/** How long lightningd gets to log why the plugin has given up, before the guards end it. */
+const LAST_MESSAGE_MS = 1000;
+
 /**
  * The plugin's entry point. lightningd starts it in its network folder and talks to it over stdin and stdout. The work
  * is done in a child process, which can fail without stopping lightningd. A thread would be smaller, but a native crash
@@ -15,13 +21,17 @@ const WRITE_ACCEPTED_ARG = 'compared';
 export async function main([role, state]: readonly string[]): Promise<number> {
   if (role === WORKER) {
     ignoreTerminationSignals();
-    const [{ serveDbWriteRequests }, { openConfiguredReplica, readSpoolConfig }, { Spooling }, { tryReadNodeId }] =
-      await Promise.all([
-        import('./worker.ts'),
-        import('./open-replica.ts'),
-        import('./spooling.ts'),
-        import('../database-vars.ts'),
-      ]);
+    const [
+      { serveDbWriteRequests },
+      { openConfiguredReplica, readConfiguredRuneKeys, readSpoolConfig },
+      { Spooling },
+      { tryReadNodeId },
+    ] = await Promise.all([
+      import('./worker.ts'),
+      import('./open-replica.ts'),
+      import('./spooling.ts'),
+      import('../database-vars.ts'),
+    ]);
     const folder = process.cwd();
     const spooling = new Spooling(() => readSpoolConfig(folder), state === WRITE_ACCEPTED_ARG);
     const connectToReplica = (report: NodeReport) => openConfiguredReplica(folder, spooling, report);
@@ -31,6 +41,7 @@ export async function main([role, state]: readonly string[]): Promise<number> {
       output: process.stdout,
       open: connectToReplica,
       readNodeId,
+      readRuneKeys: () => readConfiguredRuneKeys(folder),
       pause,
       spooling,
     });
@@ -44,12 +55,48 @@ export async function main([role, state]: readonly string[]): Promise<number> {
     return 2;
   }
   ignoreTerminationSignals();
-  const isLastPlugin = createLastPluginCheck();
-  await superviseWorker({ input: process.stdin, output: process.stdout, startWorker, pause, isLastPlugin });
+  return superviseWithGuards();
+}
+
+async function superviseWithGuards(): Promise<number> {
+  let guards: Guards | undefined;
+  const end = await superviseWorker({
+    input: process.stdin,
+    output: process.stdout,
+    startWorker,
+    pause,
+    isLastPlugin: createLastPluginCheck(),
+    onStart: () => {
+      guards ??= guardParent();
+    },
+    onFirstWrite: () => publishGuardProblems(guards?.problems ?? []),
+  });
+
+  if (end === 'failed') {
+    await pause(LAST_MESSAGE_MS);
+    return 1;
+  }
+  await guards?.disarm();
   return 0;
 }
 
-/** lightningd keeps committing for up to 30 s after its plugin exits, so both processes exit only when stdin ends. */
+/** Undefined if the plugin was not started by lightningd. Throws if neither guard can be armed. */
+function guardParent(): Guards | undefined {
+  const lightningd = findParentLightningd();
+  if (lightningd === undefined) return undefined;
+
+  const guards = armGuards(lightningd);
+  if (!guards.isAnyArmed) throw new Error(`${guards.problems.join('; ')}. ${GUARD_RISK}. ${GUARD_REMEDY}`);
+  return guards;
+}
+
+/** Leaves the problems for `lightning status` and `doctor`, and returns them for the log, which a full disk may spare. */
+function publishGuardProblems(problems: readonly string[]): string[] {
+  tryOrUndefined(() => writeGuardProblems(process.cwd(), problems));
+  return problems.map((problem) => `${problem}. ${GUARD_RISK}. ${GUARD_REMEDY}`);
+}
+
+/** A supervisor signals every process of the node, and a stopping lightningd still commits. So both wait for its end. */
 function ignoreTerminationSignals(): void {
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => {});
 }

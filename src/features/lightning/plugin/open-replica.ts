@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { connectReplica } from '../connect.ts';
 import type { NodeReport } from '../ports.ts';
+import { type RuneKeys, readRuneKeys } from '../runes.ts';
 import type { ReplicaConnection } from './persistent-connection.ts';
 import { createNoReplicaError, readSettings } from './settings.ts';
 import { findSpoolDiskProblem, getSpoolFolder } from './spool.ts';
@@ -34,6 +35,9 @@ export async function synchronizeReplica(
     throw error;
   }
 }
+
+export const readConfiguredRuneKeys = async (folder: string): Promise<RuneKeys> =>
+  readRuneKeys(folder, (await readSettings(folder)).key);
 
 /** Reads where, and within which limits, the node spools writes while its replica is unreachable. */
 export async function readSpoolConfig(folder: string): Promise<SpoolConfig> {

@@ -12,6 +12,7 @@ import {
   serializeMessage,
 } from './messages.ts';
 import { parseRequestWithoutStatements } from './parse-request.ts';
+import { REQUIRED_OPTION } from './required-option.ts';
 
 /** A process that answers `db_write`. */
 export interface Worker {
@@ -33,7 +34,17 @@ export interface SupervisorOptions {
   /** Whether a stopping lightningd waits only for this plugin. If absent, the plugin runs until its input closes. */
   readonly isLastPlugin?: () => boolean;
   readonly maxRequestBytes?: number;
+  /** Called before the manifest is sent to lightningd, but not for a probe. If it throws, the plugin gives up. */
+  readonly onStart?: () => void;
+  /** Called at the first write, which a `lightningd --help` never sends. Returns warnings for lightningd's log. */
+  readonly onFirstWrite?: () => readonly string[];
 }
+
+/** `failed`: the plugin has given up, although lightningd may still commit. */
+export type PluginEnd = 'planned' | 'failed';
+
+/** The id with which `lightning check` asks for the manifest. */
+export const PROBE_ID = 'check';
 
 /**
  * Registers only the `db_write` hook: any other hook could be called while lightningd waits for a write. Without the
@@ -41,7 +52,13 @@ export interface SupervisorOptions {
  * other plugins have exited.
  */
 const MANIFEST = {
-  options: [],
+  options: [
+    {
+      name: REQUIRED_OPTION,
+      type: 'flag',
+      description: 'Keeps lightningd from starting without the Ledgerhold plugin',
+    },
+  ],
   rpcmethods: [],
   subscriptions: ['shutdown'],
   hooks: [{ name: 'db_write' }],
@@ -62,15 +79,15 @@ const MAX_REQUEST_BYTES = (MAX_FRAME_BYTES / 16) * 15;
 
 /** The message for a change too large to replicate. An upgrade of lightningd can write millions of rows at once. */
 const describeOversizedChange = (sizeBytes: number): string =>
-  `a change of ${formatBytes(sizeBytes)} is too large for the replica, so lightningd exits without committing it. If you have just updated lightningd: start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning snapshot\`, and start it as usual.`;
+  `a change of ${formatBytes(sizeBytes)} is too large for the replica, so lightningd exits without committing it. If you have just updated lightningd: remove the line \`${REQUIRED_OPTION}\` from its config, and start it once with \`--offline --disable-plugin=PATH\`, where PATH is that of \`important-plugin=\`. When it runs, stop it, run \`ledgerhold lightning setup --install\`, and start it as usual.`;
 
 /**
  * Relays messages between lightningd and a worker. Holds each write until the worker has answered it, and resends it to
  * the next worker if one exits first. Resolves when lightningd closes the input or stops, or `signal` aborts.
  */
-export async function superviseWorker(options: SupervisorOptions, signal?: AbortSignal): Promise<void> {
+export async function superviseWorker(options: SupervisorOptions, signal?: AbortSignal): Promise<PluginEnd> {
   const { input, output, startWorker, pause, isLastPlugin, maxRequestBytes = MAX_REQUEST_BYTES } = options;
-  const finished = Promise.withResolvers<void>();
+  const finished = Promise.withResolvers<PluginEnd>();
   /** Requests without an answer, oldest first. lightningd waits for each, so there is one at most. */
   const pending: { readonly id: RpcMessage['id']; readonly request: Buffer }[] = [];
   let worker: Worker | undefined;
@@ -83,11 +100,12 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   let isStopping = false;
   let stopReported: PromiseWithResolvers<void> | undefined;
 
-  const shutDown = (): void => {
+  const finish = (end: PluginEnd): void => {
     isFinished = true;
     worker?.kill();
-    finished.resolve();
+    finished.resolve(end);
   };
+  const shutDown = (): void => finish('planned');
   const sendToLightningd = (text: string): void => void (isFinished || output.write(text));
 
   const launchWorker = (): void => {
@@ -161,23 +179,36 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
     }
   };
 
+  const giveUp = (problem: string): void => {
+    sendToLightningd(serializeLogMessage('error', problem));
+    finish('failed');
+  };
+
+  const sendManifest = (id: RpcMessage['id']): void => {
+    try {
+      if (id !== PROBE_ID) options.onStart?.();
+    } catch (error) {
+      return giveUp(getErrorMessage(error));
+    }
+    sendToLightningd(serializeMessage({ id, result: MANIFEST }));
+  };
+
   const onLightningdRequest = (request: Buffer): void => {
     const { id, method, params } = parseRequestWithoutStatements(request);
     if (method === 'db_write') {
+      if (version === undefined)
+        for (const warning of options.onFirstWrite?.() ?? []) sendToLightningd(serializeLogMessage('warn', warning));
       version = (params as { readonly data_version?: unknown } | undefined)?.data_version;
       pending.push({ id, request });
       worker?.input.write(request);
     } else if (method === 'shutdown') {
       isStopping = true;
       if (isLastPlugin !== undefined) void finishWhenLastPlugin(isLastPlugin);
+    } else if (method === 'getmanifest') {
+      sendManifest(id);
     } else if (id !== undefined) {
       const error = { code: -32601, message: `this plugin has no ${method}` };
-      sendToLightningd(
-        serializeMessage({
-          id,
-          ...(method === 'getmanifest' ? { result: MANIFEST } : method === 'init' ? { result: {} } : { error }),
-        }),
-      );
+      sendToLightningd(serializeMessage(method === 'init' ? { id, result: {} } : { id, error }));
     }
   };
 
@@ -190,8 +221,7 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
         error instanceof MessageTooLarge
           ? describeOversizedChange(error.sizeBytes)
           : `lightningd sent what this plugin cannot read: ${getErrorMessage(error)}`;
-      sendToLightningd(serializeLogMessage('error', problem));
-      shutDown();
+      giveUp(problem);
     }
   });
   // A closed input proves that lightningd has stopped only if `shutdown` came first.
@@ -203,5 +233,5 @@ export async function superviseWorker(options: SupervisorOptions, signal?: Abort
   output.on('error', shutDown);
   signal?.addEventListener('abort', shutDown);
   launchWorker();
-  await finished.promise;
+  return await finished.promise;
 }

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import { WriteRefused } from '../errors.ts';
 import type { AnyWrite } from '../ports.ts';
+import { type RuneKeys, sealRunesInWrite } from '../runes.ts';
 import { freeGrownBytes } from './growing-buffer.ts';
 import { createMessageSplitter, serializeLogMessage, serializeMessage } from './messages.ts';
 import { parsePackedRequest } from './parse-request.ts';
@@ -12,10 +13,12 @@ export interface WorkerOptions extends Omit<WriteForwarderPorts, 'log'> {
   /** Requests of lightningd, and the answers to them. */
   readonly input: Readable;
   readonly output: Writable;
+  /** Called for each write that stores a rune. */
+  readonly readRuneKeys: () => Promise<RuneKeys>;
 }
 
 /** Answers each `db_write` once the write is on stable storage. Resolves when `input` ends. */
-export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOptions): Promise<void> {
+export async function serveDbWriteRequests({ input, output, readRuneKeys, ...ports }: WorkerOptions): Promise<void> {
   const forwarder = new WriteForwarder({
     ...ports,
     log: (level, text) => void output.write(serializeLogMessage(level, text)),
@@ -33,7 +36,7 @@ export async function serveDbWriteRequests({ input, output, ...ports }: WorkerOp
     }
     try {
       const write = parseDbWriteParams(params);
-      await forwarder.storeOnReplicaOrSpool(write);
+      await forwarder.storeOnReplicaOrSpool(await sealRunesInWrite(write, readRuneKeys));
       if ('packed' in write) freeGrownBytes(write.packed);
       output.write(serializeMessage({ id, result: { result: 'continue' } }));
     } catch (error) {

@@ -58,11 +58,9 @@ export class WriteForwarder {
       await spooling?.loadConfigAndOpenSpool().catch(() => undefined);
     }
     // While the spool has entries, new writes join them, so that the replica gets all writes in order.
-    const isSpooled =
-      spooling?.spool !== undefined &&
-      this.#spoolAfterMs < Number.POSITIVE_INFINITY &&
-      this.#trySpoolWrite(write) === undefined;
-    if (!isSpooled) await this.#retryReplicaUntilStoredOrSpooled(write);
+    const isSpooling = spooling?.spool !== undefined && this.#spoolAfterMs < Number.POSITIVE_INFINITY;
+    if (!isSpooling || this.#trySpoolWrite(write) !== undefined)
+      await this.#retryReplicaUntilStoredOrSpooled(write, isSpooling);
     this.#version = write.version;
   }
 
@@ -82,7 +80,8 @@ export class WriteForwarder {
     return spooling === undefined || this.#refusal !== undefined ? Number.POSITIVE_INFINITY : spooling.spoolAfterMs;
   }
 
-  async #retryReplicaUntilStoredOrSpooled(write: AnyWrite): Promise<void> {
+  /** `isSpooling`: the node has already waited for its replica, and its spool has not taken this write. */
+  async #retryReplicaUntilStoredOrSpooled(write: AnyWrite, isSpooling: boolean): Promise<void> {
     const { log, pause, spooling } = this.#ports;
     let waited = 0;
     let reminded: number | undefined;
@@ -96,15 +95,17 @@ export class WriteForwarder {
         if (isPermanentError(error)) throw error;
         this.#lastError = error;
         waited += performance.now() - start;
-        const reason = waited < this.#spoolAfterMs ? error : this.#trySpoolWrite(write);
+        const spoolAfterMs = this.#spoolAfterMs;
+        const maySpool = spoolAfterMs < Number.POSITIVE_INFINITY;
+        const isSpoolDue = maySpool && (isSpooling || waited >= spoolAfterMs);
+        const reason = isSpoolDue ? this.#trySpoolWrite(write) : error;
         if (reason === undefined) return;
         // The first failure is not logged: the connection may merely have dropped.
         if (delay > MIN_BACKOFF_MS && (reminded === undefined || waited - reminded >= REMIND_AFTER_MS)) {
           log('error', `this node waits, and nothing is lost: ${formatErrorLine(reason)}`);
           if (spooling?.waitsForFirst === true) log('error', FIRST_WRITE_HINT);
           if (spooling?.problem !== undefined) log('error', `It cannot continue alone: ${spooling.problem}`);
-          const spoolAfterMs = this.#spoolAfterMs;
-          const isSoon = waited < spoolAfterMs && spoolAfterMs < Number.POSITIVE_INFINITY;
+          const isSoon = maySpool && !isSpoolDue;
           log('error', isSoon ? `It continues alone after ${spoolAfterMs / 1000} s` : LOST_REPLICA_HINT);
           reminded = waited;
         }

@@ -1,8 +1,9 @@
+import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, statSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError, tryOrUndefined } from '../../../core/errors.ts';
 import { UNFINISHED_SUFFIX } from '../../../io/system/replace-file.ts';
 import { findInsertedNodeId, tryReadDatabaseVars } from '../database-vars.ts';
 import { TargetAway, WriteRefused } from '../errors.ts';
@@ -42,6 +43,8 @@ export class ReplicatedNode {
   readonly #spoolMark: FileFlag;
   /** Set if the node has stopped at the newest version. */
   readonly #stopMark: FileFlag;
+  /** Tells a folder that was rolled back from one that was begun anew, as for a new database. */
+  readonly #copyId: FileFlag;
   readonly #warn: (line: string) => void;
   readonly #timings = new Timings();
   readonly #changed: LastChange;
@@ -59,6 +62,9 @@ export class ReplicatedNode {
     this.#restoredMark = new FileFlag(folder, 'restored');
     this.#spoolMark = new FileFlag(folder, 'may-spool');
     this.#stopMark = new FileFlag(folder, 'stopped');
+    this.#copyId = new FileFlag(folder, 'id');
+    // A replica on a full disk must still serve a restore.
+    if (!this.#copyId.isSet) tryOrUndefined(() => this.#copyId.set(randomUUID()));
     this.#warn = (line) => options.warn(line);
     this.#changed = new LastChange(folder);
     this.#log = openLogOrReturnError(folder, journal);
@@ -228,6 +234,7 @@ export class ReplicatedNode {
       version: this.#log instanceof WriteLog ? this.#log.newest : undefined,
       committed: this.#log instanceof WriteLog ? this.#log.committed : undefined,
       nodeId: this.#owner,
+      copyId: this.#copyId.text,
       newerVersion: this.newerVersion,
       restoredVersion: this.#restoredMark.text ? Number(this.#restoredMark.text) : undefined,
       isStopped: this.#stopMark.isSet,

@@ -6,10 +6,13 @@ import {
   type LightningdConfig,
   type LightningdOption,
 } from '../../../protocols/lightning/lightningd-config.ts';
+import { REQUIRED_OPTION } from '../plugin/required-option.ts';
 import { probePlugin } from './probe.ts';
 
 const isLedgerholdPlugin = ({ value }: LightningdOption): boolean =>
   /^ledgerhold-lightning-plugin(\.js)?$/.test(basename(value));
+
+const QUOTED_OR_COMMENTED = /ledgerhold-lightning-plugin(\.js)?(['"]|\s*#)/;
 
 /** Lists why lightningd, started with this config and environment, would not replicate its database. */
 export async function listConfigProblems(config: LightningdConfig, env: CommandContext['env']): Promise<string[]> {
@@ -38,6 +41,9 @@ async function findPluginProblems(
   const disabled = pluginOptions.find(({ name }) => name === 'disable-plugin');
   if (disabled !== undefined) return [`${describeOptionSource(disabled)} disables the plugin`];
   if (important === undefined) {
+    const garbled = options.find(({ name, value }) => name === 'important-plugin' && QUOTED_OR_COMMENTED.test(value));
+    if (garbled !== undefined)
+      return [`${describeOptionSource(garbled)} has quotes or a comment, which lightningd takes as part of the path`];
     return pluginOptions.some(({ name }) => name === 'plugin')
       ? [
           'the config has the plugin as `plugin=`, so lightningd continues without it if it exits: write `important-plugin=`',
@@ -52,7 +58,8 @@ async function findPluginProblems(
   }
   // Before the first `setup` there is no folder to start the plugin in. That problem is reported separately.
   if (!existsSync(folder)) return [];
-  const problem = await probePlugin(resolve(folder, important.value), { cwd: folder, env });
+  const isRequired = options.some(({ name }) => name === REQUIRED_OPTION);
+  const problem = await probePlugin(resolve(folder, important.value), { cwd: folder, env }, isRequired);
   return problem === undefined ? [] : [problem];
 }
 

@@ -22,6 +22,8 @@ import { hasHotJournal } from '../read-database.ts';
 import { lockFolderWithSocket } from '../replica/replica-folder.ts';
 import { DatabaseUnusable } from '../restore/locked-database.ts';
 import { OlderState } from '../restore/restore.ts';
+import { readRuneKeys } from '../runes.ts';
+import { unsealStoredRunes } from '../stored-runes.ts';
 import type { Repair } from '../use-cases/json.ts';
 import type { LocalNode } from '../use-cases/local-node.ts';
 import { WAIT_FOR_PEERS_STEP } from '../use-cases/restore-steps.ts';
@@ -132,7 +134,15 @@ async function compareWithReplica(
   // An old file beside the journal of a newer one has the newer version, but not its rows.
   const mustCompareRows =
     state.kind === 'sound' && (rows || readable !== database.file) && status.version !== undefined;
-  return { nodeId, problems: mustCompareRows ? await compareRows(node, readable, download) : [] };
+  const problems = mustCompareRows ? await compareRows(node, readable, download) : [];
+  if (problems.length === 0) unsealRemainingRunes(node, database);
+  return { nodeId, problems };
+}
+
+/** A restore by hand may have come before `hsm_secret`. It has already said which runes it has left sealed. */
+function unsealRemainingRunes({ folder, settings }: LocalNode, { file, state }: Inspection): void {
+  if (state.kind === 'sound' && findProcessUsing(file) === undefined)
+    unsealStoredRunes(file, readRuneKeys(folder, settings.key));
 }
 
 /** Resolves to the error if the replica stays unreachable. Rejects if waiting cannot help, as with a wrong pin. */
@@ -180,13 +190,15 @@ async function repair(
   ctx.report({ type: 'progress', message: `Fetching version ${expected} from the replica: ${reason}` });
   const version = await downloadNewest(node, download);
   if (getVersionDelta(expected, version) < 0) throw new OlderState(version, expected);
+  const runes = unsealStoredRunes(download, readRuneKeys(node.folder, node.settings.key));
   const pid = findProcessUsing(file);
   if (pid !== undefined) throw new DatabaseUnusable(file, `process ${pid} has it open, so it cannot be replaced`);
   const isCrash = state.kind === 'sound' && getVersionDelta(state.version, version) <= MAX_CRASH_LAG;
   // Each crash replaces the file of the one before, or they would fill the disk. Any other file is kept for good.
   const kept = `${file}.old-${isCrash ? 'crash' : formatFileTime(ctx.clock.now())}`;
   const isKept = await replaceDatabase(file, download, kept);
-  return { file, reason, version, kept: isKept ? kept : null, warnings: isCrash ? [] : [WAIT_FOR_PEERS_STEP] };
+  const warnings = isCrash ? runes.warnings : [WAIT_FOR_PEERS_STEP, ...runes.warnings];
+  return { file, reason, version, kept: isKept ? kept : null, warnings };
 }
 
 async function compareRows(node: LocalNode, file: string, download: string): Promise<string[]> {

@@ -2,13 +2,18 @@ import { spawn } from 'node:child_process';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { CommandContext } from '../../../io/process/command.ts';
 import { createMessageSplitter, serializeMessage } from '../plugin/messages.ts';
+import { REQUIRED_OPTION } from '../plugin/required-option.ts';
+import { PROBE_ID } from '../plugin/supervisor.ts';
 
 /** Matches how long lightningd waits for a plugin's manifest. */
 const TIMEOUT_MS = 60_000;
 
 interface ManifestReply {
   readonly id?: unknown;
-  readonly result?: { readonly subscriptions?: readonly string[] };
+  readonly result?: {
+    readonly subscriptions?: readonly string[];
+    readonly options?: readonly { readonly name: string }[];
+  };
 }
 
 const PATH_HINT =
@@ -16,9 +21,13 @@ const PATH_HINT =
 
 /**
  * Starts the plugin in its network's folder, as lightningd will, and requests its manifest, which needs no replica.
- * Resolves to the problem, or to undefined if there is none.
+ * Resolves to the problem, or to undefined if there is none. `isRequired`: the plugin must define `REQUIRED_OPTION`.
  */
-export function probePlugin(path: string, { cwd, env }: CommandContext): Promise<string | undefined> {
+export function probePlugin(
+  path: string,
+  { cwd, env }: CommandContext,
+  isRequired: boolean,
+): Promise<string | undefined> {
   const { promise, resolve } = Promise.withResolvers<string | undefined>();
   const child = spawn(path, { cwd, env });
   // The timer of spawn's own `timeout` keeps running if the file cannot be started.
@@ -30,7 +39,7 @@ export function probePlugin(path: string, { cwd, env }: CommandContext): Promise
   child.stdout.on('data', (chunk: Buffer) => {
     try {
       const replies = splitMessages(chunk).map((message) => JSON.parse(message.toString()) as ManifestReply);
-      manifest ??= replies.find(({ id }) => id === 'check')?.result;
+      manifest ??= replies.find(({ id }) => id === PROBE_ID)?.result;
       if (manifest !== undefined) child.stdin.end();
     } catch (error) {
       stderr += getErrorMessage(error);
@@ -41,15 +50,24 @@ export function probePlugin(path: string, { cwd, env }: CommandContext): Promise
   child.once('close', (code, signal) => {
     if (manifest === undefined)
       resolve(`the plugin cannot be started: ${pickErrorLine(stderr) ?? signal ?? `exit code ${code}`}. ${PATH_HINT}`);
-    else if (manifest.subscriptions?.includes('shutdown') === true) resolve(undefined);
-    else
-      resolve(
-        `${path} is an older plugin, which misses changes while lightningd stops: \`ledgerhold lightning setup\` prints the line for this one`,
-      );
+    else resolve(describeOlderPlugin(path, manifest, isRequired));
   });
   child.stdin.on('error', () => {});
-  child.stdin.write(serializeMessage({ id: 'check', method: 'getmanifest', params: {} }));
+  child.stdin.write(serializeMessage({ id: PROBE_ID, method: 'getmanifest', params: {} }));
   return promise.finally(() => clearTimeout(timer));
+}
+
+function describeOlderPlugin(
+  path: string,
+  { subscriptions = [], options = [] }: NonNullable<ManifestReply['result']>,
+  isRequired: boolean,
+): string | undefined {
+  const step = '`ledgerhold lightning setup` prints the line for this one';
+  if (!subscriptions.includes('shutdown'))
+    return `${path} is an older plugin, which misses changes while lightningd stops: ${step}`;
+  if (isRequired && !options.some(({ name }) => name === REQUIRED_OPTION))
+    return `${path} is an older plugin, with which lightningd refuses the option \`${REQUIRED_OPTION}\`: ${step}`;
+  return undefined;
 }
 
 /** Picks the error line of a stack trace, or else the first line. */

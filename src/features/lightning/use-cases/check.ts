@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { isOnMemoryFileSystem } from '../../../io/system/memory-file-system.ts';
 import { getDatabasePath, type LightningdConfig } from '../../../protocols/lightning/lightningd-config.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { tryReadDatabaseVars } from '../database-vars.ts';
 import { NodeRuns } from '../node-running.ts';
 import { readSettingsIfPresent } from '../plugin/settings.ts';
-import { findSpoolDiskProblem } from '../plugin/spool.ts';
+import { findSpoolDiskProblem, SPOOLS_FOLDER } from '../plugin/spool.ts';
 import { listConfigProblems } from '../start/config-problems.ts';
 import { type Preparation, prepareDatabase, type StartupFindings } from '../start/prepare-database.ts';
 import type { Repair } from './json.ts';
@@ -68,7 +69,10 @@ function toProblem(error: unknown): Preparation {
 
 function listSpoolDiskProblems(config: LightningdConfig): string[] {
   const file = getDatabasePath(config);
-  const problem = findSpoolDiskProblem(config.folder, existsSync(file) ? file : dirname(file));
+  const spools = join(config.folder, SPOOLS_FOLDER);
+  const problem = isOnMemoryFileSystem(spools)
+    ? `${spools} is in memory, so a restart of this machine would lose it`
+    : findSpoolDiskProblem(config.folder, existsSync(file) ? file : dirname(file));
   const step = 'Make it a link to a folder on another disk, or run `ledgerhold lightning setup --alone-after 0`';
   return problem === undefined ? [] : [`${problem}. ${step}`];
 }

@@ -3,9 +3,10 @@ import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { connectReplica, type ReplicaOptions } from '../connect.ts';
 import { TargetAway } from '../errors.ts';
 import { isNodeRunning } from '../node-running.ts';
-import { readSettingsIfPresent } from '../plugin/settings.ts';
+import { type PluginSettings, readSettingsIfPresent } from '../plugin/settings.ts';
 import { createSpoolMissingError, getSpoolFolder, isRecordedSpoolMissing, readSpoolSize } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
+import { readLocalVersion, reportVersionAndReadStatus } from './local-version.ts';
 
 export interface ReplicaFault {
   readonly code: string;
@@ -59,8 +60,8 @@ export async function findSpoolOrReplicaFault(folder: string): Promise<ReplicaFa
     const { replica, node, key, spool } = settings;
     const spoolFolder = getSpoolFolder(folder, node);
     const size = readSpoolSize(spoolFolder);
-    if (size === 0) return await queryReplicaFault(folder, { ...replica, node, key }, spool?.afterSeconds);
-    const limit = spool === undefined ? '' : `, up to a limit of ${formatBytes(spool.megabytes * 1e6)}`;
+    if (size === 0) return await queryReplicaFault(folder, { ...replica, node, key }, settings);
+    const limit = spool === undefined ? '' : `, and waits for it once they reach ${formatBytes(spool.megabytes * 1e6)}`;
     const what = `only ${spoolFolder} has the newest changes of ${node} (${formatBytes(size)}): the node is running without its replica${limit}`;
     return { code: UNREACHABLE_CODE, what, remedy: 'Start the replica. The node sends it these changes by itself.' };
   } catch (error) {
@@ -77,21 +78,21 @@ const createNodeDisconnectedFault = (node: string): ReplicaFault => ({
   remedy: 'Stop the node. Run `ledgerhold lightning check` with the arguments of lightningd, and do what it says.',
 });
 
-/** `spoolAfterSeconds`: when the node continues without the replica. Undefined: it waits indefinitely. */
 async function queryReplicaFault(
   folder: string,
   options: ReplicaOptions,
-  spoolAfterSeconds: number | undefined,
+  settings: PluginSettings,
 ): Promise<ReplicaFault | undefined> {
+  const local = await readLocalVersion(folder);
   try {
-    await using replica = await connectReplica(options);
-    const status = await replica.status();
+    const status = await reportVersionAndReadStatus(await connectReplica(options), { folder, settings }, local);
     // A disconnected node is fine while it is stopped.
     return !status.connected && (await isNodeRunning(folder))
       ? createNodeDisconnectedFault(status.node)
       : (findStatusFault(status) ?? findMissingSpoolFault(folder, status));
   } catch (error) {
     if (!(error instanceof TargetAway)) throw error;
+    const spoolAfterSeconds = settings.spool?.afterSeconds;
     const then = spoolAfterSeconds === undefined ? 'waits for it' : `continues alone after ${spoolAfterSeconds} s`;
     return { code: UNREACHABLE_CODE, what: `${error.message}. ${options.node} ${then}`, remedy: error.remedy };
   }

@@ -19,9 +19,11 @@ import type { BaseContext } from '../../shared/context.ts';
 import { FileNotWritten } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { assertNodeStopped } from '../node-running.ts';
+import { REQUIRED_OPTION } from '../plugin/required-option.ts';
 import { checkBeforeStart } from './check.ts';
 import { loadConfiguredNode, loadLightningdConfig } from './local-node.ts';
 import { readStatusOnce } from './replica-copy.ts';
+import { requirePlugin } from './require-plugin.ts';
 import {
   assertReplicable,
   listUnitLines,
@@ -48,7 +50,7 @@ export async function installPlugin(ctx: BaseContext, request: PluginSetupReques
   // lightningd answers when it has closed its database.
   if (isRunning) await createLightningRpc(config, ctx.signal)('stop', {}, z.unknown());
   if (existsSync(getDatabasePath(config))) await uploadStoppedNodeDatabase(ctx, request);
-  await setPluginLine(config, 'on');
+  await addPluginLines(ctx, request.args);
   await assertStartIsGuarded(ctx, request.args);
   const dropIn = resolve(config.folder, 'ledgerhold.conf');
   await writeFileAtomically(dropIn, `${listUnitLines(request.args).join('\n')}\n`);
@@ -70,19 +72,32 @@ export async function assertStartIsGuarded(
   if (problems.length > 0) throw new UsageError(`lightningd must not start yet: ${problems.join('; ')}`, remedy);
 }
 
-/** Makes lightningd's config files name a plugin that exists here, or none. Other lines for it become comments. */
-export async function setPluginLine({ folder, file, options }: LightningdConfig, state: 'on' | 'off'): Promise<void> {
-  const ours = options.filter(({ name, value }) => /^(important-)?plugin$/.test(name) && PLUGIN_FILE.test(value));
-  const kept = ours.find(
-    ({ name, value }) => state === 'on' && name !== 'plugin' && existsSync(resolve(folder, value)),
-  );
-  const remedy = `${state === 'on' ? `Add \`${PLUGIN_LINE}\`` : 'Remove the plugin’s line'} yourself, and run this again.`;
+const listPluginOptions = ({ options }: LightningdConfig): LightningdOption[] =>
+  options.filter(({ name, value }) => /^(important-)?plugin$/.test(name) && PLUGIN_FILE.test(value));
+
+/** Makes lightningd's config files name a plugin that exists here, and require it. Other lines for it become comments. */
+export async function addPluginLines(ctx: BaseContext, args: readonly string[]): Promise<void> {
+  const config = await loadLightningdConfig(ctx, args);
+  const ours = listPluginOptions(config);
+  const kept = ours.find(({ name, value }) => name !== 'plugin' && existsSync(resolve(config.folder, value)));
+  const remedy = `Add \`${PLUGIN_LINE}\` and \`${REQUIRED_OPTION}\` yourself, and run this again.`;
+
   await commentOutOptions(
     ours.filter((each) => each !== kept),
     remedy,
   );
-  if (state === 'on' && kept === undefined)
-    await changeConfig(() => appendFile(file, `\n${PLUGIN_LINE}\n`, { flush: true }), remedy);
+  if (kept === undefined)
+    await changeConfig(() => appendFile(config.file, `\n${PLUGIN_LINE}\n`, { flush: true }), remedy);
+
+  const withPlugin = await loadLightningdConfig(ctx, args);
+  await changeConfig(() => requirePlugin(withPlugin, ctx.childEnv), remedy);
+}
+
+/** Turns the plugin's lines in lightningd's config files into comments. */
+export function removePluginLines(config: LightningdConfig): Promise<void> {
+  const required = config.options.filter(({ name }) => name === REQUIRED_OPTION);
+  const remedy = `Remove the plugin’s line and \`${REQUIRED_OPTION}\` yourself, and run this again.`;
+  return commentOutOptions([...required, ...listPluginOptions(config)], remedy);
 }
 
 /** Options of the command line stay. */
@@ -91,12 +106,12 @@ export const commentOutOptions = (options: readonly LightningdOption[], remedy: 
     for (const { location = '' } of options) {
       const [, path, number] = /^(.+):(\d+)$/.exec(location) ?? [];
       if (path === undefined) continue;
-      const lines = (await readFile(path, 'utf8')).split('\n');
-      await rewriteFile(path, lines.map((line, at) => (at + 1 === Number(number) ? `# ${line}` : line)).join('\n'));
+      const lines = (await readFile(path, 'utf8')).split(/(?<=\n|\r(?!\n))/);
+      await rewriteFile(path, lines.map((line, at) => (at + 1 === Number(number) ? `# ${line}` : line)).join(''));
     }
   }, remedy);
 
-const changeConfig = (change: () => Promise<void>, remedy: string): Promise<void> =>
+const changeConfig = <Result>(change: () => Promise<Result>, remedy: string): Promise<Result> =>
   change().catch((cause: unknown) => {
     throw new FileNotWritten(`the config of lightningd cannot be changed: ${getErrorMessage(cause)}`, remedy, {
       cause,

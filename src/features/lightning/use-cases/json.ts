@@ -59,11 +59,16 @@ export const SnapshotJson = z.object({ node: z.string(), version: z.int() });
 
 export const toSnapshotJson = ({ node, version }: UploadedSnapshot): Json<typeof SnapshotJson> => ({ node, version });
 
-export const ReplicaHealthJson = ReplicaStatus.extend({ version: z.int().nullable() });
+export const ReplicaHealthJson = ReplicaStatus.extend({
+  version: z.int().nullable(),
+  /** How the node could still commit without the plugin. */
+  warnings: Lines.optional(),
+});
 
-export const toReplicaHealthJson = ({ replica }: ReplicaHealth): Json<typeof ReplicaHealthJson> => ({
+export const toReplicaHealthJson = ({ replica, warnings = [] }: ReplicaHealth): Json<typeof ReplicaHealthJson> => ({
   ...replica,
   version: replica.version ?? null,
+  warnings,
 });
 
 const Shipped = z.object({ node: z.string(), vault: z.string(), entries: z.int(), version: z.int().nullable() });

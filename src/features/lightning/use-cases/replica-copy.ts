@@ -2,21 +2,25 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
 import type { LedgerCopy } from '../../../core/sets/ledger-copies.ts';
+import type { Manifest } from '../../../core/sets/manifest.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { getAgeSeconds } from '../../../core/time/age.ts';
 import { formatSeconds } from '../../../core/time/format-seconds.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
 import { isThisMachine } from '../../../io/system/local-host.ts';
 import { toChannelsCopy, UNREAD_REPLICA } from '../../../protocols/lightning/options.ts';
+import { identifyReplica, parseReplicaFacts, toReplicaNotes } from '../../../protocols/lightning/replica-facts.ts';
 import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { connectReplica, type Replica, type ReplicaOptions } from '../connect.ts';
-import { tryReadDatabaseVars } from '../database-vars.ts';
+import { type DatabaseVars, tryReadDatabaseVars } from '../database-vars.ts';
 import { getVersionDelta } from '../log/decide.ts';
-import { readSettingsIfPresent } from '../plugin/settings.ts';
+import { type PluginSettings, readSettingsIfPresent } from '../plugin/settings.ts';
 import { getSpoolFolder, readSpoolSize } from '../plugin/spool.ts';
 import type { ReplicaStatus } from '../ports.ts';
 import { OlderState } from '../restore/restore.ts';
+import { decideReplicaFacts } from './backup-facts.ts';
 import { findMissingSpoolFault } from './faults.ts';
+import { readLocalVersion, reportVersionAndReadStatus } from './local-version.ts';
 
 /** Closes the connection afterwards. */
 export async function readStatusOnce(connection: Replica): Promise<ReplicaStatus> {
@@ -26,17 +30,53 @@ export async function readStatusOnce(connection: Replica): Promise<ReplicaStatus
 
 const TIMEOUT_SECONDS = 8;
 
+interface ReplicaReading {
+  readonly local: DatabaseVars | undefined;
+  /** Undefined without a replica. */
+  readonly settings?: PluginSettings;
+  readonly status?: ReplicaStatus | undefined;
+}
+
+async function readDatabaseAndReplica(folder: string, seconds: number): Promise<ReplicaReading> {
+  const local = await readLocalVersion(folder);
+  const settings = await ignoreNodeError(readSettingsIfPresent(folder));
+  if (settings?.replica === undefined) return { local };
+
+  const { replica, node, key } = settings;
+  const read = async () =>
+    reportVersionAndReadStatus(await connectReplica({ ...replica, node, key }), { folder, settings }, local);
+  const status = await ignoreNodeError(withTimeLimit(seconds, undefined, read));
+  return { local, settings, status };
+}
+
 /** What the replica of the node in this folder could bring back. Undefined without one. */
-export async function readReplicaCopy(
+export const readReplicaCopy = async (
   folder: string,
   now: Date,
   seconds = TIMEOUT_SECONDS,
-): Promise<LedgerCopy | undefined> {
-  const settings = await ignoreNodeError(readSettingsIfPresent(folder));
+): Promise<LedgerCopy | undefined> => describeCopy(folder, await readDatabaseAndReplica(folder, seconds), now);
+
+/** Like `readReplicaCopy`, with the notes that a restore compares the replica with. */
+export async function readReplicaForBackup(
+  folder: string,
+  now: Date,
+  previousFacts: Manifest['facts'] = {},
+): Promise<{ copy: LedgerCopy | undefined; notes: Record<string, string> }> {
+  const reading = await readDatabaseAndReplica(folder, TIMEOUT_SECONDS);
+  const { local, settings = {}, status } = reading;
+  const named = identifyReplica(JSON.stringify(settings));
+  const facts = decideReplicaFacts({ named, localVersion: local?.version, status }, parseReplicaFacts(previousFacts));
+
+  const copy =
+    facts.wentBackTo === undefined
+      ? describeCopy(folder, reading, now)
+      : toChannelsCopy('failing', `its database has gone back from version ${facts.databaseVersion}`);
+  return { copy, notes: toReplicaNotes(facts) };
+}
+
+function describeCopy(folder: string, { settings, status }: ReplicaReading, now: Date): LedgerCopy | undefined {
   if (settings?.replica === undefined) return undefined;
-  const { replica, node, key } = settings;
-  const read = () => connectReplica({ ...replica, node, key }).then(readStatusOnce);
-  const status = await ignoreNodeError(withTimeLimit(seconds, undefined, read));
+  const { replica, node } = settings;
   if (status === undefined) {
     const copy = isThisMachine(replica.host)
       ? toChannelsCopy('missing', 'its replica was not read, and has an address of the same machine')
@@ -72,13 +112,14 @@ export const ReplicaUnusable = defineError('ReplicaUnusable', 'violation', (why:
 
 /**
  * Has the replica rebuild the database, and downloads it into `dir`, as a restore does. Takes no lease, so the node goes
- * on. Rejects with a violation only if the replica has answered.
+ * on. Rejects with a violation only if the replica has answered. `seenVersion`: the highest that a backup has recorded.
  */
 export async function testReplica(
   options: ReplicaOptions,
   nodeId: string | undefined,
   dir: string,
   signal: AbortSignal,
+  seenVersion?: number,
 ): Promise<string> {
   await using replica = await connectReplica({ ...options, lease: 0 });
   const close = () => void replica.close();
@@ -88,6 +129,9 @@ export async function testReplica(
     const before = await replica.status();
     if (before.version === undefined || before.newerVersion !== undefined)
       throw new ReplicaUnusable(before.failure ?? 'it has no change of this node');
+    // A spool may have the rest.
+    if (seenVersion !== undefined && before.maySpool !== true && getVersionDelta(before.version, seenVersion) > 0)
+      throw new ReplicaUnusable(`a backup has seen version ${seenVersion}, and it has only ${before.version}`);
     const { version, size } = await replica.download(file).catch(async (error: unknown) => {
       const { failure } = await replica.status();
       throw failure === undefined ? error : new ReplicaUnusable(failure);

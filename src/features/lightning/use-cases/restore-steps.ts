@@ -11,7 +11,7 @@ export const explainLostChannels = (node: string, why: string, lightningdArgs: r
 ];
 
 export const UNCLEAN_STOP_WARNING =
-  'The replica cannot know how the old node ended: it reported no clean stop. If its plugin was killed, lightningd may have continued for up to 30 s, and then this is an old state. If the old disk can be read, use its database instead, with its -journal file if it has one.';
+  'The replica cannot know how the old node ended: it reported no clean stop. If the old disk can be read, use its database instead, with its -journal file if it has one.';
 
 /** An instruction shown even after a clean stop: the replica's disk may have been rolled back to an earlier stop. */
 export const WAIT_FOR_PEERS_STEP =
@@ -29,7 +29,7 @@ export function listStepsAfterRestore(
     'Did the old node ever run without the plugin after this version? Then this is an old state: do not start it.',
     'Make sure that the old node never starts again. The replica refuses its changes from now on.',
     ...(secretStep === undefined ? [] : [`${secretStep}.`]),
-    `Add the line \`important-plugin=\` to the config, as \`ledgerhold lightning setup${argv}\` prints it, and run \`ledgerhold lightning check${argv}\`.`,
+    `Add the plugin’s lines to the config, as \`ledgerhold lightning setup${argv}\` prints them, and run \`ledgerhold lightning check${argv}\`.`,
     'Only if it says that lightningd can start, start it. It needs a synchronized bitcoind, which can take days on a new machine. Its next change goes to the replica again.',
     WAIT_FOR_PEERS_STEP,
   ];

@@ -1,16 +1,19 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { getErrorMessage } from '../../../core/errors.ts';
 import { describeSchemaError } from '../../../core/parsing/schema-error.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { getLastOptionValue } from '../../../protocols/lightning/lightningd-config.ts';
+import { getLastOptionValue, type LightningdConfig } from '../../../protocols/lightning/lightningd-config.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { PACKAGE_ROOT } from '../../shared/system/package-root.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../identity.ts';
+import { REQUIRED_OPTION } from '../plugin/required-option.ts';
 import { PluginSettings, readSettingsIfPresent, SETTINGS_FILE, writeSettings } from '../plugin/settings.ts';
 import { isPostgresWallet } from '../wallet/address.ts';
 import { formatLightningdArgsSuffix, loadLightningdConfig, type NodeRequest } from './local-node.ts';
+import { requirePlugin } from './require-plugin.ts';
 
 /** The Linux archive has a launcher that uses its own Node.js. */
 export const findPluginPath = (packageRoot: string): string =>
@@ -58,7 +61,8 @@ export function assertReplicable(wallet: string | undefined): void {
 
 /** Writes the plugin's settings. Generates the node's key the first time, and keeps it afterwards. */
 export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest): Promise<PluginSetup> {
-  const { folder, file: configFile, options } = await loadLightningdConfig(ctx, request.args);
+  const config = await loadLightningdConfig(ctx, request.args);
+  const { folder, file: configFile, options } = config;
   assertReplicable(getLastOptionValue(options, 'wallet'));
   // The mode that lightningd gives the folder at its first start.
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -72,6 +76,7 @@ export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest)
       'Correct the option. Nothing was changed.',
     );
   await writeSettings(folder, settings);
+  if (request.install !== true) await requireInstalledPlugin(ctx, config);
   return {
     file: join(folder, SETTINGS_FILE),
     node: settings.node,
@@ -80,6 +85,16 @@ export async function setUpPlugin(ctx: BaseContext, request: PluginSetupRequest)
     line: PLUGIN_LINE,
     steps: listSetupSteps(present, settings, configFile, request),
   };
+}
+
+/** A config that cannot be written, as on NixOS, is left to the printed steps. */
+async function requireInstalledPlugin(ctx: BaseContext, config: LightningdConfig): Promise<void> {
+  try {
+    if (await requirePlugin(config, ctx.childEnv))
+      ctx.report({ type: 'progress', message: 'The config of lightningd keeps it from starting without the plugin.' });
+  } catch (error) {
+    ctx.report({ type: 'warning', message: `\`${REQUIRED_OPTION}\` was not added: ${getErrorMessage(error)}` });
+  }
 }
 
 function mergeSettings(
@@ -121,7 +136,11 @@ function listSetupSteps(
           ],
         ]
       : []),
-    [`Add this line to ${configFile}:`, PLUGIN_LINE],
+    [
+      `Make sure that ${configFile} has these lines. With the second, lightningd cannot start without the plugin:`,
+      PLUGIN_LINE,
+      REQUIRED_OPTION,
+    ],
     ['If the node already has a database, stop lightningd and send it:', `ledgerhold lightning snapshot${argv}`],
     [
       'If systemd starts lightningd, run `systemctl edit lightningd` and add these lines. They check the database before each start, and let the plugin run Node.js:',
@@ -134,7 +153,7 @@ function listSetupSteps(
           [
             `Stop the replica that was at ${before.host}:${before.port}, and remove its copy of ${previousSettings.node}, unless that belongs to another node.`,
             'After the next change, that copy is an old state: a restore from it would lose the funds of the channels.',
-            'The backups still lead to it, so run `ledgerhold backup` once lightningd runs.',
+            'The backups still lead to it. Once lightningd runs, `serve` takes a new one; without `serve`, run `ledgerhold backup`.',
           ],
         ]
       : []),

@@ -19,17 +19,19 @@ import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/
 import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
+import { REQUIRED_OPTION } from '../../../../src/features/lightning/plugin/required-option.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import { findPluginPath } from '../../../../src/features/lightning/use-cases/setup.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
+import { OtherDisk } from '../../../fakes/lightning/other-disk.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
 import { startReplica } from '../../../fakes/lightning/replica.ts';
 import { toyWrites } from '../../../features/lightning/log/toy-writes.ts';
 
 /** A plugin that only gives its manifest. */
-const answering = (subscriptions: readonly string[]): string =>
-  `#!/bin/sh\necho '${JSON.stringify({ id: 'check', result: { subscriptions } })}'\n`;
+const answering = (subscriptions: readonly string[], options: readonly object[] = []): string =>
+  `#!/bin/sh\necho '${JSON.stringify({ id: 'check', result: { subscriptions, options } })}'\n`;
 
 describe('lightning setup and check', () => {
   let home: string;
@@ -55,6 +57,8 @@ describe('lightning setup and check', () => {
         flags: {},
         env: { HOME: home, PATH: join(home, 'bin') },
         signal: AbortSignal.any([]),
+        note: () => {},
+        renderAdvice: String,
       } as unknown as CliContext;
       const chosen = command.commands.find((each) => each.name() === name) as Command;
       outcomes.push(await verb(shell, chosen.opts() as never, chosen.args));
@@ -204,8 +208,48 @@ describe('lightning setup and check', () => {
     ]);
   });
 
+  test('lightning setup requires the plugin once, and only if that plugin knows the option', async () => {
+    const countLines = () => readFileSync(join(folder, 'config'), 'utf8').split(`\n${REQUIRED_OPTION}\n`).length - 1;
+    await setUp();
+    await run('setup');
+    expect(countLines()).toBe(0);
+    expect((await run('status')).data['warnings']).toEqual([
+      expect.stringContaining(`lacks the line ${REQUIRED_OPTION}`),
+    ]);
+    expect(await run('check')).toMatchObject({ exit: 0 });
+
+    appendFileSync(join(folder, 'config'), `${REQUIRED_OPTION}\n`);
+    expect((await run('check')).data['problems']).toEqual([
+      expect.stringMatching(/older plugin, with which lightningd refuses/),
+    ]);
+
+    writePlugin(answering(['shutdown'], [{ name: REQUIRED_OPTION }]));
+    await run('setup');
+    await run('setup');
+    expect(countLines()).toBe(1);
+    expect((await run('status')).data['warnings']).toEqual([]);
+    expect(await run('check')).toMatchObject({ exit: 0 });
+  });
+
+  test('lightning status tells the replica of a newer database', async () => {
+    await setUp();
+    await store(3);
+    database(5);
+    expect(await run('status')).toMatchObject({ exit: 1, data: { version: 3, newerVersion: 5 } });
+  });
+
+  test('lightning check refuses a spool in memory', async () => {
+    await setUp();
+    using memory = new OtherDisk();
+    memory.linkAsSpool(folder);
+    await run('setup', '--alone-after', '60');
+    expect((await run('check')).data['problems']).toEqual([expect.stringContaining('is in memory')]);
+  });
+
   test.each([
     ['', /has no line `important-plugin=`/],
+    ['important-plugin="/x/ledgerhold-lightning-plugin"\n', /config:1 has quotes or a comment/],
+    ['important-plugin=/x/ledgerhold-lightning-plugin # ours\n', /config:1 has quotes or a comment/],
     ['plugin=/x/ledgerhold-lightning-plugin\n', /has the plugin as `plugin=`/],
     ['important-plugin=/none/ledgerhold-lightning-plugin\n', /cannot be started: .*ENOENT/],
   ])('lightning check refuses a config with %j', async (config, problem) => {

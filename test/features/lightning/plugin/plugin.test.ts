@@ -161,7 +161,7 @@ describe('the Lightning plugin', () => {
     await node.change(SCHEMA);
     await expect(node.change(Array.from({ length: 200 }, () => INVOICE))).rejects.toThrow(/the plugin ended/);
     await turn();
-    expect(node.log).toEqual([expect.stringMatching(/too large for the replica.*--disable-plugin.*snapshot/)]);
+    expect(node.log).toEqual([expect.stringMatching(/too large for the replica.*--disable-plugin.*--install/)]);
     expect([node.version, target.writes.length]).toEqual([1, 1]);
   });
 

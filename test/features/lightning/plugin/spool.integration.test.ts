@@ -97,13 +97,15 @@ describe('a node that may run without its replica', () => {
   });
 
   test('a Lightning node waits when its local write buffer is full', async () => {
-    policy = { afterMs: 1, maxBytes: 600 };
+    policy = { afterMs: 400, maxBytes: 600 };
     worker.kill();
     await node.change([INVOICE]);
     await replica.stop();
     await node.change([INVOICE]);
+    const linesBefore = node.log.length;
     const changed = node.change([`INSERT INTO invoices (text) VALUES ('${'x'.repeat(600)}')`]);
     await logged('is full');
+    expect(node.log.slice(linesBefore).join()).not.toContain('continues alone');
     expect(node.version).toBe(3);
     await replica.start();
     await changed;

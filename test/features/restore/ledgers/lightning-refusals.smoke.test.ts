@@ -61,6 +61,8 @@ test.each<Row>([
   ['files', 'own-secret', 'not-done', 'the files were for closing', () => world.notes.set(FILES_FOR_CLOSING, true)],
   ['files', 'replica', 'unknown', 'the old node is connected', report({ connected: true })],
   ['files', 'replica', 'not-done', 'the replica is away', failReplica(AWAY)],
+  ['files', 'replica', 'not-done', 'a replica that ignores reports is behind the backup', report({ version: 99 })],
+  ['files', 'replica', 'unknown', 'the newest version is forged', backUpWith({ 'settings.databaseVersion': '999' })],
   ['files', 'replica', 'not-done', 'the newest backup names another', backUpWith({ 'settings.replica': 'bb' })],
   [
     'files',

@@ -4,6 +4,7 @@ import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../../core/
 import { getDatabasePath } from '../../../../protocols/lightning/lightningd-config.ts';
 import { readOptions } from '../../../../protocols/lightning/options.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
+import { REQUIRED_OPTION } from '../../../lightning/plugin/required-option.ts';
 import { findProcessUsing } from '../../../lightning/start/local-database.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { buildSyncStep } from './bitcoind.ts';
@@ -22,7 +23,10 @@ import {
 const requirePluginOff = (target: LightningTarget): RunCondition => ({
   id: 'plugin-off',
   title: 'the folder is prepared for closing the channels',
-  read: async (run) => ((await hasPluginLine(run, target)) ? notDone('the config has the plugin') : DONE),
+  read: async (run) => {
+    const isRequired = (await readConfig(run, target)).options.some(({ name }) => name === REQUIRED_OPTION);
+    return isRequired || (await hasPluginLine(run, target)) ? notDone('the config has the plugin') : DONE;
+  },
   remedy: 'Give this recovery up with `ledgerhold restore run --abandon`, and start again.',
   restoredBy: ['recovery-file'],
 });

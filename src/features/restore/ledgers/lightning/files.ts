@@ -22,12 +22,17 @@ import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { tryReadDatabaseVars } from '../../../lightning/database-vars.ts';
 import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
 import { generatePrivateKey } from '../../../lightning/identity.ts';
+import { REQUIRED_OPTION } from '../../../lightning/plugin/required-option.ts';
 import { SETTINGS_FILE, writeSettings } from '../../../lightning/plugin/settings.ts';
 import { readWithoutLock } from '../../../lightning/read-database.ts';
 import { SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
-import { assertStartIsGuarded, commentOutOptions, setPluginLine } from '../../../lightning/use-cases/install.ts';
+import {
+  addPluginLines,
+  assertStartIsGuarded,
+  commentOutOptions,
+  removePluginLines,
+} from '../../../lightning/use-cases/install.ts';
 import { listFolderArgs, loadConfiguredNode } from '../../../lightning/use-cases/local-node.ts';
-import { readStatusOnce } from '../../../lightning/use-cases/replica-copy.ts';
 import { restoreDatabase } from '../../../lightning/use-cases/restore.ts';
 import { parseWallet } from '../../../lightning/wallet/address.ts';
 import { readPostgresState } from '../../../lightning/wallet/read.ts';
@@ -36,6 +41,8 @@ import { FileExists } from '../../../shared/system/new-file.ts';
 import type { Run, RunState } from '../../contracts/recovery.ts';
 import { assertMaySetAside } from '../../shared/fresh-identity.ts';
 import { openPart, readPart, setAside, writeMissingFiles } from '../../steps/wallet.ts';
+import { createOutputFolders } from './output-folders.ts';
+import { compareReplicaWithRecords } from './seen-versions.ts';
 import {
   getArgs,
   getNodeId,
@@ -159,7 +166,8 @@ export async function restoreSettings(run: RunState, target: LightningTarget): P
   const keepsWallet = !isWalletLeft && args.some((arg) => arg.startsWith(WALLET_ARG));
   const walletArg = keepsWallet ? `${WALLET_ARG}${await readWalletOption(run, target)}` : undefined;
   const isOfOldDatabase = (arg: string) =>
-    (isClosing && PLUGIN_FILE.test(arg)) || (arg.startsWith(WALLET_ARG) && arg !== walletArg);
+    (isClosing && (PLUGIN_FILE.test(arg) || arg === `--${REQUIRED_OPTION}`)) ||
+    (arg.startsWith(WALLET_ARG) && arg !== walletArg);
   const kept = args.filter((arg) => !NOT_REPEATED.test(arg) && !isOfOldDatabase(arg));
   const command = ['lightningd', ...listFolderArgs(folder, []), ...kept].map(quoteShellArg).join(' ');
   if (args.length > 0) {
@@ -169,26 +177,32 @@ export async function restoreSettings(run: RunState, target: LightningTarget): P
   run.notes.set(LIGHTNINGD_ARGS, listFolderArgs(folder, kept));
   if (spools !== undefined) run.notes.set(SPOOLS_FOLDER, spools);
   if (firstBlock !== undefined) run.notes.set(WALLET_FIRST_BLOCK, firstBlock);
+  if (run.root === undefined) await createOutputFolders(run.ctx, [...kept, ...listFolderArgs(folder, [])]);
   return files;
 }
 
 export async function checkReplica(run: RunState, target: LightningTarget): Promise<StepCheck> {
   try {
-    const { connect, settings } = await loadConfiguredNode(run.ctx, getArgs(run, target));
+    const node = await loadConfiguredNode(run.ctx, getArgs(run, target));
     // The plan may have an older backup, whose replica was replaced.
     const { facts } = (await findNewestManifest(await run.ctx.openVault(), target.plan.node)) ?? target.manifest;
     const [planned, newest] = [target.manifest.facts, facts].map((each) => each['settings.replica']);
-    if (planned !== undefined && planned !== newest && planned === settings.replica?.pin)
+    if (planned !== undefined && planned !== newest && planned === node.settings.replica?.pin)
       return notDone(`a newer backup no longer names the replica of ${target.plan.set}, so that has an old state`);
-    const { connected } = await readStatusOnce(await connect());
+
+    const { status, unread } = await compareReplicaWithRecords(run.ctx, target, node);
+    // The next step refuses this state, whatever a person would answer here.
+    if (status.newerVersion !== undefined && status.maySpool !== true && !status.connected) return DONE;
+
+    const doubts = unread.map((why) => `${why}. Go on only if the replica was neither replaced nor rolled back`);
     if (facts['settings.copy.channels']?.startsWith('missing: its database') === true)
-      return cannotTell('at the backup, the node ran without the plugin. Go on only if it has sent a snapshot since');
+      doubts.push('at the backup, the node ran without the plugin. Go on only if it has sent a snapshot since');
     // The connection of a machine that lost its power can stay open.
-    return connected
-      ? cannotTell(
-          'the replica still has a connection from the old node. After a power cut that ends within 20 s. Go on only if the node is stopped',
-        )
-      : DONE;
+    if (status.connected)
+      doubts.push(
+        'the replica still has a connection from the old node. After a power cut that ends within 20 s. Go on only if the node is stopped',
+      );
+    return doubts.length === 0 ? DONE : cannotTell(doubts.join('. Also, '));
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     return notDone(`${error.message}. ${error.remedy}`);
@@ -197,7 +211,7 @@ export async function checkReplica(run: RunState, target: LightningTarget): Prom
 
 /** A database that is there already, as from the old disk, is only brought up to date. */
 export async function fetchDatabase(run: RunState, target: LightningTarget): Promise<void> {
-  await setPluginLine(await readConfig(run, target), 'on');
+  await addPluginLines(run.ctx, getArgs(run, target));
   const lease = (await hasDatabase(run, target))
     ? await adoptDatabase(run, target)
     : await downloadDatabase(run, target);
@@ -236,6 +250,7 @@ async function downloadDatabase(run: RunState, target: LightningTarget): Promise
   const spool = notes.get(SPOOLS_FOLDER);
   const result = await restoreDatabase(ctx, {
     args,
+    isVaultCompared: true,
     makeRoom,
     ...(spool !== undefined && existsSync(join(spool, settings.node)) && { spool }),
   });
@@ -284,7 +299,7 @@ export async function prepareClosing(run: RunState, target: LightningTarget): Pr
       `${path} is not that of the backup; it was left as it is`,
       'Move it to another folder, keep it, and run this again.',
     );
-  await setPluginLine(config, 'off');
+  await removePluginLines(config);
   run.notes.delete(CLOSING_ASKED);
 }
 

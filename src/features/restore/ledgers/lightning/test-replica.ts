@@ -5,6 +5,7 @@ import { testReplica } from '../../../lightning/use-cases/replica-copy.ts';
 import type { RunState, Step } from '../../contracts/recovery.ts';
 import type { DrillStep } from '../../shared/drill-steps.ts';
 import { hasEncryptedArtifact } from '../../shared/open-artifact.ts';
+import { readRecordedFacts } from './seen-versions.ts';
 import { getNodeId, type LightningTarget } from './target.ts';
 
 /** A failure of this kind fails the test, but not the backup, which is then the only way to the funds. */
@@ -23,7 +24,16 @@ export function buildReplicaTest(target: LightningTarget): Step['test'] {
         'the backup has no key for the replica',
         'Run this on the node’s machine, or encrypt the backups.',
       );
-    return testReplica({ ...settings, ...settings.replica, key }, getNodeId(target), folder, ctx.signal);
+
+    const recorded = await readRecordedFacts(ctx, target);
+    if (recorded.replica !== settings.replica.pin)
+      throw new TargetAway(
+        'a newer backup no longer names the replica of this one, so that was not contacted',
+        'Test the newest backup.',
+      );
+
+    const options = { ...settings, ...settings.replica, key };
+    return testReplica(options, getNodeId(target), folder, ctx.signal, recorded.databaseVersion);
   };
   return 'settings.replica' in manifest.facts ? { ...REBUILD, action } : undefined;
 }

@@ -1,0 +1,23 @@
+import { type ProblemFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import type { LightningdOption } from '../../../protocols/lightning/lightningd-config.ts';
+import { PLUGIN_FILE } from '../../../protocols/lightning/options.ts';
+import { GUARD_REMEDY, GUARD_RISK, readGuardProblems } from '../plugin/guard-problems.ts';
+import { REQUIRED_OPTION } from '../plugin/required-option.ts';
+
+/** Lists the ways in which a node that has the plugin could still commit without it. */
+export async function listPluginWarnings(
+  folder: string,
+  options: readonly LightningdOption[],
+): Promise<ProblemFinding<string>[]> {
+  const problems = await readGuardProblems(folder);
+  const warnings: ProblemFinding<string>[] = problems.map((problem) =>
+    toWarnFinding('PLUGIN_GUARD_MISSING', `${problem}. ${GUARD_RISK}`, GUARD_REMEDY),
+  );
+
+  const hasPlugin = options.some(({ name, value }) => name === 'important-plugin' && PLUGIN_FILE.test(value));
+  if (hasPlugin && !options.some(({ name }) => name === REQUIRED_OPTION)) {
+    const text = `lightningd could start without the plugin, because its config lacks the line ${REQUIRED_OPTION}`;
+    warnings.push(toWarnFinding('PLUGIN_NOT_REQUIRED', text, 'Run `ledgerhold lightning setup`, which adds it.'));
+  }
+  return warnings;
+}

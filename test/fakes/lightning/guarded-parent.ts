@@ -1,0 +1,10 @@
+// A process that is named like lightningd. It starts the plugin, and copies its own input and output to the plugin's.
+import { spawn } from 'node:child_process';
+import { PLUGIN } from './plugin-process.ts';
+
+process.title = 'lightningd';
+const plugin = spawn(process.execPath, [PLUGIN], { stdio: ['pipe', 'pipe', 'inherit'] });
+process.stdin.pipe(plugin.stdin);
+plugin.stdout.pipe(process.stdout);
+// From here on, lightningd would commit without the plugin.
+plugin.once('close', () => process.exit(0));
