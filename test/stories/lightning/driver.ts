@@ -58,8 +58,8 @@ export interface Lightningd {
   /** Waits until the peer has answered for the channel. */
   hearPeer(): Promise<Channel>;
   forceClose(): Promise<void>;
-  /** Begins to stop, by `lightning-cli stop` or by SIGKILL to our plugin. Another plugin keeps it running until `stop`. */
-  beginStop(cause: 'command' | 'killed plugin'): Promise<void>;
+  /** Begins to stop, by `lightning-cli stop`. Another plugin keeps it running until `stop`. */
+  beginStop(): Promise<void>;
   /** Resolves when it has ended. */
   stop(): Promise<void>;
   /** SIGKILL. */

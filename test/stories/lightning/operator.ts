@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { generateSigningKeyFile } from '../../../src/local/keys/key-file-signer.ts';
+import { MEMORY_FOLDER } from '../../fakes/lightning/other-disk.ts';
 import { type CliResult, runCli } from '../../support/cli/cli.ts';
 import { recover, type Operator as Steps } from '../../support/restore/recover.ts';
 
@@ -19,7 +19,7 @@ const HOUR_MS = 3_600_000;
 
 /** Simulates an operator who follows the manual and the printed directions. Each machine is a folder. */
 export class Operator implements AsyncDisposable {
-  readonly #root: string = mkdtempSync(join(tmpdir(), 'ln-'));
+  readonly #root: string = mkdtempSync(join(MEMORY_FOLDER, 'ln-'));
   readonly #replicaFolder: string = join(this.#root, 'replica');
   #recipient = '';
   #commands = 0;
@@ -66,6 +66,11 @@ export class Operator implements AsyncDisposable {
     return (await this.run(machine, `${command} --json`)).json();
   }
 
+  /** The replica's HOST:PORT=PIN. */
+  get address(): string {
+    return this.#address ?? '';
+  }
+
   /** The steps of `setup`. The replica then knows this machine's key beside those that it knew. */
   async setUp(machine: string): Promise<void> {
     const { stdout } = await this.run(machine, 'setup --node shop');
@@ -89,6 +94,18 @@ export class Operator implements AsyncDisposable {
   /** `ledgerhold backup` on a machine, whose config is lost with it. Resolves to its JSON. */
   async backUp(machine: string): Promise<Record<string, unknown>> {
     return (await this.type(`ledgerhold backup --config ${this.#writeConfig(machine)} --json`)).json();
+  }
+
+  /** `ledgerhold serve --once` on a machine. Resolves to what it has printed. */
+  async serveOnce(machine: string): Promise<string> {
+    const { stdout, stderr } = await this.type(`ledgerhold serve --once --config ${this.#writeConfig(machine)}`);
+    return stdout + stderr;
+  }
+
+  /** Copies the replica's changes to a vault. */
+  async ship(vault: string): Promise<void> {
+    const options = `--vault ${vault} --recipient ${this.#recipient} --folder ${this.#replicaFolder}`;
+    assertOk(await this.type(`ledgerhold lightning ship --node shop --once ${options}`));
   }
 
   /** `ledgerhold restore run` on a machine. Resolves to what it has printed. */
@@ -195,7 +212,8 @@ export class Operator implements AsyncDisposable {
   }
 
   #addPluginLine(machine: string, { stdout }: CliResult): void {
-    appendFileSync(join(this.dir(machine), 'regtest/config'), `${extract(stdout, /(important-plugin=.+)/)}\n`);
+    const lines = extract(stdout, /(important-plugin=.+\n.+)/).replace(/\n +/, '\n');
+    appendFileSync(join(this.dir(machine), 'regtest/config'), `${lines}\n`);
   }
 }
 

@@ -4,7 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { createSeededRandom } from '../../support/seeded-random.ts';
-import { type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
+import { PUSHED_SAT } from './driver.ts';
+import { keepPaying } from './keep-paying.ts';
 import { CAN_CUT_POWER, LoopDisk } from './loop-disk.ts';
 import { Operator } from './operator.ts';
 import { createRealNetwork } from './real-network.ts';
@@ -16,16 +17,6 @@ const MAX_FEE_SAT = 10_000;
 /** A payment takes about 150 ms on an idle machine, so a cut within this time hits any of its steps. */
 const CUT_WINDOW_MS = 1000;
 const KINDS = ['node', 'node after a payment', 'node and replica', 'node while it spools'] as const;
-
-/** Pays until the node ends. */
-function keepPaying(network: Network, node: Lightningd) {
-  const state = { paid: 0 };
-  const payAll = async () => {
-    while (await network.peer.pay(node, await node.createInvoice(PAYMENT_SAT))) state.paid += 1;
-  };
-  // The cut breaks the call that is under way.
-  return Object.assign(state, { ended: payAll().catch(() => undefined) });
-}
 
 (program !== undefined && CAN_CUT_POWER ? test : test.skip)(
   `a Lightning node restarts safely after ${CUTS} power cuts (needs LEDGERHOLD_LIGHTNINGD, root)`,
@@ -51,7 +42,7 @@ function keepPaying(network: Network, node: Lightningd) {
       const kind = KINDS[cut % KINDS.length];
       if (kind === 'node while it spools') await operator.killReplica();
       expect(await network.peer.pay(node, await node.createInvoice(PAYMENT_SAT))).toBe(true);
-      const payments = kind === 'node after a payment' ? undefined : keepPaying(network, node);
+      const payments = kind === 'node after a payment' ? undefined : keepPaying(network, node, PAYMENT_SAT);
       if (payments !== undefined) await sleep(random.below(CUT_WINDOW_MS));
       const disks = kind === 'node and replica' ? [own, spool, replica] : [own, spool];
       LoopDisk.cutPower(disks);

@@ -26,8 +26,15 @@ async function readOnchainSat(node: RealNode): Promise<number> {
   return outputs.reduce((sum, each) => sum + (each.status === 'confirmed' ? each.amount_msat / 1000 : 0), 0);
 }
 
+export interface RealNetwork extends Network {
+  /** A temporary folder that allows programs. */
+  readonly folder: string;
+  /** `wrapper`: a command that runs lightningd, such as `unshare`. */
+  start(dir: string, command?: string, wrapper?: readonly string[]): Promise<RealNode>;
+}
+
 /** Real nodes of this program, on a chain of their own. */
-export async function createRealNetwork(program: string): Promise<Network> {
+export async function createRealNetwork(program: string): Promise<RealNetwork> {
   const root = mkdtempSync(join(tmpdir(), 'ln-'));
   const chain = new RegtestChain(root);
   chain.mine(101);
@@ -38,9 +45,14 @@ export async function createRealNetwork(program: string): Promise<Network> {
   const nodes: RealNode[] = [];
   const disks: LoopDisk[] = [];
   const find = (node: Lightningd): RealNode => nodes.find((each) => each === node) as RealNode;
-  const start = async (dir: string, port?: number, command?: string): Promise<RealNode> => {
+  const start = async (
+    dir: string,
+    port?: number,
+    command?: string,
+    wrapper?: readonly string[],
+  ): Promise<RealNode> => {
     const [free = 0] = await reserveFreePorts(1);
-    const node = await RealNode.start({ program, dir, port: port ?? free, chain: root, helper, command });
+    const node = await RealNode.start({ program, dir, port: port ?? free, chain: root, helper, command, wrapper });
     nodes.push(node);
     return node;
   };
@@ -127,6 +139,7 @@ export async function createRealNetwork(program: string): Promise<Network> {
   }
 
   return {
+    folder: root,
     peer: {
       openChannel: (node) => openChannel(find(node)),
       pay: (node, invoice) => pay(find(node), invoice),
@@ -137,9 +150,9 @@ export async function createRealNetwork(program: string): Promise<Network> {
         peer = await start(join(root, 'peer'), peerPort);
       },
     },
-    start: (dir, command) => {
+    start: (dir, command, wrapper) => {
       for (const disk of disks) disk.sync();
-      return start(dir, undefined, command);
+      return start(dir, undefined, command, wrapper);
     },
     fund: (node, sat) => fund(find(node), sat, 40),
     readOnchainSat: (node) => readOnchainSat(find(node)),

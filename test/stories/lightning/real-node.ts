@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { createLightningRpc } from '../../../src/protocols/lightning/rpc.ts';
-import { listProcesses, pollUntilDefined } from '../../support/processes.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 import type { Channel, Invoice, Lightningd } from './driver.ts';
 import { SERVICE_ENV } from './operator.ts';
 
@@ -19,6 +19,8 @@ export interface RealNodeOptions {
   readonly helper: string;
   /** A printed command, which must bring all of the options below. */
   readonly command: string | undefined;
+  /** A command that runs lightningd, such as `unshare`. */
+  readonly wrapper?: readonly string[] | undefined;
 }
 
 /** As `listpeerchannels` has it. */
@@ -51,10 +53,10 @@ export class RealNode implements Lightningd {
   readonly #child: ChildProcess;
   readonly #ended: Promise<unknown>;
 
-  private constructor({ program, dir, port, chain, helper, command }: RealNodeOptions) {
+  private constructor({ program, dir, port, chain, helper, command, wrapper = [] }: RealNodeOptions) {
     this.#folder = join(dir, 'regtest');
     mkdirSync(this.#folder, { recursive: true });
-    rmSync(join(this.#folder, 'stopping'), { force: true });
+    for (const name of ['stopping', 'hold']) rmSync(join(this.#folder, name), { force: true });
     const args = [
       `--lightning-dir=${dir}`,
       '--regtest',
@@ -70,7 +72,7 @@ export class RealNode implements Lightningd {
       '--log-level=debug',
     ];
     const env = { PATH: `${SERVICE_ENV.PATH}:${dirname(program)}`, HOME: dir, REGTEST_CHAIN: chain };
-    const [file = '', ...words] = command?.split(' ') ?? [program, ...args];
+    const [file = '', ...words] = command?.split(' ') ?? [...wrapper, program, ...args];
     // Otherwise it would look for bitcoind and for peers.
     if (command !== undefined) assertHasOptions(readFileSync(words[0] ?? '', 'utf8'), args.slice(3));
     // Its own process group, so that a kill takes its subdaemons and plugins, too.
@@ -85,6 +87,17 @@ export class RealNode implements Lightningd {
     await node.waitFor('its start', async () => node.log.includes('Server started with public key') || undefined);
     node.id = (await node.call<{ id: string }>('getinfo')).id;
     return node;
+  }
+
+  /** The process that was started: lightningd, or its wrapper. */
+  get pid(): number {
+    return this.#child.pid as number;
+  }
+
+  /** Resolves when all of its processes have ended: to the signal, or else the exit code. */
+  async waitForEnd(): Promise<string | number | null> {
+    await this.#ended;
+    return this.#child.signalCode ?? this.#child.exitCode;
   }
 
   get hasEnded(): boolean {
@@ -136,10 +149,14 @@ export class RealNode implements Lightningd {
       await this.call('close', { id: channel.channel_id, unilateraltimeout: 1 });
   }
 
-  async beginStop(cause: 'command' | 'killed plugin'): Promise<void> {
+  /** From now on, another plugin is slow to exit: it keeps a stopping lightningd running until `stop`. */
+  holdStop(): void {
     writeFileSync(join(this.#folder, 'hold'), '');
-    if (cause === 'command') this.#sendStop();
-    else process.kill(await this.#findPlugin(), 'SIGKILL');
+  }
+
+  async beginStop(): Promise<void> {
+    this.holdStop();
+    this.#sendStop();
     await this.waitFor('its stop', async () => existsSync(join(this.#folder, 'stopping')) || undefined);
   }
 
@@ -159,15 +176,5 @@ export class RealNode implements Lightningd {
   /** Sends `stop` without waiting: lightningd replies only on exit, and not at all if it is already stopping. */
   #sendStop(): void {
     this.call('stop').catch(() => undefined);
-  }
-
-  async #findPlugin(): Promise<number> {
-    const plugins = (await listProcesses()).filter(({ line }) => line.includes('ledgerhold-lightning-plugin'));
-    const parent = new RegExp(`^PPid:\\s+${this.#child.pid}$`, 'm');
-    const own = plugins.find(
-      ({ pid }) => existsSync(`/proc/${pid}`) && parent.test(readFileSync(`/proc/${pid}/status`, 'utf8')),
-    );
-    if (own === undefined) throw new Error('lightningd does not run our plugin');
-    return own.pid;
   }
 }

@@ -6,6 +6,7 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
+import { REQUIRED_OPTION } from '../../../src/features/lightning/plugin/required-option.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { CHANNEL_ID, readChannelRecord, writeChannelRecord } from '../../fakes/lightning/channel-record.ts';
@@ -138,6 +139,8 @@ class MockLightningd implements Lightningd {
 
   async start(): Promise<void> {
     try {
+      if (this.#config.includes(REQUIRED_OPTION) && this.#readOption('important-plugin').length === 0)
+        throw new Error(`${REQUIRED_OPTION}: unknown option`);
       await this.#model.start();
       if (this.#model.version === 0) await this.commit(SCHEMA);
       await this.commit(['DELETE FROM invoices WHERE hash IS NULL']);
@@ -153,12 +156,9 @@ class MockLightningd implements Lightningd {
     }
   }
 
-  /** A lightningd that is stopping commits without a plugin that has ended. */
   async commit(statements: readonly string[]): Promise<void> {
-    if (this.#phase === 'running' || this.#model.isRunning) return this.#model.change(statements);
     if (this.#phase === 'ended') throw new NodeAborted('the node has ended');
-    const bump = "UPDATE vars SET intval = intval + 1 WHERE name = 'data_version'";
-    for (const statement of [...statements, bump]) this.#model.database.exec(statement);
+    await this.#model.change(statements);
   }
 
   /** A payment takes two commitments: one adds it, and one settles it. */
@@ -212,16 +212,14 @@ class MockLightningd implements Lightningd {
     await this.commit([`INSERT INTO channels VALUES (0, 0, ${funding}, ${revocations ?? 'NULL'})`]);
   }
 
-  async beginStop(cause: 'command' | 'killed plugin'): Promise<void> {
+  async beginStop(): Promise<void> {
     this.#phase = 'stopping';
-    if (cause === 'command') return this.#model.shutDown();
-    this.#plugin?.kill();
-    await this.#plugin?.ended;
+    this.#model.shutDown();
   }
 
   /** Stops like lightningd after its 30 s grace period for plugins: by closing their pipes. */
   async stop(): Promise<void> {
-    if (this.#phase === 'running') await this.beginStop('command');
+    if (this.#phase === 'running') await this.beginStop();
     await this.kill();
   }
 

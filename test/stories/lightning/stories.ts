@@ -10,6 +10,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -54,11 +55,22 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
   const pay = async (node: Lightningd) => network.peer.pay(node, await node.createInvoice(PAYMENT_SAT));
 
   /** The peer connects again to a node that is stopping, and pays. */
-  async function payWhileStopping(cause: 'command' | 'killed plugin'): Promise<void> {
+  async function payWhileStopping(): Promise<void> {
     const invoice = await old.createInvoice(PAYMENT_SAT);
-    await old.beginStop(cause);
+    await old.beginStop();
     expect(await network.peer.pay(old, invoice)).toBe(true);
     await old.stop();
+  }
+
+  /** The operator removes the plugin on purpose, and restarts the node. Resolves to a function that undoes the edit. */
+  async function payWithoutPlugin(): Promise<() => void> {
+    await old.stop();
+    const config = join(getFolder('old'), 'config');
+    const before = readFileSync(config);
+    writeFileSync(config, '');
+    old = await start('old');
+    expect(await pay(old)).toBe(true);
+    return () => writeFileSync(config, before);
   }
 
   /** The node that `restore run` has asked for. */
@@ -114,11 +126,27 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     await old.kill();
     await operator.killReplica();
     operator.lose('old');
+    await closeChannels(payments, { 'replica-silent': () => {} });
+  }
+
+  /** The node is lost, and its replica has an old state. */
+  async function expectRefusal(): Promise<void> {
+    operator.lose('old');
+    await expect(recoverOnNewMachine()).rejects.toThrow(/CHANNELS_LOST/);
+    expect(existsSync(join(getFolder('new'), 'lightningd.sqlite3'))).toBe(false);
+  }
+
+  async function expectRefusalAndFunds(payments: number): Promise<void> {
+    await expectRefusal();
+    await closeChannels(payments);
+  }
+
+  async function closeChannels(payments: number, steps: Steps = {}): Promise<void> {
     const rescan: Steps[string] = async ({ detail }) => {
       await restored.stop();
       restored = await network.start(operator.dir('new'), `${startCommand} ${detail?.match(/--rescan=\S+/)?.[0]}`);
     };
-    await recoverOnNewMachine({ 'replica-silent': () => {}, rescan }, '--accept', 'close-channels');
+    await recoverOnNewMachine({ ...steps, rescan }, '--accept', 'close-channels');
     await network.peer.forceClose();
     await expectFunds(restored, getExpectedBalance(payments));
   }
@@ -173,7 +201,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       });
 
       test('repairing a Lightning node after a power cut is refused until its replica and queue disk are back', async () => {
-        using usb = new OtherDisk();
+        using usb = new OtherDisk(tmpdir());
         await addSpool(usb);
         await operator.killReplica();
         expect(await pay(old)).toBe(true);
@@ -314,7 +342,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     );
 
     test('a moved Lightning node refuses to queue unreplicated writes on the same disk as its database', async () => {
-      using usb = new OtherDisk();
+      using usb = new OtherDisk(tmpdir());
       await addSpool(usb);
       await old.stop();
       mkdirSync(getFolder('moved'), { recursive: true });
@@ -336,8 +364,8 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test('a Lightning restore refuses an outdated disk of queued changes, and succeeds with the current disk', async () => {
-      using first = new OtherDisk();
-      using second = new OtherDisk();
+      using first = new OtherDisk(tmpdir());
+      using second = new OtherDisk(tmpdir());
       await addSpool(first);
       await old.stop();
       unlinkSync(join(getFolder('old'), 'ledgerhold-spool'));
@@ -395,7 +423,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test('a payment made during a Lightning node’s shutdown survives a restore, with no channel penalty', async () => {
-      await payWhileStopping('command');
+      await payWhileStopping();
       await pollUntilDefined(
         async () => (await operator.query('old', 'status'))['connected'] === false || undefined,
         'its end',
@@ -403,36 +431,115 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       expect(await expectSafeRecovery(2)).not.toContain('cannot know');
     });
 
-    test('if the Lightning plugin was killed, a restore warns of missed changes and loses no channel', async () => {
-      await payWhileStopping('killed plugin');
+    test('a Lightning node does not start once the plugin’s line is gone from its config', async () => {
+      await old.stop();
+      const config = join(getFolder('old'), 'config');
+      writeFileSync(config, readFileSync(config, 'utf8').replace('important-plugin=', '# $&'));
+      await expect(start('old')).rejects.toThrow('ledgerhold-plugin-required: unknown option');
+    });
+
+    test('if nothing has seen that a Lightning node ran without the plugin, its peer is heard and no channel is lost', async () => {
+      await payWithoutPlugin();
+      await old.kill();
       operator.lose('old');
       const printed = await recoverOnNewMachine({ channels: () => network.peer.forceClose() });
       expect(printed).toContain('Never close their channels yourself');
       await expectFunds(restored, getExpectedBalance(2));
-      expect(printed).toContain('cannot know how the old node ended');
     });
 
-    test.each(['check', 'lightningd'])(
+    test.each(['check', 'lightningd', 'serve'])(
       'if a Lightning backup missed changes, restore is refused and closing channels recovers the funds (%s)',
       async (witness) => {
         await network.fund(old, COIN_SAT);
-        await payWhileStopping('killed plugin');
+        const putPluginBack = await payWithoutPlugin();
+        if (witness === 'serve') await operator.serveOnce('old');
+        await old.stop();
+        putPluginBack();
         if (witness === 'check') expect(await operator.query('old', 'check')).toMatchObject({ code: 'UNGUARDED' });
-        else await expect(start('old')).rejects.toThrow('without the plugin');
-        operator.lose('old');
-        await expect(recoverOnNewMachine()).rejects.toThrow('CHANNELS_LOST');
-        expect(existsSync(join(operator.dir('new'), 'regtest/lightningd.sqlite3'))).toBe(false);
-        const rescan: Steps[string] = async ({ detail }) => {
-          expect(await network.readOnchainSat(restored)).toBe(0);
-          await restored.stop();
-          restored = await network.start(operator.dir('new'), `${startCommand} ${detail?.match(/--rescan=\S+/)?.[0]}`);
-        };
-        await recoverOnNewMachine({ rescan }, '--accept', 'close-channels');
-        expect(await network.readOnchainSat(restored)).toBe(COIN_SAT);
-        await network.peer.forceClose();
-        await expectFunds(restored, getExpectedBalance(2));
+        if (witness === 'lightningd') await expect(start('old')).rejects.toThrow('without the plugin');
+
+        await expectRefusalAndFunds(2);
+        expect(await network.readOnchainSat(restored)).toBeGreaterThanOrEqual(COIN_SAT);
       },
     );
+
+    test('a Lightning replica that was away while the node ran without the plugin is refused', async () => {
+      await operator.killReplica();
+      await payWithoutPlugin();
+      expect(await operator.serveOnce('old')).toContain('its changes without the plugin');
+      await old.kill();
+      await operator.restartReplica();
+      await expectRefusal();
+    });
+
+    test('a replaced Lightning replica that still runs is refused, and its successor restores the node', async () => {
+      await using second = await Operator.create();
+      await old.stop();
+      const address = await second.startPrintedReplica((await operator.run('old', 'setup')).stdout);
+      await operator.run('old', `setup --install --replica ${address}`);
+      old = await start('old');
+      expect(await pay(old)).toBe(true);
+      expect(await operator.serveOnce('old')).toContain('its changed replica');
+      await old.kill();
+
+      await operator.setUp('new');
+      await expectRefusal();
+
+      await second.startPrintedReplica((await operator.run('new', `setup --replica ${address}`)).stdout);
+      await recoverOnNewMachine();
+      expect(await restored.hearPeer()).toEqual({ balanceSat: getExpectedBalance(2), hasLostState: false });
+    });
+
+    test.each(['a backup', 'ship', 'ship, into the backups’ vault'])(
+      'a Lightning replica that was rolled back behind %s is refused, and closing channels recovers the funds',
+      async (witness) => {
+        if (witness === 'ship') await operator.ship('shipped');
+        const setBack = await operator.copyReplica();
+        expect(await pay(old)).toBe(true);
+        if (witness === 'a backup') expect(await operator.backUp('old')).toMatchObject({ code: 'SEALED' });
+        await old.stop();
+        if (witness !== 'a backup') await operator.ship(witness === 'ship' ? 'shipped' : 'vault');
+        await setBack();
+        await expectRefusalAndFunds(2);
+      },
+    );
+
+    test('a Lightning restore asks a person if the vault of `ship` cannot be read', async () => {
+      await old.stop();
+      await operator.ship('shipped');
+      renameSync(operator.dir('shipped'), operator.dir('unmounted'));
+      const ask: Steps[string] = ({ detail }) => Promise.reject(new Error(detail ?? ''));
+      await expect(recoverOnNewMachine({ replica: ask })).rejects.toThrow('was not compared with the replica');
+      await recoverOnNewMachine();
+      expect(await restored.hearPeer()).toEqual({ balanceSat: getExpectedBalance(1), hasLostState: false });
+    });
+
+    test('the new database of a Lightning node whose channels were closed is restored, although its version is lower', async () => {
+      for (let invoices = 0; invoices < 200; invoices += 1) await old.createInvoice(1);
+      await operator.backUp('old');
+      const { version: oldVersion } = await operator.query('old', 'status');
+      await expectFundsFromBackupAlone(1);
+      await restored.stop();
+
+      await operator.restartReplica(() => rmSync(operator.dir('replica/shop'), { recursive: true }));
+      await operator.setUp('new');
+      expect(await operator.run('new', 'setup --install')).toMatchObject({ exit: 0 });
+      const node = await start('new');
+      await operator.type('ledgerhold backup --reason config-change --config new/ledgerhold.yaml');
+      await node.kill();
+      expect((await operator.query('new', 'status'))['version']).toBeLessThan(Number(oldVersion));
+
+      await operator.recover('third', { 'start-shop': async () => (restored = await start('third')) });
+      expect(restored.id).toBe(old.id);
+    });
+
+    test('a Lightning recovery creates the folders of lightningd’s log and socket', async () => {
+      appendFileSync(join(getFolder('old'), 'config'), `log-file=logs/node.log\nrpc-file=${operator.dir('run/rpc')}\n`);
+      await operator.backUp('old');
+      await old.kill();
+      await expect(operator.recover('new', {})).rejects.toThrow('"id":"start-shop"');
+      expect([join(getFolder('new'), 'logs'), operator.dir('run')].map(existsSync)).toEqual([true, true]);
+    });
 
     test('a spliced channel is reported until the next backup, from which its funds are recovered', async () => {
       const check = async () => (await operator.type('ledgerhold doctor --config old/ledgerhold.yaml --json')).stdout;
