@@ -17,8 +17,6 @@ const program = process.env['LEDGERHOLD_LIGHTNINGD'];
 const KILLS = Number(process.env['LEDGERHOLD_PLUGIN_KILLS'] ?? 100);
 const PAYMENT_SAT = 100;
 const MAX_FEE_SAT = 10_000;
-/** A payment takes about 150 ms on an idle machine, so a kill within this time hits any of its steps. */
-const KILL_WINDOW_MS = 500;
 /** Long enough for the peer's messages to wait when lightningd continues. */
 const STALL_MS = 400;
 /** How long an unguarded lightningd gets to commit, while another plugin keeps it running. */
@@ -75,10 +73,14 @@ function sendSignal(pids: readonly number[], signal: NodeJS.Signals): void {
       if (plugin === undefined) throw new Error('lightningd does not run our plugin');
       const victims = kill.victims === 'the plugin' ? [plugin] : [...listChildProcesses(plugin), plugin];
 
-      expect(await network.peer.pay(node, await node.createInvoice(PAYMENT_SAT))).toBe(true);
+      const startedAt = performance.now();
+expect(await network.peer.pay(node, await node.createInvoice(PAYMENT_SAT))).toBe(true);
+const paymentMs = Math.ceil(performance.now() - startedAt);
+
       const payments = keepPaying(network, node, PAYMENT_SAT);
       if (kill.node === 'with a slow plugin') node.holdStop();
-      await sleep(random.below(KILL_WINDOW_MS));
+      // Hits any step of a payment, however busy the machine is.
+await sleep(random.below(paymentMs));
 
       if (kill.node === 'stalled') sendSignal([lightningd], 'SIGSTOP');
       // Stopped first, so that none of them can react to the end of another.
