@@ -74,13 +74,13 @@ function sendSignal(pids: readonly number[], signal: NodeJS.Signals): void {
       const victims = kill.victims === 'the plugin' ? [plugin] : [...listChildProcesses(plugin), plugin];
 
       const startedAt = performance.now();
-expect(await network.peer.pay(node, await node.createInvoice(PAYMENT_SAT))).toBe(true);
-const paymentMs = Math.ceil(performance.now() - startedAt);
+      expect(await network.peer.pay(node, await node.createInvoice(PAYMENT_SAT))).toBe(true);
+      const paymentMs = Math.ceil(performance.now() - startedAt);
 
       const payments = keepPaying(network, node, PAYMENT_SAT);
       if (kill.node === 'with a slow plugin') node.holdStop();
       // Hits any step of a payment, however busy the machine is.
-await sleep(random.below(paymentMs));
+      await sleep(random.below(paymentMs));
 
       if (kill.node === 'stalled') sendSignal([lightningd], 'SIGSTOP');
       // Stopped first, so that none of them can react to the end of another.

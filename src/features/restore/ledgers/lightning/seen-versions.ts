@@ -1,9 +1,9 @@
 import type { VaultLocation } from '../../../../config/schema.ts';
 import { ignoreError, tryRead } from '../../../../core/errors.ts';
 import type { Finding } from '../../../../core/verify/proof.ts';
-import { isSignedByTrustedKey, resolveGivenOrOwnKeys } from '../../../../vault/logs/trust.ts';
 import { parseReplicaFacts, type ReplicaFacts } from '../../../../protocols/lightning/replica-facts.ts';
 import { getVaultKind, withBucketSettings } from '../../../../stores/kinds.ts';
+import { isSignedByTrustedKey, resolveGivenOrOwnKeys } from '../../../../vault/logs/trust.ts';
 import { readManifestsNewestFirst } from '../../../../vault/sets/newest.ts';
 import { TargetAway } from '../../../lightning/errors.ts';
 import { getVersionDelta } from '../../../lightning/log/decide.ts';
