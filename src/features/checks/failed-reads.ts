@@ -1,19 +1,16 @@
 import type { CheckFinding, CheckResult } from '../../core/checks/results.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
-import { listErrorCodes } from '../../io/async/outages.ts';
 import { isDatabaseAbsent } from '../../io/postgres/absence.ts';
 import { DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword } from '../../io/postgres/errors.ts';
+import { isServerFailure } from '../../protocols/shared/answers.ts';
 
 const DATABASE_FAILURES = [DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword];
-
-/** A server that is overloaded, or has dropped the connection. */
-const FAILURE_CODES = /^(?:429|50[234]|ECONNRESET|EPIPE|Throttling\w*)$/;
 
 /** False if nothing answers at the address, or if this machine lacks a secret, a program or a permission. */
 function isFailedRead(error: unknown): boolean {
   if (error instanceof VaultUnavailable) return true;
   if (DATABASE_FAILURES.some((Failure) => error instanceof Failure)) return !isDatabaseAbsent(error);
-  return listErrorCodes(error).some((code) => FAILURE_CODES.test(code));
+  return isServerFailure(error);
 }
 
 const markFinding = (finding: CheckFinding): CheckFinding =>

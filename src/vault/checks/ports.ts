@@ -41,7 +41,7 @@ export interface CheckedNode {
   readonly readCommitments?: () => Promise<ReadonlyMap<string, Commitments> | undefined>;
   /** What a backup would note now about the Canton databases that answer, by component. */
   readonly readNotes?: () => Promise<ReadonlyMap<string, ComponentNotes>>;
-  /** The findings about the databases for which one of those two has failed. */
+  /** The findings about the reads of commitments, notes or copies that have failed. */
   readonly listUnread?: (fact: LiveFact) => Promise<readonly CheckFinding[]>;
   readonly mutedCounterparties?: readonly string[] | undefined;
   /** If false, what was found in an earlier second vault does not count. */
@@ -61,7 +61,7 @@ export interface CheckedNode {
   readonly secrets?: { readonly credentials: readonly string[]; readonly identities?: string | undefined };
 }
 
-export type LiveFact = 'commitments' | 'notes';
+export type LiveFact = 'commitments' | 'notes' | 'copies';
 
 export interface ComponentNotes {
   readonly role: string;

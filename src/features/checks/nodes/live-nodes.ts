@@ -1,6 +1,6 @@
 import { isSetNode } from '../../../config/order.ts';
-import { type CheckFinding, toUnreadDatabaseFinding } from '../../../core/checks/results.ts';
-import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
+import { type CheckFinding, toUnreadDatabaseFinding, toUnreadFinding } from '../../../core/checks/results.ts';
+import { LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
 import type { Commitments } from '../../../core/sets/commitments.ts';
 import { type LedgerCopy } from '../../../core/sets/ledger-copies.ts';
 import { createCache } from '../../../io/async/cache.ts';
@@ -10,7 +10,7 @@ import { parseConnection } from '../../../io/postgres/connection.ts';
 import { SCHEMA_ROLES } from '../../../protocols/canton/schema-reads.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
+import { ignoreAbsentNode } from '../../../protocols/shared/answers.ts';
 import type { ComponentNotes, LiveFact, LivePosition } from '../../../vault/checks/ports.ts';
 import { readReplicaCopy } from '../../lightning/use-cases/replica-copy.ts';
 import { readStandbyCopy } from '../../lightning/wallet/copy.ts';
@@ -40,7 +40,7 @@ export interface LiveNodes {
   readonly readCommitments: (node: SetNode) => Promise<ReadonlyMap<string, Commitments>>;
   /** What a backup would note now about the Canton databases that answer, by component. */
   readonly readNotes: (node: SetNode) => Promise<ReadonlyMap<string, ComponentNotes>>;
-  /** The findings about the databases for which one of those two has failed. */
+  /** The findings about the reads of commitments, notes or copies that have failed. */
   readonly listUnread: (node: SetNode, fact: LiveFact) => Promise<CheckFinding[]>;
   /** Where the parts of a node are that no backup holds. Empty if nothing answers. */
   readonly readCopies: (node: SetNode) => Promise<readonly LedgerCopy[]>;
@@ -75,6 +75,8 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
         seconds: timeoutSeconds,
       }),
     );
+  const readCopies = (node: SetNode) =>
+    cache.read(`copies ${node.name}`, briefly, () => readLiveCopies(ctx, node, timeoutSeconds));
 
   return {
     prepare,
@@ -83,10 +85,15 @@ export function openLiveNodes(ctx: Context, timeoutSeconds: number): LiveNodes {
     readCommitments: async (node) => (await readCommitments(node)).answers,
     readNotes: async (node) => (await readNotes(node)).answers,
     listUnread: async (node, fact) => {
+      if (fact === 'copies') {
+        const { failure } = await readCopies(node);
+        return failure === undefined ? [] : [toUnreadFinding(`the copies of the ledger of ${node.name}`, failure)];
+      }
+
       const { failures } = await (fact === 'commitments' ? readCommitments(node) : readNotes(node));
       return [...failures].map(([name, failure]) => toUnreadAnswerFinding(`${node.name}/${name}`, fact, failure));
     },
-    readCopies: (node) => cache.read(`copies ${node.name}`, briefly, () => readLiveCopies(ctx, node, timeoutSeconds)),
+    readCopies: async (node) => (await readCopies(node)).copies,
   };
 }
 
@@ -108,23 +115,33 @@ function toUnreadAnswerFinding(id: string, fact: LiveFact, failure: LedgerholdEr
 /** The vault's checks wait for this, and `restore plan` gives them ten seconds. */
 const COPIES_TIMEOUT_SECONDS = 8;
 
-async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: number): Promise<readonly LedgerCopy[]> {
+interface LiveCopies {
+  readonly copies: readonly LedgerCopy[];
+  /** For a node that is absent, what its backup has noted stands in. */
+  readonly failure: LedgerholdError | undefined;
+}
+
+async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: number): Promise<LiveCopies> {
   const ledger = getSetLedger(node.protocol);
   const others = ctx.config.nodes.filter(isSetNode).filter(({ protocol }) => protocol === node.protocol);
   const seconds = Math.min(timeoutSeconds, COPIES_TIMEOUT_SECONDS);
   const now = () => ctx.clock.now();
   const askNode = async (signal: AbortSignal) => ledger.readCopies?.(node, createNodePorts(ctx, now, signal), others);
   const folder = ledger.getReplicationFolder?.(node);
-  const [copies = [], replica] = await Promise.all([
-    ignoreNodeError(withTimeLimit(seconds, ctx.signal, askNode)),
+  const [read, replica] = await Promise.all([
+    tryRead(() => ignoreAbsentNode(withTimeLimit(seconds, ctx.signal, askNode))),
     folder === undefined ? undefined : readReplicaCopy(folder, now(), seconds),
   ]);
+  const { failure } = read;
+  const copies = (read.failure === undefined ? read.value : undefined) ?? [];
+
   if (folder !== undefined && copies.some(({ isExternal }) => isExternal)) {
     const standby = await readStandbyCopy(folder, ctx.childEnv, ctx.signal);
-    return standby === undefined ? copies : [standby];
+    return { copies: standby === undefined ? copies : [standby], failure };
   }
   // A replica does not know that its node runs without the plugin.
-  return replica === undefined || copies.some(({ state }) => state === 'missing') ? copies : [replica];
+  const isNodeRight = replica === undefined || copies.some(({ state }) => state === 'missing');
+  return { copies: isNodeRight ? copies : [replica], failure };
 }
 
 /** Few, for servers with few connections. */
