@@ -413,7 +413,8 @@ const ledgerCopyCheck: VaultCheck = {
   run: async (node, inspector) => {
     const { usable } = await inspector.readBackups(node);
     const isCritical = usable !== undefined && (await inspector.readSchedule(node))?.enabled !== false;
-    return toCopyFindings(node.name, await inspector.readCopies(node), isCritical);
+    const findings = toCopyFindings(node.name, await inspector.readCopies(node), isCritical);
+    return [...findings, ...((await node.listUnread?.('copies')) ?? [])];
   },
 };
 

@@ -13,18 +13,20 @@ const RPC_TIMEOUT_MS = 5_000;
 /**
  * Returns an address of this node that another active node uses in handshakes, such as an old master that was
  * restarted. On chains where anyone can connect, peers send no address, so only the node in `replaces` can be detected.
+ * `askReplaced` decides which failures of that node count as its absence.
  */
 export async function findOwnAddressUsedByOtherActiveNode(
   node: TwinNode,
   { peers }: Handshakes,
   ownedAddresses: ReadonlySet<string>,
   ports: NodePorts,
+  askReplaced = ignoreNodeError,
 ): Promise<string | undefined> {
   const twins = peers.filter((address) => address !== undefined && ownedAddresses.has(address));
   const standby = twins.length === 0 ? undefined : await ignoreNodeError(readPeerState(node, node.standby, ports));
   const [twin] = twins.filter((address) => standby?.isPaused !== true || address !== standby.identity);
   if (twin !== undefined) return twin;
-  const old = await ignoreNodeError(readPeerState(node, node.replaces, ports));
+  const old = await askReplaced(readPeerState(node, node.replaces, ports));
   return old !== undefined && !old.isPaused && ownedAddresses.has(old.identity) ? old.identity : undefined;
 }
 
