@@ -33,9 +33,11 @@ afterAll(() => rmSync(folder, { recursive: true }));
 /** What the `cdk` command adds to each template. */
 const METADATA = { 'aws:cdk:enable-path-metadata': true, 'aws:cdk:enable-asset-metadata': true };
 const FLAGS = {
-  'of `cdk init`': JSON.parse(
-    readFileSync(join(ROOT, 'node_modules/aws-cdk-lib/recommended-feature-flags.json'), 'utf8'),
-  ),
+  'of `cdk init`': {
+    ...JSON.parse(readFileSync(join(ROOT, 'node_modules/aws-cdk-lib/recommended-feature-flags.json'), 'utf8')),
+    // Synthesis refuses a weak reference to a database.
+    '@aws-cdk/core:defaultCrossStackReferences': 'strong',
+  },
   'for compact policies': { '@aws-cdk/aws-iam:minimizePolicies': true, '@aws-cdk/core:enablePartitionLiterals': true },
   unset: {},
 };
