@@ -7,7 +7,7 @@ import { sha256 } from '../../../io/crypto/digest.ts';
 /** This runner cannot read a database in RDS. That says nothing about the database, so a person may confirm the check. */
 export const DatabaseUnseen = defineError('DatabaseUnseen', 'unknown');
 
-/** A database in RDS has stopped answering a runner that could read it. No confirmation replaces the check. */
+/** A database in RDS has stopped answering a runner that could read it. The run waits for it. */
 export const DatabaseSilent = defineError('DatabaseSilent', 'external');
 
 /** What the runner of a recovery has learned about its access to the databases in RDS. */
