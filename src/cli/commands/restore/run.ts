@@ -9,6 +9,7 @@ import { askForNewPage } from '../../../features/restore/run/new-machine.ts';
 import { abandonRecovery, type RunResult, runRecovery } from '../../../features/restore/run/run.ts';
 import { chooseRecoveryVault } from '../../../features/restore/run/vaults.ts';
 import { LOCKED_OUT } from '../../../features/restore/shared/errors.ts';
+import { LOW_DISK } from '../../../features/restore/shared/room.ts';
 import { askForScheduler } from '../../../features/setup/scheduler-advice.ts';
 import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import { Seconds, SecondsOrZero } from '../../../protocols/schema/values.ts';
@@ -41,6 +42,7 @@ export function defineRun(command: Command, act: HandlerFactory): void {
         ...CHAIN_HAZARDS,
         CLOSE_CHANNELS,
         LOCKED_OUT,
+        LOW_DISK,
       ]),
     )
     .option(...SET_ASIDE_OPTION)

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SetNode } from '../../../config/nodes.ts';
-import { queryWithFallback } from '../../../core/errors.ts';
+import { tryRead } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import type { RestorableLog } from '../../../core/restore/choose-points.ts';
 import { choosePointsWithLeaders } from '../../../core/restore/leading-points.ts';
@@ -18,6 +18,7 @@ import { readTimelines } from '../../../vault/sets/discarded.ts';
 import type { Context } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';
+import { readUnlessVaultLost } from '../shared/unread.ts';
 import { listLoneOrderers } from '../survey/lone-orderers.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
 import { createSurvivorCheck, type PlannedLog } from '../survey/survivors.ts';
@@ -142,9 +143,11 @@ async function readLog(
   const log = await source.read(ctx, part, time, timeline);
   if (typeof log === 'string' || !source.isOfServer || timeline !== undefined) return log;
   // The log restores a server without the vault, which may have been lost with it.
-  const { answer } = await queryWithFallback(async () => readTimelines(await ctx.openVault(), part.node), undefined);
+  const timelines = await readUnlessVaultLost(ctx.openVault, async () =>
+    readTimelines(await ctx.openVault(), part.node),
+  );
   const now = time === 'latest' ? ctx.clock.now().getTime() : time;
-  return { ...log, discarded: answer?.get(part.component)?.listDiscarded(now) };
+  return { ...log, discarded: timelines?.get(part.component)?.listDiscarded(now) };
 }
 
 /** The plan's recovery of a component's server, if it ends at exactly this point. */
@@ -185,12 +188,13 @@ export async function measureLogLagSeconds(
   ctx: Context,
   node: SetNode,
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
-  return queryWithFallback(async () => {
+  const read = await tryRead(async () => {
     const behind: Record<string, number> = {};
     for (const component of Object.keys(node.components)) {
       const end = await findLog({ config: node, component })?.readEnd(ctx);
       if (typeof end === 'object') behind[component] = Math.max(0, Math.round((end.now - end.to) / 1000));
     }
     return behind;
-  }, {});
+  });
+  return read.failure === undefined ? { answer: read.value } : { answer: {}, unasked: read.failure.message };
 }

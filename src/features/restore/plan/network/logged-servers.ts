@@ -1,4 +1,3 @@
-import { ignoreError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { Choice } from '../../../../core/restore/fit.ts';
 import { listPlannedChoices, type PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
@@ -8,7 +7,7 @@ import {
   type NetworkPlan,
 } from '../../../../core/restore/network-plan.ts';
 import { expandLostComponents, groupPointsByServer } from '../../../../core/restore/points.ts';
-import { type Vault, VaultUnavailable } from '../../../../core/vault.ts';
+import { type Vault } from '../../../../core/vault.ts';
 import { getProtocol } from '../../../../protocols/registry.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import { queryOrWarn } from '../../../backup/warn.ts';
@@ -21,6 +20,7 @@ import {
   type Points,
   resolveRestorePoints,
 } from '../../kinds/points.ts';
+import { readUnlessVaultLost, retryUnread } from '../../shared/unread.ts';
 import { readOutsideMembers } from '../../survey/members.ts';
 import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
 import {
@@ -102,7 +102,10 @@ export async function planWalRestoreIfArchived(
 
 /** A log restores a server without the vault, which may have been lost with it. */
 const assertNoKnownFall = (vault: Vault, request: RestorePlanRequest, state: PlannedState): Promise<void> =>
-  assertNoUnchosenFall(vault, request, state).catch(ignoreError(VaultUnavailable));
+  readUnlessVaultLost(
+    () => vault,
+    () => assertNoUnchosenFall(vault, request, state),
+  );
 
 /** Compares the points with the sources that stay, and with the sets of nodes that are only in the vault. */
 async function listCrossNodeConflictCautions(
@@ -123,7 +126,7 @@ async function listCrossNodeConflictCautions(
   };
   // Only warn if the comparison with other nodes fails: a WAL restore needs neither the vault's sets nor a key, and
   // `restore check` compares the positions later.
-  return (await queryOrWarn(ctx, 'not compared with other nodes', compare)) ?? [];
+  return (await queryOrWarn(ctx, 'not compared with other nodes', () => retryUnread(ctx, compare))) ?? [];
 }
 
 /** Finds sets that are newer than the point at which a gap in the archive ends the log. */
