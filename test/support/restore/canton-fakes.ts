@@ -62,7 +62,12 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
     readRecoveryStatus: async () => (world().isPromoted() ? { since: 0 } : { why: 'is not restored' }),
   });
   await replace('local/keys/key-file-signer', { createKeyFileSigner: async () => world().keys.signer });
-  await replace('features/shared/state', { createStateStore: () => ({ read: close }) });
+  await replace('features/shared/state', {
+    createStateStore: (_ctx: unknown, name: string) => ({
+      read: async () => structuredClone(world().localState.get(name)),
+      write: async (value: unknown) => void world().localState.set(name, structuredClone(value)),
+    }),
+  });
   await replace('features/shared/vaults', { openVault, openWritableVault: openVault, openPlanVault: openVault });
   await replace('features/restore/deployment/query-deployment', { findLedgerholdSystemdUnit: close });
   await replace('features/restore/deployment/systemd', { listDependentUnits: async () => [] });

@@ -122,6 +122,8 @@ export class CantonWorld implements World {
   static current: CantonWorld;
   readonly setup: CantonSetup;
   readonly vault = new MemoryVault();
+  /** The files of the state folder, by name. */
+  readonly localState = new Map<string, unknown>();
   readonly keys = keys;
   /** What its backups would say of their volume snapshots. */
   readonly volumeFacts: Record<string, string> = {};
