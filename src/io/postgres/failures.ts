@@ -62,6 +62,9 @@ export const isDatabaseDropped = (error: Error): boolean =>
 const NO_SERVER =
   /\bE(?:CONNREFUSED|CONNRESET|HOSTUNREACH|HOSTDOWN|NETUNREACH|ADDRNOTAVAIL|TIMEDOUT|NOTFOUND|AI_AGAIN|NOENT)\b|timeout expired|connection (?:refused|terminated|timed out)|no route to host|network is unreachable|could not translate host|failed: no such file|server closed the connection|no such container|is not running|pods "\S+" not found/i;
 
+/** What `ssh` in `via` says about a machine that is lost. */
+const NO_SSH_HOST = /ssh: (?:connect to host|could not resolve hostname)/i;
+
 /**
  * Whether the database does not exist, or no server answers at its address. A server that is full, is starting or
  * refuses the login has answered: its database may be in use.
@@ -69,6 +72,7 @@ const NO_SERVER =
 export function isDatabaseGone(error: unknown): boolean {
   if (!(error instanceof LedgerholdError)) return false;
   if (error instanceof NoSuchDatabase || INVALID_DATABASE.test(error.message)) return true;
+  if (error instanceof PostgresToolFailed) return NO_SSH_HOST.test(error.message);
   if (!(error instanceof DatabaseUnavailable)) return isDatabaseGone(error.cause);
   return NO_SERVER.test(error.message) && !isServerFullError(error);
 }
@@ -81,9 +85,10 @@ const DAMAGE_STATES = /^(?:XX|58P01)/;
 
 /** Whether a login has failed because the server is gone, is still starting, or is too damaged for any login. */
 export const admitsNoClient = (error: unknown): boolean =>
-  isDatabaseGone(error) || NOT_OPEN_YET.test(getErrorMessage(error)) || isDatabaseDamaged(error);
+  isDatabaseGone(error) || NOT_OPEN_YET.test(getErrorMessage(error)) || DAMAGE_STATES.test(getSqlState(error) ?? '');
 
-export const isDatabaseDamaged = (error: unknown): boolean => DAMAGE_STATES.test(getSqlState(error) ?? '');
+export const isRoleMissing = (error: unknown): boolean =>
+  error instanceof LoginRefused && /role ".*" does not exist/.test(error.message);
 
 /** For `catch`: gives undefined if the database is gone, and throws any other error. */
 export function ignoreGoneDatabase(error: unknown): undefined {

@@ -13,6 +13,7 @@ test.each([
   [true, '3D000', 'database "participant" does not exist'],
   [true, '', `${PSQL} Connection refused`],
   [true, '', 'Error response from daemon: No such container: postgres'],
+  [true, '', 'ssh: connect to host db port 22: No route to host'],
   [false, '53300', 'sorry, too many clients already'],
   [false, '', `${PSQL} FATAL:  remaining connection slots are reserved`],
   [false, '28P01', 'password authentication failed for user "canton"'],

@@ -1,3 +1,5 @@
+import { LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
+import { isServerFullError } from '../../../io/postgres/failures.ts';
 import type { ComponentConfig } from '../../../config/nodes.ts';
 import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
 import type { NoWritesEvidence, PostFailoverComponent, StandbyState } from '../../../core/replication/failover.ts';
@@ -185,8 +187,9 @@ async function checkOldPrimaryCannotWrite(
     if (!(error instanceof CaptureFailed)) throw error;
     const code = getErrorCode(error.cause) ?? '';
     if (code === 'ECONNREFUSED') return { gone: { kind: 'stopped' } };
-    // A five-character SQLSTATE code comes from PostgreSQL itself, so the old server is still running.
-    if (/^[0-9A-Z]{5}$/.test(code)) return { why: error.message };
+    // A five-character SQLSTATE code comes from PostgreSQL itself, so the old server is still running. `psql` shows none.
+    const hasRefused = error instanceof WrongPassword || error instanceof LoginRefused || isServerFullError(error);
+    if (hasRefused || /^[0-9A-Z]{5}$/.test(code)) return { why: error.message };
     if (statement !== undefined) return { gone: { kind: 'said', by: statement } };
     return { why: `${where} does not answer, and may still run behind a cut network` };
   }

@@ -1,3 +1,4 @@
+import { admitsNoClient } from '../../../io/postgres/failures.ts';
 import { dirname, join } from 'node:path';
 import {
   type ChosenPart,
@@ -17,7 +18,6 @@ import { commandsOrPerson } from '../deployment/control.ts';
 import { listClients, type RecoveredNode, readPlannedSet, resolveRecoveredNode } from '../deployment/node.ts';
 import { keepOthersRunning } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
-import { isUnread } from '../shared/unread.ts';
 import { describeAfterStart, formatPartId } from '../shared/wording.ts';
 import { listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { buildBackupSteps } from './backups.ts';
@@ -204,8 +204,8 @@ async function checkPostgres({ ctx }: RunState, node: RecoveredNode): Promise<St
     // A server that refuses the login runs. The next step creates the role.
     const error: unknown = await listClients(ctx, source).catch((cause: unknown) => cause);
     if (!(error instanceof DatabaseUnavailable)) continue;
-    // One that is full or starting needs no other start.
-    if (isUnread(error)) throw error;
+    // One that is full needs no other start.
+    if (!admitsNoClient(error)) throw error;
     return notDone(error.message);
   }
   return DONE;

@@ -1,3 +1,4 @@
+import { isServerFullError } from '../../../io/postgres/failures.ts';
 import {
   describeNeighborLoss,
   describeNeighbors,
@@ -127,6 +128,11 @@ async function describeUnaccepted(run: RunState, server: WholeServer): Promise<s
   // The last answer counts while the server is silent, as after the run has stopped it.
   if (found.unknown === undefined) notes.set(SEEN_NEIGHBORS, server.name, found.names);
   const names = notes.get(SEEN_NEIGHBORS, server.name);
+  // A server that is full has clients, and they may be those of others.
+  const { failure } = found;
+  if (names === undefined && failure !== undefined && isServerFullError(failure) && !run.done?.includes(OTHER_DATABASES))
+    throw failure;
+
   const unchecked = `Make sure that ${server.name} has no other databases, because every database on it went back`;
   notes.set(UNMADE_CHECK, getCheckId(server), names === undefined ? unchecked : '');
   if (names === undefined) return [];

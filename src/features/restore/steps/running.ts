@@ -7,7 +7,7 @@ import { getTargetForm } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { type PostgresSource } from '../../../io/postgres/connection.ts';
 import { LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
-import { admitsNoClient } from '../../../io/postgres/failures.ts';
+import { admitsNoClient, isRoleMissing } from '../../../io/postgres/failures.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import { openRdsDatabase } from '../../shared/databases/database-readers.ts';
 import { findRdsTarget, toRdsComponent } from '../../shared/databases/rds-database.ts';
@@ -67,8 +67,9 @@ async function listNodeClients({ ctx }: RunState, node: RecoveredNode): Promise<
 
       // A new server lacks the node's role until the restore creates it.
       const superuser = (await resolveSourcesWithSuperuserLogin(ctx, prepared)).get(component);
-      if (superuser === undefined || superuser === source) throw error;
-      return list(superuser);
+      if (superuser !== undefined && superuser !== source) return list(superuser);
+      if (isRoleMissing(error)) return [];
+      throw error;
     });
     return clients.map((client) => ({ ...client, isOnReplacedDatabase: set !== undefined }));
   });
@@ -142,12 +143,13 @@ export async function isPartlyRunning(run: RunState, node: RecoveredNode): Promi
 export const requireNoOtherCopy = (node: RecoveredNode, start: string): RunCondition => ({
   id: `only-copy-${node.name}`,
   title: `no other copy of ${node.name} runs`,
-  read: async (run) =>
-    run.done?.includes(start) !== true &&
-    (await isPartlyRunning(run, node)) &&
-    (await checkDeploymentDown(run.ctx, node.name))?.state === 'done'
-      ? notDone('its database is in use while its deployment runs nothing')
-      : DONE,
+  read: async (run) => {
+    if (run.done?.includes(start) === true || !(await isPartlyRunning(run, node))) return DONE;
+
+    const down = await checkDeploymentDown(run.ctx, node.name);
+    if (down?.state === 'unknown') return cannotTell(`its database is in use, and ${down.detail}`);
+    return down?.state === 'done' ? notDone('its database is in use while its deployment runs nothing') : DONE;
+  },
   remedy: `Stop that copy for good, and run this again. If it is the one that you want, add --done ${start} instead.`,
 });
 

@@ -34,6 +34,8 @@ export interface Neighbors {
   readonly names: readonly string[];
   /** Why the server's databases are not known. */
   readonly unknown?: string | undefined;
+  /** The error behind `unknown`, if a login has failed. */
+  readonly failure?: LedgerholdError | undefined;
   /** RDS has no such server. */
   readonly isAbsent?: boolean;
   /** False on a new or emptied server, which says nothing about the databases in the backup. */
@@ -63,10 +65,11 @@ async function queryNeighbors(logins: readonly Login[], owners: Omit<ServerOwner
     const read = await tryRead(() => retryUnread({}, list));
     return read.failure === undefined
       ? { database, answer: read.value }
-      : { database, answer: [], unasked: read.failure.message };
+      : { database, answer: [], unasked: read.failure.message, failure: read.failure };
   });
   const failed = results.filter(({ unasked }) => unasked !== undefined);
-  if (failed.length === results.length) return { names: [], unknown: failed[0]?.unasked ?? NOT_CONFIGURED };
+  if (failed.length === results.length)
+    return { names: [], unknown: failed[0]?.unasked ?? NOT_CONFIGURED, failure: failed[0]?.failure };
 
   const answers = results.flatMap(({ answer }) => answer);
   const databases = logins.flatMap(({ database }) => database ?? []);

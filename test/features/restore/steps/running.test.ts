@@ -129,6 +129,7 @@ test.each<[Signs, string[], StepCheck['state']]>([
   [{ clients: { participant: [READER, WRITER] }, deployment: DONE }, [], 'not-done'],
   [{ clients: { participant: [WRITER] }, deployment: DONE }, ['start-bank'], 'done'],
   [{ clients: { participant: [WRITER] }, deployment: notDone() }, [], 'done'],
+  [{ clients: { participant: [WRITER] }, deployment: cannotTell() }, [], 'unknown'],
   [{ clients: { participant: [WRITER] } }, [], 'done'],
   [{ clients: { app: [WRITER], participant: [CONSOLE] }, deployment: DONE }, [], 'done'],
   [{ clients: {}, deployment: DONE }, [], 'done'],
