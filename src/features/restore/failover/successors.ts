@@ -1,5 +1,3 @@
-import { LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
-import { isServerFullError } from '../../../io/postgres/failures.ts';
 import type { ComponentConfig } from '../../../config/nodes.ts';
 import { defineError, getErrorCode, LedgerholdError } from '../../../core/errors.ts';
 import type { NoWritesEvidence, PostFailoverComponent, StandbyState } from '../../../core/replication/failover.ts';
@@ -11,6 +9,8 @@ import {
   type PostgresSource,
   parseConnection,
 } from '../../../io/postgres/connection.ts';
+import { LoginRefused, WrongPassword } from '../../../io/postgres/errors.ts';
+import { isServerFullError } from '../../../io/postgres/failures.ts';
 import { type IdlePrimary, queryIdlePrimary, withStandbySnapshot } from '../../../io/postgres/replication/standby.ts';
 import { withDatabaseServer } from '../../../io/postgres/servers/database-server.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';

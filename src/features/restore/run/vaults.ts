@@ -88,8 +88,12 @@ async function compareVaults(given: Context, vaults: Vaults, request: VaultReque
 
   if (why === undefined) {
     // The pause of a run that was given up there would refuse this one's closing backup.
-    if (second !== undefined && request.changesNothing !== true && (await isPausedInSecond(first)))
-      await fillFirstVaultOrWarn(first, address);
+    if (second !== undefined && request.changesNothing !== true) {
+      const isPaused = await readOrWarn(first, describeCopyFact(await second.openVault()), () =>
+        isPausedInSecond(first),
+      );
+      if (isPaused === true) await fillFirstVaultOrWarn(first, address);
+    }
     if (!isNamed) return keepVault(given);
     if (await hasLaterOpenRun(first, copy)) return keepVault(first);
   } else if (why.code !== 'begun-there' || !(await isPausedInFirst(first, copy))) return takeCopy(vaults, request, why);
@@ -180,6 +184,8 @@ async function fillFirstVaultOrWarn(first: Context, address: string): Promise<vo
   if (failure !== undefined) first.report({ type: 'warning', message: failure });
 }
 
+const describeCopyFact = ({ url }: Vault): string => `whether ${url} has newer backups, or an unfinished recovery`;
+
 /** Undefined if the first vault is the better one. `unnamed`: the copy's address, unless the user has chosen it. */
 async function explainLoss(
   first: Context,
@@ -189,7 +195,7 @@ async function explainLoss(
 ): Promise<CopyReason | undefined> {
   const ask = <T>(question: () => Promise<T>) => withTimeLimit(ANSWER_SECONDS, first.signal, question);
   const [vault, other] = await Promise.all([first.openVault(), copy.openVault()]);
-  const fact = `whether ${other.url} has newer backups, or an unfinished recovery`;
+  const fact = describeCopyFact(other);
   if ((await readOrWarn(first, fact, () => ask(() => other.stat(FORMAT_KEY)))) === undefined) return undefined;
   try {
     await withRetry(() => ask(() => vault.stat(FORMAT_KEY)), {
@@ -253,7 +259,12 @@ async function hasLaterOpenRun(one: Context, other: Context): Promise<boolean> {
 async function isPausedInSecond(first: Context): Promise<boolean> {
   const vault = await first.openVault();
   const read = ({ name }: { name: string }) => readSecondVaultRecords(first, vault, name, first.signal);
-  return (await mapConcurrent(first.config.nodes, read)).some((records) => records?.pause !== undefined);
+  const all = await mapConcurrent(first.config.nodes, read);
+  if (all.some((records) => records?.pause !== undefined)) return true;
+
+  const [failure] = all.flatMap((records) => records?.failure ?? []);
+  if (failure !== undefined) throw failure;
+  return false;
 }
 
 /** A run with `--vault` beside a healthy first vault has its record in the copy, but must end its pause in the first. */
@@ -270,7 +281,13 @@ export async function settleInSecondVault<T>(
   work: (second: Context) => Promise<T>,
 ): Promise<T | undefined> {
   const { secondVault } = first.config;
-  const { entries = [] } = (await readSecondVaultRecords(first, await first.openVault(), node, first.signal)) ?? {};
+  const { entries = [], failure } =
+    (await readSecondVaultRecords(first, await first.openVault(), node, first.signal)) ?? {};
+  if (failure !== undefined)
+    first.report({
+      type: 'warning',
+      message: `not checked: whether the second vault has a recovery of ${node} (${failure.message})`,
+    });
   if (secondVault === undefined || entries.length === 0) return undefined;
   const second = aimAt(first, secondVault);
   const result = (await isWritable(second)) ? await work(second) : undefined;

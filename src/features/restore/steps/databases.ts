@@ -1,4 +1,3 @@
-import { admitsNoClient } from '../../../io/postgres/failures.ts';
 import { dirname, join } from 'node:path';
 import {
   type ChosenPart,
@@ -10,6 +9,7 @@ import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/res
 import { DONE, guardSteps, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';
+import { admitsNoClient } from '../../../io/postgres/failures.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { KindSteps, Recovering } from '../contracts/kind.ts';
 import type { RestoreLedger } from '../contracts/ledger.ts';

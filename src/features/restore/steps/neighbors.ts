@@ -1,4 +1,3 @@
-import { isServerFullError } from '../../../io/postgres/failures.ts';
 import {
   describeNeighborLoss,
   describeNeighbors,
@@ -10,6 +9,7 @@ import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { listWholeServerParts } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { isServerFullError } from '../../../io/postgres/failures.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { Inspect, Inspection, RunCondition, RunState, Step } from '../contracts/recovery.ts';
@@ -130,7 +130,12 @@ async function describeUnaccepted(run: RunState, server: WholeServer): Promise<s
   const names = notes.get(SEEN_NEIGHBORS, server.name);
   // A server that is full has clients, and they may be those of others.
   const { failure } = found;
-  if (names === undefined && failure !== undefined && isServerFullError(failure) && !run.done?.includes(OTHER_DATABASES))
+  if (
+    names === undefined &&
+    failure !== undefined &&
+    isServerFullError(failure) &&
+    !run.done?.includes(OTHER_DATABASES)
+  )
     throw failure;
 
   const unchecked = `Make sure that ${server.name} has no other databases, because every database on it went back`;
