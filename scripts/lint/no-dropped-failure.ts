@@ -69,7 +69,11 @@ export const noDroppedFailure: Rule = {
 
         if (callee === 'ignoreError' && node.arguments.some((each) => FAILURE_CLASS.test(sourceCode.getText(each))))
           context.report({ node, message: `Ignore only an error that says that something is absent. ${SHOW_IT}` });
-        if (callee === 'readOrElse' && ignoresParameter(second)) context.report({ node, message: SHOW_IT });
+        if (callee === 'readOrElse' && second !== undefined && ignoresParameter(second)) {
+          // An exception may stand above the call, or above its handler.
+          const hasComment = sourceCode.getCommentsBefore(second).length > 0;
+          context.report({ node: hasComment ? second : node, message: SHOW_IT });
+        }
         if (callee === 'tryRead' && !keepsFailure(node)) context.report({ node, message: SHOW_IT });
         if (callee.endsWith('.catch') && first?.type === 'ArrowFunctionExpression')
           checkHandler(first, first.params[0]);
