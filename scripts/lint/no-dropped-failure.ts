@@ -53,12 +53,18 @@ export const noDroppedFailure: Rule = {
       parent.operator === 'instanceof' &&
       FAILURE_CLASS.test(sourceCode.getText(parent.right));
 
+    /** An exception may stand above the node, or inside it, above the line that drops the failure. */
+    const reportWithin = (node: Node): void => {
+      const exception = sourceCode.getCommentsInside(node).find(({ value }) => value.includes('no-dropped-failure'));
+      context.report({ node: (exception && sourceCode.getTokenAfter(exception)) ?? node, message: SHOW_IT });
+    };
+
     /** The same as `ignoreError`, written by hand. */
     const checkHandler = (handler: Node, parameter: Node | null | undefined): void => {
       if (parameter?.type !== 'Identifier') return;
       const reads = listReads(handler, parameter.name);
       const isDropped = reads.every((read) => isOnlyTested(read) || read.parent?.type === 'ThrowStatement');
-      if (isDropped && reads.some(isComparedWithFailureClass)) context.report({ node: parameter, message: SHOW_IT });
+      if (isDropped && reads.some(isComparedWithFailureClass)) reportWithin(handler);
     };
 
     return {
@@ -69,11 +75,7 @@ export const noDroppedFailure: Rule = {
 
         if (callee === 'ignoreError' && node.arguments.some((each) => FAILURE_CLASS.test(sourceCode.getText(each))))
           context.report({ node, message: `Ignore only an error that says that something is absent. ${SHOW_IT}` });
-        if (callee === 'readOrElse' && second !== undefined && ignoresParameter(second)) {
-          // An exception may stand above the call, or above its handler.
-          const hasComment = sourceCode.getCommentsBefore(second).length > 0;
-          context.report({ node: hasComment ? second : node, message: SHOW_IT });
-        }
+        if (callee === 'readOrElse' && ignoresParameter(second)) reportWithin(node);
         if (callee === 'tryRead' && !keepsFailure(node)) context.report({ node, message: SHOW_IT });
         if (callee.endsWith('.catch') && first?.type === 'ArrowFunctionExpression')
           checkHandler(first, first.params[0]);

@@ -132,6 +132,7 @@ export async function runBestEffort(work: () => Promise<unknown>): Promise<void>
   try {
     await work();
   } catch (error) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- nothing is returned that could pass for an answer
     if (!(error instanceof LedgerholdError)) throw error;
   }
 }

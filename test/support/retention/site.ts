@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { ignoreError, LedgerholdError } from '../../../src/core/errors.ts';
+import { runBestEffort } from '../../../src/core/errors.ts';
 import type { VaultRole } from '../../../src/core/evidence/record.ts';
 import { ComponentName, NodeName, toInstant } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
@@ -127,7 +127,7 @@ export function createRetentionSite(root: string, keys: Keys) {
   async function runPass(): Promise<void> {
     const ctx = await load();
     await applyNodeRetention(ctx, config.name ?? NODE, ctx.signal);
-    await syncSecondVault(ctx, ctx.signal, { appliesRetention: true }).catch(ignoreError(LedgerholdError));
+    await runBestEffort(() => syncSecondVault(ctx, ctx.signal, { appliesRetention: true }));
   }
 
   async function backUp(time: string | Date, options: BackupOptions = {}): Promise<void> {

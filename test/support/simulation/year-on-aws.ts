@@ -5,7 +5,7 @@ import { getIntervalSeconds } from '../../../src/config/sets/every.ts';
 import { ALARMS, awsAlarms, getCloudWatchAlarmRule, RPO_FACTOR } from '../../../src/core/alarms/alarms.ts';
 import type { HealthFinding } from '../../../src/core/checks/findings.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { ignoreError, LedgerholdError } from '../../../src/core/errors.ts';
+import { runBestEffort } from '../../../src/core/errors.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Journal } from '../../../src/core/ports.ts';
 import { Run } from '../../../src/core/sets/run.ts';
@@ -102,9 +102,8 @@ async function deploy(year: Year) {
   const execute = async (run: Run) => {
     const factory = createComponentCaptureFactory(ctx, prepared, { vault, encryption, clock, env: {} });
     const ports = { ...common, signer, captures: createLocalCaptures(factory, () => {}) };
-    await createBackupRuntime(await readWorkflowDefinition('backup'), ports)
-      .backup(run, { executionId: `execution-${year.trueTime}`, signal })
-      .catch(ignoreError(LedgerholdError));
+    const runtime = createBackupRuntime(await readWorkflowDefinition('backup'), ports);
+    await runBestEffort(() => runtime.backup(run, { executionId: `execution-${year.trueTime}`, signal }));
   };
   const { slot: _, reason: __, ...request } = getScheduledRun();
   const dumps = year.components.map((name) => [name, { dump: { at: year.getAddress(name), database: {} } }]);
@@ -118,7 +117,7 @@ async function deploy(year: Year) {
     // Of the function `ReadBack`, the watchdog expects only this part.
     audit: async () => {
       const trust = await resolveTrustedKeys(vault, await readKeys());
-      await recordAudit({ vault, role: 'first', trust, clock, signal }, { signer }).catch(ignoreError(LedgerholdError));
+      await runBestEffort(() => recordAudit({ vault, role: 'first', trust, clock, signal }, { signer }));
     },
     startMissing: () =>
       startMissingBackups(

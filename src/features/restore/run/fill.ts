@@ -117,11 +117,11 @@ export function recoverInSecondVault({ first, copy, address }: VaultPair): Pick<
     const result = await runAsTransfer(copy, recover).finally(() => journal.release());
     if (result.status !== 'RECOVERED') return result;
 
-    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the fill below takes the same records, and reports its failure
     const isComplete =
       isFilled &&
       (await readOrElse(
         () => takeLastRecords(result),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the fill below takes the same records, and reports its failure
         () => false,
       ));
     if (!isComplete) failure ??= await fillFirstVault(first, address);

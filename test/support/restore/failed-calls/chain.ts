@@ -28,8 +28,8 @@ function intercept(world: ChainWorld, failIfDue: FailIfDue): void {
   const prepareJob = world.prepareJob.bind(world);
   world.prepareJob = async () => {
     const job = await prepareJob();
-    const own = job.own && interceptNode(job.own, failIfDue);
-    return { ...job, own, others: job.others.map((node) => interceptNode(node, failIfDue)) };
+    const others = (job.others ?? []).map((node) => interceptNode(node, failIfDue));
+    return { ...job, own: interceptNode(job.own as NamedNode, failIfDue), others };
   };
 }
 

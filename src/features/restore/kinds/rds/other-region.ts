@@ -59,10 +59,10 @@ export async function placeCopy(
   const own = findRdsComponent(config, snapshot.node, snapshot.component);
   if (mapped.unnamed.length === 0 || own?.kind !== snapshot.kind) return mapped;
   const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
-  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the groups then stay unnamed, which the plan refuses or notes
   const { facts } =
     (await readOrElse(
       () => openRestoreNeeds(region, own.kind, own.id),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the groups then stay unnamed, which the plan refuses or notes
       () => undefined,
     )) ?? {};
   if (facts === undefined) return mapped;

@@ -9,6 +9,7 @@ import { multichainFence } from '../../../../protocols/multichain/fence/fence.ts
 import { readNodeState } from '../../../../protocols/multichain/fence/other-nodes.ts';
 import { findOwnAddressUsedByOtherActiveNode } from '../../../../protocols/multichain/fence/twin.ts';
 import { listWalletAddresses } from '../../../../protocols/multichain/wallet.ts';
+import { ignoreAbsentNode } from '../../../../protocols/shared/answers.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { checkDeploymentDown } from '../../deployment/control.ts';
@@ -133,7 +134,13 @@ export function requireOnlyMaster(node: NewNode, vault: Vault): RunCondition {
     if (evidence.state === 'active') return notDone(evidence.seen.join('; '));
     // The fence does not ask `replaces` if the new node has the old one's address, such as localhost.
     const addresses = new Set((await node.readKeys(run)).keys.map(({ address }) => address));
-    const twin = await findOwnAddressUsedByOtherActiveNode(config, { identity: '', peers: [] }, addresses, ports);
+    const twin = await findOwnAddressUsedByOtherActiveNode(
+      config,
+      { identity: '', peers: [] },
+      addresses,
+      ports,
+      ignoreAbsentNode,
+    );
     return twin === undefined ? DONE : notDone(`the old node runs at ${config.replaces?.rpc}, and is not paused`);
   };
   const contain = async (run: RunState) => {

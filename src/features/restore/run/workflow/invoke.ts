@@ -76,11 +76,11 @@ async function runInvocation(
     return await runDryRun({ ...job, ctx: { ...job.ctx, access: { record: false } } });
   } catch (error) {
     const ctx = opened?.ctx;
-    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the report is about `error`, and offers a dry run if the record is unknown
     const own =
       ctx &&
       (await readOrElse(
         () => findOwnRun(ctx),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the report is about `error`, and offers a dry run if the record is unknown
         () => undefined,
       ));
     if (error instanceof Yielded) return { waitSeconds: getWaitSeconds(own, ports.clock.now()), failures: 0 };
