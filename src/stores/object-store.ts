@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import pLimit from 'p-limit';
-import { defineError, getErrorMessage, ignoreError, LedgerholdError } from '../core/errors.ts';
+import { defineError, getErrorMessage, ignoreError, LedgerholdError, readOrElse } from '../core/errors.ts';
 import { normalizeServerUrl } from '../core/parsing/normalize-url.ts';
 import { PASSED_KEY, TEST_PART_KEY } from '../core/storage/test-part.ts';
 import {
@@ -210,7 +210,12 @@ export function createObjectStore(
     // Both clouds drop unfinished uploads after a week.
     janitor: { remove, sweepUnfinished: async () => 0 },
     probe: (retest) => probeVault(vault, retest),
-    readDateHeader: () => call((sdk) => sdk.readDateHeader(folder)).catch(ignoreError(LedgerholdError)),
+    readDateHeader: () =>
+      readOrElse(
+        () => call((sdk) => sdk.readDateHeader(folder)),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the port's answer for a time that is not known; the vault's own checks report its failure
+        () => undefined,
+      ),
     testUpload: async (fileBytes) => {
       const upload = createUpload(url, AbortSignal.any([]));
       const sending = getClient().then((sdk) => sdk.testUpload(folder + TEST_PART_KEY, fileBytes, upload));

@@ -96,7 +96,7 @@ async function hasFormatFile({ openDestination, signal }: CheckPorts, member: Me
     const bytes = await openDestination(member).read?.(FORMAT_KEY, signal ?? AbortSignal.any([]));
     return bytes !== undefined && (await Array.fromAsync(bytes)).length > 0;
   } catch (error) {
-    // The check records the reason.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check records the reason
     if (error instanceof MemberRefused || error instanceof MemberUnavailable) return false;
     throw error;
   }

@@ -245,6 +245,7 @@ async function isPasswordRequired(rpcUrl: string, { http, signal }: NodePorts): 
     return (await call(rpcUrl, { method: 'POST', body: '{}', signal })).status === 401;
   } catch (error) {
     signal.throwIfAborted();
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- both callers then say that the node is unknown
     if (error instanceof LedgerholdError) return false;
     throw error;
   }

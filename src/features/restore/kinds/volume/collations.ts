@@ -1,6 +1,7 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import { cannotTell, DONE, type StepCheck } from '../../../../core/restore/steps.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
+import { isServerFullError } from '../../../../io/postgres/failures.ts';
 import { quoteIdentifier } from '../../../../io/postgres/quote.ts';
 import { type CollationMismatch, queryCollationMismatches } from '../../../../io/postgres/servers/collations.ts';
 import { openSession } from '../../../../io/postgres/sessions/session.ts';
@@ -38,16 +39,21 @@ export function requireSameCollations(node: string, component: string, source: P
 /** A mismatch is `unknown`, because most new versions change no order. So a person may let the run continue. */
 async function checkCollations({ ctx }: RunState, id: string, source: PostgresSource): Promise<StepCheck> {
   const connection = parseConnection(source);
-  const { answer: mismatches, unasked } = await queryWithFallback(async () => {
+  const read = await tryRead(async () => {
     await using session = await openSession(connection, { environment: ctx.childEnv });
     return await queryCollationMismatches(session);
-  }, []);
+  });
 
-  if (unasked !== undefined) {
-    ctx.report({ type: 'warning', message: `the collation versions of ${id} were not compared: ${unasked}` });
+  if (read.failure !== undefined) {
+    // A full server may have room at the next look.
+    if (isServerFullError(read.failure)) throw read.failure;
+    ctx.report({
+      type: 'warning',
+      message: `the collation versions of ${id} were not compared: ${read.failure.message}`,
+    });
     return { ...DONE, isUnchecked: true };
   }
-  return mismatches.length === 0 ? DONE : cannotTell(describeMismatches(connection.database, mismatches));
+  return read.value.length === 0 ? DONE : cannotTell(describeMismatches(connection.database, read.value));
 }
 
 function describeMismatches(database: string, mismatches: readonly CollationMismatch[]): string {

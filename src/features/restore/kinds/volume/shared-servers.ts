@@ -1,11 +1,11 @@
 import { isSetNode } from '../../../../config/order.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { byHand } from '../../../../core/restore/steps.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../shared/nodes.ts';
 import type { Step } from '../../contracts/recovery.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
+import { readOrWarn } from '../../shared/unread.ts';
 
 const listRestoredServers = ({ components }: RestorePlan): string[] => [
   ...new Set(components.flatMap(({ target }) => (target.kind === 'volume' ? target.server : []))),
@@ -34,7 +34,7 @@ export async function buildSharedServerSteps(
   }));
 }
 
-/** Leaves out those whose address is a secret that cannot be read here. */
+/** Warns of those whose address is a secret that cannot be read here. */
 async function listDatabasesOfOtherNodes(ctx: Context, restored: readonly string[]) {
   const found: { node: string; component: string; server: string }[] = [];
   for (const { name: node, components } of ctx.config.nodes.filter(isSetNode)) {
@@ -42,7 +42,7 @@ async function listDatabasesOfOtherNodes(ctx: Context, restored: readonly string
       if (restored.includes(node) || postgres === undefined) continue;
       // Any database name will do, and spares the command that asks for the real one.
       const findServer = async () => formatServerAddress(await resolvePostgresSource(ctx, postgres, 'postgres'));
-      const { answer: server } = await queryWithFallback(findServer, undefined);
+      const server = await readOrWarn(ctx, `whether ${node}/${component} is on a restored volume`, findServer);
       if (server !== undefined) found.push({ node, component, server });
     }
   }

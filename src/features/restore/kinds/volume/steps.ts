@@ -1,5 +1,5 @@
 import type { SetNode } from '../../../../config/nodes.ts';
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 import { DONE, notDone } from '../../../../core/restore/steps.ts';
 import { buildKubernetesVolumeRestoreCommands } from '../../../../core/restore/volumes.ts';
@@ -78,8 +78,8 @@ export function buildVolumeSteps(
     check: async ({ ctx, identity }) => {
       const options = { vault: await openPlanVault(ctx, plan), decrypt: await openDecryption(ctx, identity) };
       for (const { assertUnused } of (await prepareReplacements(ctx, plan, node, options)).values()) {
-        const { unasked } = await queryWithFallback(assertUnused, undefined);
-        if (unasked !== undefined) return notDone(unasked);
+        const { failure } = await tryRead(assertUnused);
+        if (failure !== undefined) return notDone(failure.message);
       }
       return DONE;
     },
