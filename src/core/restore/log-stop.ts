@@ -13,7 +13,7 @@ export type ListedCommit = z.infer<typeof ListedCommit>;
 export const LogStop = z.object({
   /** The first commit or abort that is stamped later than the time. */
   firstLater: ListedCommit.optional(),
-  /** The last commit before that one, or before the end of what was read. */
+  /** The last commit or `PREPARE TRANSACTION` before that one, or before the end of what was read. */
   lastWanted: ListedCommit.optional(),
   /** Why the log was read neither to a later commit nor to its end. */
   unread: z.string().optional(),
@@ -37,6 +37,12 @@ export function correctStop({ recovery: { stop } }: Planned, listed: LogStop): P
   const isEarly = lastWanted !== undefined && planned < parseLsn(lastWanted.lsn);
   const isLate = firstLater !== undefined && planned >= parseLsn(firstLater.lsn);
   return isEarly || isLate ? right : undefined;
+}
+
+/** Follows the name of the server. Undefined unless the replay stops before a part that nothing has been able to read. */
+export function describeUnreadLoss({ recovery, at }: Planned, listed: LogStop): string | undefined {
+  if (recovery.unread === undefined || listed.unread === undefined) return undefined;
+  return `lacks whatever was committed from about ${formatIsoSeconds(at)} on: its log cannot be read at ${recovery.unread.join(', ')}`;
 }
 
 export interface WrongStop {

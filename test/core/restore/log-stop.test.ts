@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { correctStop, findWrongStop, type LogStop } from '../../../src/core/restore/log-stop.ts';
+import { correctStop, describeUnreadLoss, findWrongStop, type LogStop } from '../../../src/core/restore/log-stop.ts';
 import type { ServerRecovery } from '../../../src/core/restore/server-steps.ts';
 
 const plan = (stop: ServerRecovery['stop'], logEnd?: number) => ({
@@ -34,4 +34,13 @@ test('a replay must end between the last wanted commit and the first later one',
 test('for `latest`, a later commit is a loss', () => {
   expect(findWrongStop(plan('immediate', 1), BOTH, '0/F28')).toMatchObject({ kind: 'outdated' });
   expect(findWrongStop(plan('immediate', 1), { lastWanted }, '0/F28')).toBeUndefined();
+});
+
+test('a part of the log is lost if neither the plan nor pg_waldump can read it', () => {
+  const whole = plan('immediate', 1);
+  const damaged = { ...whole, recovery: { ...whole.recovery, unread: ['FILE'] } };
+
+  expect(describeUnreadLoss(damaged, { unread: 'damage' })).toMatch(/2026-01-01T08:00:00Z.*FILE/);
+  expect(describeUnreadLoss(damaged, { lastWanted })).toBeUndefined();
+  expect(describeUnreadLoss(whole, { unread: 'no pg_waldump' })).toBeUndefined();
 });

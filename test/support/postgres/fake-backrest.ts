@@ -1,13 +1,13 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { buildCommit, createLogWriter, type FakeRecord, SWITCH } from './log-writer.ts';
+import { buildCommit, buildPrepare, createLogWriter, type FakeRecord, SWITCH } from './log-writer.ts';
 
 const SEGMENT_BYTES = 2 ** 20;
 const PAGE_BYTES = 8192;
 
 /** A number is the time of a commit. `damage` must follow another entry. */
-export type LogEntry = number | 'drop database' | 'damage';
+export type LogEntry = number | { readonly preparedAt: number } | 'drop database' | 'damage';
 
 /** The contents of a fake WAL archive. A segment is named `timeline:number` and has 1 MiB, so 4096 fill a folder. */
 export interface FakeArchive {
@@ -33,6 +33,7 @@ export function formatSegmentName(segment: string): string {
 }
 
 function toRecord(entry: LogEntry): FakeRecord {
+  if (typeof entry === 'object') return buildPrepare(entry.preparedAt);
   if (entry === 'drop database') return { manager: 4, operation: 0x20, data: Buffer.alloc(12) };
   return entry === 'damage' ? { ...buildCommit(0), link: 8 } : buildCommit(entry);
 }

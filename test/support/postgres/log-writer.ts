@@ -20,6 +20,11 @@ export function buildCommit(time: number): FakeRecord {
   return { manager: 1, operation: 0, data };
 }
 
+export function buildPrepare(time: number): FakeRecord {
+  const data = Buffer.concat([Buffer.from([255, 24]), Buffer.alloc(16), buildCommit(time).data.subarray(2)]);
+  return { manager: 1, operation: 0x10, data };
+}
+
 /** An insert of this size, with its header. */
 export const buildFiller = (bytes: number): FakeRecord => ({
   manager: 10,

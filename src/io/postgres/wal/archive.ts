@@ -19,12 +19,14 @@ import { findContiguousSegmentRuns, parseTimelineHistory, parseTimelineId, type 
 export interface Span {
   /** Milliseconds since 1970. */
   readonly from: number;
-  /** The latest time in that WAL, rounded up to a second. If its end is `unread`: when that was archived. */
+  /** The latest time in that WAL, as far as it can be read, rounded up to a second. */
   readonly to: number;
   /** The missing WAL segment that ends the span, if the archive has later ones. */
   readonly missing?: string | undefined;
   /** What cannot be read at the end of that WAL. */
   readonly unread?: readonly string[] | undefined;
+  /** When that was archived. It may have commits until then. */
+  readonly unreadUntil?: number | undefined;
 }
 
 /** A server's pgBackRest archive, along one timeline. */
@@ -92,10 +94,13 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
     throw new ArchiveLost(backrest.stanza, `it has no base backup ${which} with all the log that it needs${other}`);
   }
 
-  const findSpan = (time: number) => spans.findLast(({ from, to }) => from <= time && time <= to) ?? last;
+  const findSpan = (time: number) =>
+    spans.findLast(({ from, to }) => from <= time && time <= to) ??
+    spans.findLast(({ from, unreadUntil = 0 }) => from <= time && time <= unreadUntil) ??
+    last;
   return {
     major,
-    spans: spans.map(({ from, to, missing, unread }) => ({ from, to, missing, unread })),
+    spans: spans.map(({ from, to, missing, unread, unreadUntil }) => ({ from, to, missing, unread, unreadUntil })),
     to: last.to,
     completeUntil: last.completeUntil,
     timeline,
@@ -331,12 +336,12 @@ function selectBackupsWithWal(backups: Info['backup'], walSegmentNames: Readonly
 async function findLatestRecoverableTime(
   { from, stop }: BaseBackup,
   log: StoredLog,
-): Promise<Pick<RepositorySpan, 'to' | 'completeUntil' | 'unread'>> {
+): Promise<Pick<RepositorySpan, 'to' | 'completeUntil' | 'unread' | 'unreadUntil'>> {
   const oldest = log.segments.findIndex(({ name }) => name === stop);
   const { found, unread, unreadUntil } = await readLogTail(log, oldest, ({ latest }) => latest !== undefined);
   const latest = found?.latest ?? 0;
   const end = { to: Math.max(from, Math.ceil(latest / 1000) * 1000), completeUntil: Math.max(from - 1000, latest) };
 
   // A file's time is rounded down to a second.
-  return unreadUntil === undefined ? end : { ...end, to: Math.max(end.to, unreadUntil + 1000), unread };
+  return unreadUntil === undefined ? end : { ...end, unread, unreadUntil: Math.max(end.to, unreadUntil + 1000) };
 }

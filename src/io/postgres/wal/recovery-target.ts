@@ -38,7 +38,7 @@ export async function chooseRecovery(span: BackupsWithLog, time: number, isLates
   if (isWithinBackup && backups.length > 1)
     return chooseRecovery({ ...span, backups: backups.slice(0, -1) }, time, isLatest);
 
-  const stop = isWithinBackup ? 'immediate' : chooseStop(point, backup, isLatest);
+  const stop = isWithinBackup ? 'immediate' : chooseStop(point, backup, isLatest ? 'latest' : time);
   const namesTimeline = stop === 'immediate' || parseTimelineId(backup.stop) !== timeline;
   return {
     repo,
@@ -89,21 +89,29 @@ const leavesEarlierCommits = ({ firstLater, lastEarlier }: StopPointAtTime): boo
   firstLater !== undefined && lastEarlier !== undefined && lastEarlier.lsn > firstLater.lsn;
 
 async function findLogEnd(log: StoredLog, oldest: number): Promise<StopPoint> {
-  const { found, unread } = await readLogTail(log, oldest, hasCommits);
-  return { firstLater: undefined, lastWanted: found?.commits.at(-1), isBeforeIrreversible: false, unread };
+  const { found, unread } = await readLogTail(log, oldest, (each) => hasCommits(each) || each.prepared.length > 0);
+  const last = { lastWanted: found?.commits.at(-1), lastPrepared: found?.prepared.at(-1) };
+  return { firstLater: undefined, ...last, isBeforeIrreversible: false, unread };
 }
 
 /**
- * With a time as its target, PostgreSQL replays everything up to the first later commit, and fails if there is none.
- * `DROP DATABASE` removes its files before it commits. In these two cases, the target is the last wanted commit.
+ * With a time as its target, PostgreSQL replays everything up to the first later commit, and fails if it reads none.
+ * `DROP DATABASE` removes its files before it commits. In these two cases, the target is the last wanted record.
  */
-function chooseStop(point: StopPoint, { stopLsn }: BaseBackup, isLatest: boolean): ServerRecovery['stop'] {
-  const { firstLater, lastWanted, isBeforeIrreversible, unread } = point;
-  if (unread.length > 0 && !isLatest) return 'time';
+function chooseStop(point: StopPoint, { stopLsn }: BaseBackup, time: number | 'latest'): ServerRecovery['stop'] {
+  const { firstLater, lastWanted, lastPrepared, isBeforeIrreversible, unread } = point;
+  const last = [lastWanted, lastPrepared]
+    .flatMap((each) => each ?? [])
+    .toSorted((a, b) => a.lsn - b.lsn)
+    .at(-1);
+
+  // Times are whole seconds, so the one that follows the last readable record is the only way to ask for that record.
+  const asksForReadablePart = time === 'latest' || (last !== undefined && time - last.time < 1000);
+  if (unread.length > 0 && !asksForReadablePart) return 'time';
 
   // Without the backup's stop LSN, a commit's LSN could be before the first consistent state.
-  const needsPosition = isBeforeIrreversible && stopLsn !== 0;
+  const needsPosition = unread.length > 0 || (isBeforeIrreversible && stopLsn !== 0);
   if (firstLater !== undefined && !needsPosition) return 'time';
 
-  return lastWanted !== undefined && lastWanted.lsn >= stopLsn ? { lsn: formatLsn(lastWanted.lsn) } : 'immediate';
+  return last !== undefined && last.lsn >= stopLsn ? { lsn: formatLsn(last.lsn) } : 'immediate';
 }

@@ -20,6 +20,8 @@ export interface CreatedTablespace {
 export interface SegmentContents {
   /** In the order of the log. */
   readonly commits: readonly Commit[];
+  /** The `PREPARE TRANSACTION` records, with their times. No recovery to a time stops at one. */
+  readonly prepared: readonly Commit[];
   /** The positions of the changes that take effect without their commit, such as those of `DROP DATABASE`. */
   readonly irreversible: readonly number[];
   readonly tablespaces: readonly CreatedTablespace[];
@@ -37,10 +39,12 @@ const POSTGRES_EPOCH = Date.UTC(2000, 0, 1);
 /** Takes any bytes. */
 export function scanSegment(segment: Buffer, nextSegment?: Buffer): SegmentContents {
   const commits: Commit[] = [];
+  const prepared: Commit[] = [];
   const irreversible: number[] = [];
   const tablespaces: CreatedTablespace[] = [];
   let latest: number | undefined;
-  if (!isWalSegment(segment)) return { commits, irreversible, tablespaces, latest, unreadFrom: 0, needsNext: false };
+  if (!isWalSegment(segment))
+    return { commits, prepared, irreversible, tablespaces, latest, unreadFrom: 0, needsNext: false };
 
   const end = walkRecords(segment, nextSegment, (record, lsn) => {
     if (isIrreversible(record)) irreversible.push(lsn);
@@ -48,34 +52,44 @@ export function scanSegment(segment: Buffer, nextSegment?: Buffer): SegmentConte
       if (!hasValidChecksum(record)) return false;
       tablespaces.push(...parseTablespace(record, lsn));
     }
-    if (!isCommit(record) && !isRestorePoint(record)) return true;
+    if (!hasTime(record)) return true;
 
     const time = hasValidChecksum(record) ? parseTimestamp(record) : undefined;
     if (time === undefined) return false;
 
     latest = Math.max(latest ?? time, time);
     if (isCommit(record)) commits.push({ lsn, time });
+    if (isPrepare(record)) prepared.push({ lsn, time });
     return true;
   });
 
   const isOpen = end.state === 'continued' && mayMatter(end.start);
   const isUnread = end.state === 'unreadable' || (isOpen && nextSegment !== undefined);
   const unreadFrom = isUnread ? end.lsn : undefined;
-  return { commits, irreversible, tablespaces, latest, unreadFrom, needsNext: isOpen && nextSegment === undefined };
+  return {
+    commits,
+    prepared,
+    irreversible,
+    tablespaces,
+    latest,
+    unreadFrom,
+    needsNext: isOpen && nextSegment === undefined,
+  };
 }
 
 const mayMatter = (start: Buffer): boolean =>
-  start.length < RECORD_HEADER ||
-  isCommit(start) ||
-  isRestorePoint(start) ||
-  isInPlaceUpdate(start) ||
-  isIrreversible(start);
+  start.length < RECORD_HEADER || hasTime(start) || isInPlaceUpdate(start) || isIrreversible(start);
 
 /** Commit and abort, each also of a prepared transaction. */
 const ENDS_OF_TRANSACTION = [0x00, 0x20, 0x30, 0x40];
 
 const isCommit = (record: Buffer): boolean =>
   getManager(record) === MANAGER.transaction && ENDS_OF_TRANSACTION.includes(getOperation(record) & 0x70);
+
+const isPrepare = (record: Buffer): boolean =>
+  getManager(record) === MANAGER.transaction && (getOperation(record) & 0x70) === 0x10;
+
+const hasTime = (record: Buffer): boolean => isCommit(record) || isPrepare(record) || isRestorePoint(record);
 
 const isRestorePoint = (record: Buffer): boolean => getManager(record) === MANAGER.log && getOperation(record) === 0x70;
 
@@ -118,9 +132,12 @@ function parseTablespace(record: Buffer, lsn: number): CreatedTablespace[] {
   return location.startsWith('/') ? [{ lsn, oid: record.readUInt32LE(at), location }] : [];
 }
 
+/** In `xl_xact_prepare`, the time follows a magic number, a length, the transaction and the database. */
+const PREPARE_TIME_OFFSET = 16;
+
 /** The data of a commit, abort or restore point begins with its time. */
 function parseTimestamp(record: Buffer): number | undefined {
-  const at = findData(record);
+  const at = findData(record) + (isPrepare(record) ? PREPARE_TIME_OFFSET : 0);
   if (at + 8 > record.length) return undefined;
 
   const microseconds = record.readInt32LE(at + 4) * 2 ** 32 + record.readUInt32LE(at);

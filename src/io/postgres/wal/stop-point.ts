@@ -8,6 +8,8 @@ export interface StopPoint {
   readonly firstLater: Commit | undefined;
   /** The commit before that one, or else the last one. */
   readonly lastWanted: Commit | undefined;
+  /** The last `PREPARE TRANSACTION` between the two that is not stamped later. */
+  readonly lastPrepared?: Commit | undefined;
   /** A change between the two takes effect without its commit. */
   readonly isBeforeIrreversible: boolean;
   /** What cannot be read between the two. */
@@ -85,17 +87,19 @@ export async function findLaterCommitBefore(
   return undefined;
 }
 
-function extendStopPoint(before: StopPoint, { firstLater, lastWanted, isBeforeIrreversible, unread }: StopPoint) {
-  if (lastWanted !== undefined) return { firstLater, lastWanted, isBeforeIrreversible, unread };
+function extendStopPoint(before: StopPoint, next: StopPoint): StopPoint {
+  const { firstLater, lastWanted, lastPrepared, isBeforeIrreversible, unread } = next;
+  if (lastWanted !== undefined) return { firstLater, lastWanted, lastPrepared, isBeforeIrreversible, unread };
   return {
     firstLater,
     lastWanted: before.lastWanted,
+    lastPrepared: lastPrepared ?? before.lastPrepared,
     isBeforeIrreversible: before.isBeforeIrreversible || isBeforeIrreversible,
     unread: [...before.unread, ...unread],
   };
 }
 
-function summarizeSegment({ commits, irreversible, unread }: ScannedSegment, time: number): Summary {
+function summarizeSegment({ commits, prepared, irreversible, unread }: ScannedSegment, time: number): Summary {
   const laterIndex = commits.findIndex((commit) => commit.time > time);
   const firstLater = commits[laterIndex];
   const lastWanted = firstLater === undefined ? commits.at(-1) : commits[laterIndex - 1];
@@ -106,6 +110,7 @@ function summarizeSegment({ commits, irreversible, unread }: ScannedSegment, tim
   return {
     firstLater,
     lastWanted,
+    lastPrepared: prepared.findLast((each) => each.time <= time && isBetween(each.lsn)),
     lastEarlier: commits.findLast((commit) => commit.time <= time - DISORDER_MS),
     isBeforeIrreversible: irreversible.some(isBetween),
     unread: firstLater === undefined && unread !== undefined ? [unread] : [],

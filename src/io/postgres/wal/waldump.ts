@@ -50,11 +50,13 @@ export async function findStopWithWaldump(
 /** Times and padded positions are compared as text. A busy log has millions of commits, so only three lines leave the server. */
 const FILTER = String.raw`
 /^rmgr: / {
-  if (later != "" || $0 !~ /desc: (COMMIT|ABORT)(_PREPARED [0-9]+:)? [0-9]/) next
+  isPrepare = $0 ~ /desc: PREPARE gid /
+  if (later != "" || (!isPrepare && $0 !~ /desc: (COMMIT|ABORT)(_PREPARED [0-9]+:)? [0-9]/)) next
   match($0, /lsn: [0-9A-F]+\/[0-9A-F]+/); lsn = substr($0, RSTART + 5, RLENGTH - 5)
   if (sprintf("%17s", lsn) < sprintf("%17s", from)) next
+  if (isPrepare) { match($0, /desc: PREPARE gid .*: [0-9][0-9][0-9][0-9]-[0-9]/); $0 = substr($0, RSTART + RLENGTH - 6) }
   match($0, /[0-9]+-[0-9]+-[0-9]+ [0-9:.]+/); at = substr($0, RSTART, RLENGTH)
-  if (at > time) later = lsn " " at
+  if (at > time) { if (!isPrepare) later = lsn " " at }
   else if ($0 !~ /desc: ABORT [0-9]/) wanted = lsn " " at
   next
 }

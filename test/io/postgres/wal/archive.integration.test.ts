@@ -92,14 +92,32 @@ describe('an archive of pgBackRest', () => {
   test.each<[string, Partial<FakeArchive>, string]>([
     ['a wrong link', { segments: { '1:1': [], '1:2': [], '1:3': [at(20), 'damage'] } }, `${third} from 0/300050`],
     ['damaged compression', { files: { [`${third.slice(0, 16)}/${third}-ab.lz4`]: 'cut' } }, third],
-  ])('a segment with %s is not the end of the log, and moves no target', async (_, change, name) => {
+  ])('a segment with %s is neither restored time nor the end of the log', async (_, change, name) => {
     const archive = await read({ backups, segments: { '1:1': [], '1:2': [at(20)] }, storedAt: at(60), ...change });
     const unread = [name];
 
-    expect(archive).toMatchObject({ to: at(61), completeUntil: at(20), spans: [{ unread }] });
+    expect(archive).toMatchObject({ to: at(20), completeUntil: at(20), spans: [{ unread, unreadUntil: at(61) }] });
     expect(await archive.planRecovery(at(15))).toEqual({ repo: 1, backup: 'backup-1:1', stop: 'time' });
     expect(await archive.planRecovery(at(40))).toMatchObject({ stop: 'time', unread });
-    expect(await archive.planRecovery(at(61), true)).toMatchObject({ stop: { lsn: expect.any(String) }, unread });
+    expect(await archive.planRecovery(at(20), true)).toMatchObject({ stop: { lsn: expect.any(String) }, unread });
+  });
+
+  test('the second after the last readable commit stops at that commit, although the log continues', async () => {
+    const segments = { '1:1': [], '1:2': [at(20.5), 'damage'], '1:3': [at(50)] } as const;
+    const archive = await read({ backups, segments });
+
+    expect(await archive.planRecovery(at(21))).toMatchObject({ stop: { lsn: '0/200028' } });
+    expect(await archive.planRecovery(at(22))).toMatchObject({ stop: 'time' });
+  });
+
+  test('a prepared transaction that no commit follows is restored, unless it is later than the time', async () => {
+    const segments = { '1:1': [], '1:2': [at(20)], '1:3': [{ preparedAt: at(30) }], '1:4': [{ preparedAt: at(40) }] };
+    const archive = await read({ backups, segments });
+
+    expect(archive.to).toBe(at(40));
+    expect(await archive.planRecovery(at(40), true)).toMatchObject({ stop: { lsn: '0/400028' } });
+    expect(await archive.planRecovery(at(35))).toMatchObject({ stop: { lsn: '0/300028' } });
+    expect(await archive.planRecovery(at(25))).toMatchObject({ stop: { lsn: '0/200028' } });
   });
 
   test('a WAL archive is still readable if one of its two pgBackRest repositories is lost', async () => {

@@ -8,10 +8,11 @@ const TARGET_MISSED = 'FATAL:  recovery ended before configured recovery target 
 const NO_SPACE = 'PANIC:  could not write to file "pg_wal/xlogtemp.1": No space left on device';
 
 test.each([
+  ['the last time that it has reached', [START, LAST_COMMIT, TARGET_MISSED], /--abandon.*--at 2026-11-21T08:00:35Z/],
   [
-    'the last time that it has reached',
-    [START, LAST_COMMIT, TARGET_MISSED],
-    /--abandon.*--at '2026-11-21 08:00:34.705828\+00'/,
+    'that time in UTC',
+    [START, LAST_COMMIT.replace('.705828+00', '+05:30'), TARGET_MISSED],
+    /--at 2026-11-21T02:30:34Z/,
   ],
   [
     'a backup, if it has replayed no commit',

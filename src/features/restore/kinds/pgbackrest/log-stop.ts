@@ -15,6 +15,8 @@ export interface PlannedServer extends ArchivedServer, Pick<LoggedServer, 'recov
   readonly plannedAt: string;
 }
 
+const END_OF_TIME = Date.UTC(9999, 0);
+
 type FindPlace = () => Promise<Pick<WaldumpRequest, 'data' | 'tools'>>;
 
 /** Has `pg_waldump` read the archived log on the server. A failure is the answer's `unread`. */
@@ -34,7 +36,9 @@ async function listLogStop(ctx: Context, server: PlannedServer, findPlace: FindP
   const names = log.names.filter((name) => parseSegmentStart(name, segmentBytes) + segmentBytes > fromLsn);
   if (names.length === 0) return { unread: 'the archive does not reach the planned position' };
 
-  const request = { stanza, ...(await findPlace()), names, segmentBytes, fromLsn, time: at };
+  // The time of `latest` covers only the part of the log that we could read.
+  const time = logEnd !== undefined && recovery.unread !== undefined ? END_OF_TIME : at;
+  const request = { stanza, ...(await findPlace()), names, segmentBytes, fromLsn, time };
   const { firstLater, lastWanted, unread } = await findStopWithWaldump(
     openServerShell(server, getServerOptions(ctx)),
     request,

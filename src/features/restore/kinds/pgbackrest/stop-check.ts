@@ -2,6 +2,7 @@ import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import {
   correctStop,
+  describeUnreadLoss,
   findWrongStop,
   type LogStop,
   needsStopCheck,
@@ -115,8 +116,8 @@ export function listStopConditions(server: Server, logEndId: string): RunConditi
     const { ctx, notes } = run;
     const { listed, wrong, unchecked } = await compareStop(ctx, server, source, findNotedStop(server, run));
     notes.set(LOG_STOP, part.id, { ...listed, plannedAt });
-    const isLoss = wrong !== undefined && wrong.kind !== 'late';
-    notes.set(KNOWN_LOSS, id, isLoss ? `${stanza} ${wrong.text}` : '');
+    const loss = wrong === undefined || wrong.kind === 'late' ? describeUnreadLoss(server, listed) : wrong.text;
+    notes.set(KNOWN_LOSS, id, loss === undefined ? '' : `${stanza} ${loss}`);
     notes.set(UNMADE_CHECK, id, unchecked === undefined ? '' : `Make sure that ${title}`);
 
     // A person may accept it, as when the node has been running on this state.

@@ -5,7 +5,7 @@ import type { ClockRange } from '../../../../../core/restore/points.ts';
 import { listComponentRestores } from '../../../../../core/restore/restore-log.ts';
 import { describeUnreadLog } from '../../../../../core/restore/server-steps.ts';
 import { memoize } from '../../../../../io/async/memoize.ts';
-import type { Archive, RivalTimeline } from '../../../../../io/postgres/wal/archive.ts';
+import type { Archive, RivalTimeline, Span } from '../../../../../io/postgres/wal/archive.ts';
 import { ArchiveLost } from '../../../../../io/postgres/wal/backrest.ts';
 import { measureClockOffset } from '../../../../../io/postgres/wal/clock.ts';
 import type { LaterCommitInBackup } from '../../../../../io/postgres/wal/recovery-target.ts';
@@ -38,10 +38,14 @@ export async function readArchivedLog(
   const isClosed = 'isClosed' in archive && archive.isClosed === true;
 
   const hasPassedTime = time !== 'latest' && time > archive.to && (await archive.hasSteppedBackOver(time));
-  const end = hasPassedTime ? time : archive.to;
+  const findEnd = ({ to, unreadUntil = to }: Span): number => {
+    if (time === 'latest') return to;
+    // PostgreSQL may read what we cannot, and fails if it does not reach a given time.
+    return hasPassedTime && to === archive.to ? time : unreadUntil;
+  };
   return {
     // An archive's span includes its end.
-    spans: archive.spans.map(({ from, to }) => ({ from, to: (to === archive.to ? end : to) + 1 })),
+    spans: archive.spans.map((span) => ({ from: span.from, to: findEnd(span) + 1 })),
     isClosed,
     clock,
     completeUntil: archive.completeUntil,
