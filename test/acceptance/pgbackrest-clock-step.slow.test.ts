@@ -8,7 +8,7 @@ import {
 } from '../support/postgres/turbulent-server.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { MAJORS } from '../support/postgres-versions.ts';
-import { openTurbulentSite, type TurbulentSite } from '../support/restore/turbulent-site.ts';
+import { AT_FIRST_STOP, openTurbulentSite, type TurbulentSite } from '../support/restore/turbulent-site.ts';
 
 const LOSS = /main lacks what was committed after .* the server’s clock has stepped back/;
 
@@ -54,10 +54,27 @@ function suite(): void {
   });
   afterAll(() => server[Symbol.asyncDispose]());
 
-  test('the run names the lost commits, although the last restored one is just before the time', async () => {
+  test('nothing changes until the operator has chosen a stop', async () => {
     await site.reset();
     await site.plan(at);
+
+    expect((await site.run('--json')).stdout).toMatch(/ClockSteppedBack/);
+    expect(await server.shell('ls disk disk/data')).not.toMatch(/before-restore|PG_VERSION/);
+  });
+
+  test('the last stop has every commit with an earlier time', async () => {
+    await site.reset();
+    await site.plan(at, '--accept', 'later-commits');
     const run = await site.run();
+
+    expect(await server.sql('SELECT body FROM contracts')).toBe('kept\nstamped later\nlost\nlost too');
+    expect(run.stderr).not.toMatch(LOSS);
+  });
+
+  test('the run names the lost commits, although the last restored one is just before the time', async () => {
+    await site.reset();
+    await site.plan(at, ...AT_FIRST_STOP);
+    const run = await site.run(...AT_FIRST_STOP);
 
     expect(await server.sql('SELECT body FROM contracts')).toBe('kept');
     expect(run.stderr).toMatch(LOSS);

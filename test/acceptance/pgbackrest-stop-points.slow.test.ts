@@ -14,6 +14,7 @@ import {
 import { describeWithPostgres } from '../support/postgres.ts';
 import { MAJORS } from '../support/postgres-versions.ts';
 import {
+  AT_FIRST_STOP,
   expectExactRecovery,
   expectSameCommitsAsWaldump,
   getSecondBefore,
@@ -67,7 +68,7 @@ function suite(): void {
   test('a saved plan whose position is too early still restores its time, before a dropped database', async () => {
     const at = getSecondBefore(getCommit(0));
     await site.reset();
-    await site.plan(at);
+    await site.plan(at, ...AT_FIRST_STOP);
 
     const file = join(server.folder, 'plan/network.json');
     const text = await readFile(file, 'utf8');
@@ -75,7 +76,7 @@ function suite(): void {
     expect(NetworkPlan.parse(JSON.parse(text)).recoveries).toMatchObject([{ recovery: { stop: { lsn: planned } } }]);
     await writeFile(file, text.replaceAll(planned, formatLsn(getCommit(8).lsn)));
 
-    const run = await site.run();
+    const run = await site.run(...AT_FIRST_STOP);
     expect(run.stderr).toMatch(/→ .*Compare all positions/);
     expect(run.stderr).toContain(`so it stops after the commit at ${planned} instead`);
     expect(run.stderr).toMatch(/main lacks what was committed after .* the server’s clock has stepped back/);

@@ -1,4 +1,5 @@
 import { LedgerholdError } from '../errors.ts';
+import { CLOCK_STEP_HAZARDS } from './clock-step.ts';
 import { type AgeLimit, type BackupFacts, explainTooOld, type Fault, getIfChecked, listFaults } from './faults.ts';
 import { UNSEEN_PEERS } from './peer-help.ts';
 import { AGE_EXEMPTION_REASON } from './set-age.ts';
@@ -20,7 +21,7 @@ type Hazard = Fault['hazard'] | 'too-new';
 const SET_HAZARDS = ['unproven', 'old'] as const satisfies readonly Hazard[];
 
 /** What `--accept` tells a plan. */
-export const ACCEPTABLE_HAZARDS = [...SET_HAZARDS, UNSEEN_PEERS] as const;
+export const ACCEPTABLE_HAZARDS = [...SET_HAZARDS, UNSEEN_PEERS, ...CLOCK_STEP_HAZARDS] as const;
 export type AcceptableHazard = (typeof ACCEPTABLE_HAZARDS)[number];
 
 interface Objection {

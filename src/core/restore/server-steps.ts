@@ -16,6 +16,8 @@ export const ServerRecovery = z.strictObject({
   unread: z.array(z.string()).optional(),
   /** The time of the last wanted commit, if the plan has seen that commits after the stop are stamped before the time. */
   clockStepAt: z.int().optional(),
+  /** The stop is where the log last passes the time, so commits before it may be stamped later. */
+  keepsLaterCommits: z.literal(true).optional(),
 });
 export type ServerRecovery = z.infer<typeof ServerRecovery>;
 
@@ -166,7 +168,8 @@ export function describeServerDataLoss({ parts, at, missing, recovery }: LoggedS
   const gap = missing === undefined ? '' : `. The archive has a gap: it lacks ${missing}, and cannot restore beyond it`;
   const unread = recovery.unread === undefined ? '' : `. Not checked: ${describeUnreadLog(recovery)}`;
   const step = recovery.clockStepAt === undefined ? '' : `, and ${describeClockStepLoss(recovery.clockStepAt)}`;
-  return `${parts.join(', ')}: what was committed after ${formatIsoSeconds(at)}${step}${gap}${unread}`;
+  const kept = recovery.keepsLaterCommits === true ? ', except before the server’s clock stepped back' : '';
+  return `${parts.join(', ')}: what was committed after ${formatIsoSeconds(at)}${step}${kept}${gap}${unread}`;
 }
 
 /** Follows the planned time. `lastKeptAt`: the time of the last commit that is restored, if one follows the base backup. */

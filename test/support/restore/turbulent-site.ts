@@ -67,7 +67,8 @@ export async function openTurbulentSite(server: TurbulentServer) {
 
   return {
     restore,
-    plan: (at: number | 'latest') => restore('plan', '--node', 'bank', '--at', formatTime(at), '--out', 'plan'),
+    plan: (at: number | 'latest', ...args: string[]) =>
+      restore('plan', '--node', 'bank', '--at', formatTime(at), '--out', 'plan', ...args),
     run,
     /** Loses the server, and forgets every recovery. */
     async reset(): Promise<void> {
@@ -85,12 +86,15 @@ export async function openTurbulentSite(server: TurbulentServer) {
 
 export type TurbulentSite = Awaited<ReturnType<typeof openTurbulentSite>>;
 
+/** The stop that `predictState` expects after a step of the clock. */
+export const AT_FIRST_STOP = ['--accept', 'lost-commits'];
+
 /** Resolves to the output of the run. */
 export async function expectExactRecovery(site: TurbulentSite, log: WrittenLog, at: number | 'latest') {
   await site.reset();
-  expect((await site.plan(at)).json()).toMatchObject({ code: 'PLANNED' });
+  expect((await site.plan(at, ...AT_FIRST_STOP)).json()).toMatchObject({ code: 'PLANNED' });
 
-  const run = await site.run();
+  const run = await site.run(...AT_FIRST_STOP);
   expect(run.stderr).toMatch(new RegExp(`→ .*${COMPARING}`));
   expect(run.stderr).not.toMatch(/is not checked whether main has/);
   expect({ at, ...(await site.readState()) }).toEqual({ at, ...predictState(log, at) });

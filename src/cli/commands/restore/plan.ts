@@ -24,7 +24,7 @@ export function definePlan(command: Command, act: HandlerFactory): void {
     .addOption(
       new Option(
         '--accept <hazard...>',
-        'restore the backup of --set despite these hazards; unseen-peers confirms that the sequencers which cannot be read have survived',
+        'restore the backup of --set despite these hazards; unseen-peers confirms that the sequencers which cannot be read have survived; lost-commits or later-commits chooses where --at stops after a step of a server’s clock',
       ).choices(ACCEPTABLE_HAZARDS),
     )
     .option('--runbook', 'also write the restore as a Markdown runbook, next to the plan; --lost always does')

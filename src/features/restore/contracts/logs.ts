@@ -1,4 +1,5 @@
 import type { RestorableLog } from '../../../core/restore/choose-points.ts';
+import type { ClockStepChoice } from '../../../core/restore/clock-step.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { ClockRange, Point } from '../../../core/restore/points.ts';
 import type { Context } from '../../shared/context.ts';
@@ -9,6 +10,8 @@ export interface PointOptions {
   /** The point in time to restore to, or `latest`. */
   readonly at?: string;
   readonly apart?: number;
+  /** The accepted hazards, of which two choose the stop after a step of a server's clock. */
+  readonly accept?: readonly string[];
   /** The timelines to follow in pgBackRest's archives, each as `node/component=number`. */
   readonly timeline?: readonly string[];
   /** Set by a run that reviews its plan, after the stop and once the servers are restored. */
@@ -23,7 +26,8 @@ export interface TransactionLog extends Pick<RestorableLog, 'spans' | 'isClosed'
   readonly clock: ClockRange | undefined;
   /** The exact time until which it has every commit. Absent if its commits cannot be read. */
   readonly completeUntil?: number;
-  planPoint(at: number, isLogEnd: boolean): Promise<Point>;
+  /** Rejects with `ClockSteppedBack` if the log passes a given time twice, and `stop` does not choose. */
+  planPoint(at: number, isLogEnd: boolean, stop?: ClockStepChoice): Promise<Point>;
 }
 
 /** Where a component's log is. */

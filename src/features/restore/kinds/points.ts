@@ -3,6 +3,7 @@ import type { SetNode } from '../../../config/nodes.ts';
 import { tryRead } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import type { RestorableLog } from '../../../core/restore/choose-points.ts';
+import { type ClockStepChoice, FIRST_STOP, findClockStepChoice } from '../../../core/restore/clock-step.ts';
 import { choosePointsWithLeaders } from '../../../core/restore/leading-points.ts';
 import { listReaderSourcePairs, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import {
@@ -55,11 +56,12 @@ export async function resolveRestorePoints(
   const mayStay = createSurvivorCheck(ctx, options, invariants);
   const pairs = listReaderSourcePairs(parts, invariants);
   const lone = await listLoneOrderers(ctx, parts);
+  const stop = findChosenStop(options);
   // Each survivor that must go back is a source for others, so the points are chosen again with it.
   for (let ids = lost; ; ) {
     const moving = expandLostComponents(ids, servers, (same) => same);
     const { back = [], others = [] } = Object.groupBy(parts, ({ id }) => (moving.has(id) ? 'back' : 'others'));
-    const { planned, unlogged } = await planLogs(back, { read, pairs, time, apart, lone });
+    const { planned, unlogged } = await planLogs(back, { read, pairs, time, apart, lone, stop });
     const ahead = new Set<string>();
     for (const reader of others)
       for (const source of back.filter(({ id }) => pairs.some((pair) => pair[0] === reader.id && pair[1] === id))) {
@@ -79,6 +81,12 @@ export async function resolveRestorePoints(
   }
 }
 
+/** A plan that names the loss of the first stop has chosen that stop, also for the plans that replace it. */
+function findChosenStop({ accept, replaces }: PointOptions): ClockStepChoice | undefined {
+  const hasFirstStop = replaces?.recoveries?.some(({ recovery }) => recovery.clockStepAt !== undefined);
+  return hasFirstStop === true ? FIRST_STOP : findClockStepChoice(accept);
+}
+
 type Log = TransactionLog & Pick<RestorableLog, 'discarded'>;
 
 interface LogPlanning {
@@ -88,9 +96,10 @@ interface LogPlanning {
   readonly apart: number | undefined;
   /** By the id of an orderer that has no peer: the id of its sequencer. */
   readonly lone: ReadonlyMap<string, string>;
+  readonly stop: ClockStepChoice | undefined;
 }
 
-async function planLogs(parts: readonly ConfiguredPart[], { read, pairs, time, apart, lone }: LogPlanning) {
+async function planLogs(parts: readonly ConfiguredPart[], { read, pairs, time, apart, lone, stop }: LogPlanning) {
   const groups = await Promise.all(
     [...Map.groupBy(parts, getLogKey).values()].map(async (same) => {
       const ids = same.map(({ id }) => id);
@@ -122,7 +131,7 @@ async function planLogs(parts: readonly ConfiguredPart[], { read, pairs, time, a
         unlogged.set(each, typeof log === 'string' ? log : 'its log has no time that is early enough');
       continue;
     }
-    const point = await log.planPoint(at, isLogEnd);
+    const point = await log.planPoint(at, isLogEnd, stop);
     for (const each of ids) planned.set(each, { point, isLogEnd, completeUntil: log.completeUntil });
   }
   return { planned, unlogged };

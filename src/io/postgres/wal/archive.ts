@@ -7,6 +7,7 @@ import { isWalSegment } from './records.ts';
 import {
   type BackupsWithLog,
   type BaseBackup,
+  chooseLastStop,
   chooseRecovery,
   findLaterCommitInBackup,
   hasSteppedBackOver,
@@ -58,6 +59,8 @@ export interface Archive {
    * `isLatest`: the time stands for the end of that span.
    */
   planRecovery(targetEpochMs: number, isLatest?: boolean): Promise<ServerRecovery>;
+  /** The same for a log that passes the time twice, with the second place as the target. */
+  planLastStop(targetEpochMs: number): Promise<ServerRecovery>;
   /** For the recovery that was planned for this time. */
   findLaterCommitInBackup(recovery: ServerRecovery, time: number): Promise<LaterCommitInBackup | undefined>;
 }
@@ -115,6 +118,7 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
     listTimelines: async (time) => repositories.find((each) => each.spans.includes(last))?.listTimelines?.(time) ?? [],
     hasSteppedBackOver: (time) => hasSteppedBackOver(last, time),
     planRecovery: (time, isLatest = false) => chooseRecovery(findSpan(time), time, isLatest),
+    planLastStop: (time) => chooseLastStop(findSpan(time), time),
     findLaterCommitInBackup: ({ backup }, time) => findLaterCommitInBackup(findSpan(time), backup, time),
   };
 }

@@ -1,6 +1,12 @@
 import { formatLsn } from '../../../core/restore/lsn.ts';
 import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
-import { findLaterCommitBefore, findStopPoint, type StopPoint, type StopPointAtTime } from './stop-point.ts';
+import {
+  findLaterCommitBefore,
+  findStopPoint,
+  findStopPointAfter,
+  type StopPoint,
+  type StopPointAtTime,
+} from './stop-point.ts';
 import { hasCommits, readLogTail, type StoredLog } from './stored-log.ts';
 import { parseTimelineId } from './timelines.ts';
 
@@ -48,6 +54,21 @@ export async function chooseRecovery(span: BackupsWithLog, time: number, isLates
     ...(point.unread.length > 0 && { unread: [...point.unread] }),
     ...(leavesEarlierCommits(point) && { clockStepAt: Math.floor(point.lastWanted?.time ?? backup.from - 1000) }),
   };
+}
+
+/** Stops where the log passes the time for the last time, and so keeps every commit that is stamped earlier. */
+export async function chooseLastStop(span: BackupsWithLog, time: number): Promise<ServerRecovery> {
+  const { clockStepAt: _, ...first } = await chooseRecovery(span, time, false);
+  const backup = span.backups.find(({ label }) => label === first.backup);
+  if (backup === undefined) return first;
+
+  const oldest = findFirstSegment(span.log, backup);
+  const { lastEarlier } = await findStopPoint(span.log, oldest, time);
+  if (lastEarlier === undefined || lastEarlier.lsn < backup.stopLsn) return first;
+
+  const { lastWanted = lastEarlier, lastPrepared } = await findStopPointAfter(span.log, oldest, time, lastEarlier.lsn);
+  const lsn = Math.max(lastWanted.lsn, lastPrepared?.lsn ?? 0);
+  return { ...first, stop: { lsn: formatLsn(lsn) }, keepsLaterCommits: true };
 }
 
 /** Whether a commit since the newest base backup is stamped later than a time that the end of the log has not reached. */

@@ -57,6 +57,15 @@ export async function findStopPoint(log: StoredLog, oldest: number, time: number
   return { ...point, lastEarlier: await findLastEarlierCommit(segments, time, summarize) };
 }
 
+/** The place at which a log passes a time after the position `lsn`. */
+export function findStopPointAfter(log: StoredLog, oldest: number, time: number, lsn: number): Promise<StopPoint> {
+  const scan = async (index: number): Promise<ScannedSegment> => {
+    const segment = await log.scan(index);
+    return { ...segment, commits: segment.commits.filter((commit) => commit.lsn >= lsn) };
+  };
+  return findStopPoint({ segments: log.segments, scan }, oldest, time);
+}
+
 /** A log whose clock has stepped back passes the time again. In any other log, this reads no further segment. */
 async function findLastEarlierCommit(segments: readonly StoredSegment[], time: number, summarize: Summarize) {
   const lastStoredEarlier = segments.findLastIndex(({ storedAt }) => storedAt < time);

@@ -82,6 +82,18 @@ describe('an archive of pgBackRest', () => {
     expect(await archive.planRecovery(at(25))).not.toHaveProperty('clockStepAt');
   });
 
+  test('the last stop keeps every commit with an earlier time', async () => {
+    const segments = { '1:1': [], '1:2': [at(20), at(900)], '1:3': [at(30), at(39.5), at(50)] };
+    const archive = await read({ backups, segments, storedAt: at(60) });
+
+    expect(await archive.planLastStop(at(40))).toEqual({
+      repo: 1,
+      backup: 'backup-1:1',
+      stop: { lsn: '0/300050' },
+      keepsLaterCommits: true,
+    });
+  });
+
   test('a base backup that has a later commit is passed over', async () => {
     const segments = { '1:1': [], '1:2': [at(20)], '1:3': [at(45)], '1:4': [at(50)] };
     const archive = await read({ backups: [...backups, backup('1:3', 30)], segments });

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { needsStopCheck } from '../../../../core/restore/log-stop.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
@@ -24,8 +24,10 @@ export async function listWrongStops(ctx: Context, plan: NetworkPlan): Promise<s
 
     const server = { ...planned, ...archived, plannedAt };
     const check = async () => checkServer(ctx, server, await resolvePostgresSource(ctx, postgres));
-    const { answer, unasked } = await queryWithFallback(check, undefined);
-    if (unasked !== undefined) ctx.report({ type: 'warning', message: describeUncheckedStop(server, unasked) });
+    const answer = await readOrElse(
+      check,
+      ({ message }) => void ctx.report({ type: 'warning', message: describeUncheckedStop(server, message) }),
+    );
     if (answer !== undefined) wrong.push(answer);
   }
   return wrong;
@@ -37,9 +39,12 @@ async function checkServer(ctx: Context, server: PlannedServer, source: Postgres
   const prepared = await listPreparedTransactions(source, ctx.childEnv);
   if (prepared.length > 0) warn(describePreparedTransactions(server.stanza, prepared));
 
-  const loss = await findClockStepLoss(ctx, server, source);
-  if (loss !== undefined) warn(loss);
-  if (!needsStopCheck(server.recovery)) return undefined;
+  const step = await findClockStepLoss(ctx, server, source);
+  if (step.loss !== undefined) warn(step.loss);
+  if (!needsStopCheck(server.recovery)) {
+    if (step.unchecked !== undefined) warn(describeUncheckedStop(server, step.unchecked));
+    return undefined;
+  }
 
   const { wrong, unchecked } = await compareStop(ctx, server, source);
   if (unchecked !== undefined) warn(describeUncheckedStop(server, unchecked));

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import type { LogStop } from '../../../../core/restore/log-stop.ts';
 import { parseLsn } from '../../../../core/restore/lsn.ts';
 import type { LoggedServer } from '../../../../core/restore/server-steps.ts';
@@ -21,8 +21,10 @@ type FindPlace = () => Promise<Pick<WaldumpRequest, 'data' | 'tools'>>;
 
 /** Has `pg_waldump` read the archived log on the server. A failure is the answer's `unread`. */
 export async function queryLogStop(ctx: Context, server: PlannedServer, findPlace: FindPlace): Promise<LogStop> {
-  const { answer, unasked } = await queryWithFallback(() => listLogStop(ctx, server, findPlace), undefined);
-  return answer ?? { unread: unasked };
+  return readOrElse(
+    () => listLogStop(ctx, server, findPlace),
+    ({ message }) => ({ unread: message }),
+  );
 }
 
 async function listLogStop(ctx: Context, server: PlannedServer, findPlace: FindPlace): Promise<LogStop> {
@@ -30,9 +32,10 @@ async function listLogStop(ctx: Context, server: PlannedServer, findPlace: FindP
   const log = await listReplayedLog(createPgBackRestClient(server, ctx.childEnv), recovery, Date.parse(plannedAt));
   if (typeof log === 'string') return { unread: log };
 
-  // `latest` wants every commit up to its position. For a time, a clock step may hide a later commit anywhere.
+  // `latest` and a last stop want every commit up to their position. Otherwise, a clock step may hide a later commit anywhere.
   const { segmentBytes, stopLsn, missing } = log;
-  const fromLsn = logEnd !== undefined && typeof recovery.stop === 'object' ? parseLsn(recovery.stop.lsn) + 1 : 0;
+  const wantsAllBefore = logEnd !== undefined || recovery.keepsLaterCommits === true;
+  const fromLsn = wantsAllBefore && typeof recovery.stop === 'object' ? parseLsn(recovery.stop.lsn) + 1 : 0;
   const names = log.names.filter((name) => parseSegmentStart(name, segmentBytes) + segmentBytes > fromLsn);
   if (names.length === 0) return { unread: 'the archive does not reach the planned position' };
 

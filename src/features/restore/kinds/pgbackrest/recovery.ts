@@ -1,3 +1,4 @@
+import { FIRST_STOP } from '../../../../core/restore/clock-step.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 import {
   buildRestoreStepsForAllServers,
@@ -57,10 +58,16 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
     return copy && { ...planned, ...apart, part: { id, node, component }, data: copy.data, copy };
   };
   const { recoveries = [], servers: printed } = 'restores' in plan ? plan : {};
+  const isLatest = recoveries.some(({ logEnd }) => logEnd !== undefined) || source.options?.points?.at === 'latest';
+  const isStopOpen = !isLatest && source.options?.accept?.includes(FIRST_STOP) !== true;
   const servers = [
     ...backups.flatMap((each) => findCopy(each) ?? findServer(each, each.id, each.seq)),
     ...recoveries.flatMap((each) =>
-      findServer(each, each.parts[0]).map((server) => ({ ...server, databases: mapSources(nodes, each.parts) })),
+      findServer(each, each.parts[0]).map((server) => ({
+        ...server,
+        isStopOpen,
+        databases: mapSources(nodes, each.parts),
+      })),
     ),
   ];
   // The volume kind covers the servers that are restored from a backup.

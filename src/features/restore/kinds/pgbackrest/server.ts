@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path/posix';
-import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
+import { catchLedgerholdError, readOrElse } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { ServiceControl } from '../../../../core/restore/deployments.ts';
 import { formatRecoveryOptions, type LoggedServer } from '../../../../core/restore/server-steps.ts';
@@ -40,6 +40,8 @@ export interface Server extends LoggedServer, ArchivedServer {
   /** The planned backup. Undefined for a restore by the log. */
   readonly seq: number | undefined;
   readonly plannedAt: string;
+  /** The operator has given a time, and has not said where to stop if the log passes it twice. */
+  readonly isStopOpen?: boolean;
   /** Default: `pg_ctl`. */
   readonly control: ServiceControl | undefined;
 }
@@ -86,8 +88,12 @@ fi`);
 export const isPromoted = async (server: Server, run: RunState): Promise<boolean> =>
   ((await tryReadStatus(server, run))?.since ?? 0) >= Date.parse(server.plannedAt);
 
-const tryReadStatus = async ({ source, at }: Server, { ctx }: RunState) =>
-  source && readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv).catch(ignoreError(LedgerholdError));
+async function tryReadStatus({ source, at }: Server, { ctx }: RunState) {
+  if (source === undefined) return undefined;
+  const read = () => readRecoveryStatus(source, formatIsoSeconds(at), ctx.childEnv);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a server that does not answer never counts as restored
+  return readOrElse(read, () => undefined);
+}
 
 /** Rejects if the restored server could not start. Resolves to the reason if only a person can restore it. */
 export async function prepareServer(server: Server, run: RunState): Promise<string | undefined> {
@@ -225,12 +231,10 @@ const tryRaiseLimits = async (server: Server, run: Run): Promise<boolean> =>
 /** Starts the server again whenever its log has ended it for a limit that is too low. */
 export async function startServer(server: Server, run: Run): Promise<void> {
   await tryRaiseLimits(server, run);
-  try {
-    await launchServer(server, run);
-  } catch (error) {
-    if (!(error instanceof LedgerholdError) || !(await tryRaiseLimits(server, run))) throw error;
-    await startServer(server, run);
-  }
+  const failure = await catchLedgerholdError(launchServer(server, run));
+  if (failure === undefined) return;
+  if (!(await tryRaiseLimits(server, run))) throw failure;
+  await startServer(server, run);
 }
 
 /** Without a command in the config, starts the server with the arguments that it last had. */

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import type { PgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../../core/text/shell-quote.ts';
 import {
@@ -28,8 +28,11 @@ export async function assertServerWillStart(server: StartingServer, { ctx, done 
   const { stanza } = server;
   const warn = (message: string) => ctx.report({ type: 'warning', message });
 
-  const { answer, unasked } = await queryWithFallback(() => predictStart(server), { missing: [], higher: [] });
-  if (unasked !== undefined) warn(`it is not checked whether the server of ${stanza} will start: ${unasked}`);
+  const read = await tryRead(() => predictStart(server));
+  if (read.failure !== undefined)
+    return warn(`it is not checked whether the server of ${stanza} will start: ${read.failure.message}`);
+
+  const answer = read.value;
   if (answer.missing.length > 0 && done?.includes(PERMISSIONS_CHECK) !== true)
     throw new StartNeedsMissing(stanza, answer.missing, `--done ${PERMISSIONS_CHECK}`);
 

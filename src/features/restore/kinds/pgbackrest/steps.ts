@@ -1,4 +1,3 @@
-import { readOrElse } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import { MANUAL_SERVER_REASON } from '../../../../core/restore/notes/databases.ts';
 import { buildPgBackRestRestoreSteps } from '../../../../core/restore/server-steps.ts';
@@ -8,6 +7,7 @@ import { openSession } from '../../../../io/postgres/sessions/session.ts';
 import { readArchiver } from '../../../../io/postgres/wal/archiver.ts';
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import type { Run, RunCondition, RunState, Step } from '../../contracts/recovery.ts';
+import { assertStopChosen } from './clock-step.ts';
 import { assertDatabasesPresent } from './missing-databases.ts';
 import { readSoundArchive } from './plan/sound-archive.ts';
 import {
@@ -24,7 +24,7 @@ import {
   waitForPromotion,
 } from './server.ts';
 import { correctTarget } from './stop-check.ts';
-import { listLoggedTablespaces } from './tablespaces.ts';
+import { nameLoggedTablespaces } from './tablespaces.ts';
 
 type ServerStepName = 'check' | 'stop' | 'restore' | 'start' | 'promote' | 'archive' | 'backup';
 type Action = (server: Server, run: Run) => Promise<void>;
@@ -96,9 +96,11 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
         const why = needsApproval
           ? 'the config asks for a second person, and a restore by the log has no approval'
           : ((await explainByHand(server, run)) ?? (await prepareServer(server, run)));
-        if (why === undefined) return;
-        run.notes.set(MANUAL_SERVER_REASON, server.part.id, why);
-        if (seq === undefined && !(await isPromoted(server, run))) await nameLoggedTablespaces(server, run);
+        if (why !== undefined) run.notes.set(MANUAL_SERVER_REASON, server.part.id, why);
+
+        await assertStopChosen(server, run);
+        if (why !== undefined && seq === undefined && !(await isPromoted(server, run)))
+          await nameLoggedTablespaces(run.ctx, server);
       },
     },
     stop: {
@@ -152,18 +154,6 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
       isSkippable: true,
     },
   };
-}
-
-/** The printed command finds the old server's tablespaces by their links, which are lost with its data folder. */
-async function nameLoggedTablespaces(server: Server, { ctx }: RunState): Promise<void> {
-  const locations = await readOrElse(
-    () => listLoggedTablespaces(ctx, server),
-    ({ message }) => [`locations that are not known (${message})`],
-  );
-  if (locations.length === 0) return;
-
-  const message = `the log of ${server.stanza} creates tablespaces in ${locations.join(', ')}. Before you start the restored server, each must exist, and have no PG_* folder of its version`;
-  ctx.report({ type: 'warning', message });
 }
 
 async function startWithCheckedTarget(server: Server, run: Run): Promise<void> {

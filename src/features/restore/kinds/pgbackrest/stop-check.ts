@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError } from '../../../../core/errors.ts';
+import { ignoreError } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import {
   correctStop,
@@ -20,7 +20,7 @@ import {
   readBranchPosition,
   writeRecoveryTarget,
 } from '../../../../io/postgres/wal/replay-end.ts';
-import { openServerShell } from '../../../../io/postgres/wal/server-shell.ts';
+import { openServerShell, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { type PlannedServer, queryLogStop } from './log-stop.ts';
@@ -67,7 +67,8 @@ export async function findReplayEnd(ctx: Context, server: PlannedServer, source:
   const shell = openServerShell(server, getServerOptions(ctx));
   const folders = [server.data, getManualRestoreFolder(server)];
   const time = formatIsoSeconds(server.at);
-  const folder = await findRestoredFolder(shell, folders, time).catch(ignoreError(LedgerholdError));
+  // Without a shell, the server itself is asked.
+  const folder = await findRestoredFolder(shell, folders, time).catch(ignoreError(ServerCommandFailed));
 
   if (folder === undefined) return { data: server.data, replayedTo: await queryReplayedPosition(source, ctx.childEnv) };
   return { data: folder, replayedTo: await readBranchPosition(shell, folder) };

@@ -1,4 +1,5 @@
 import { formatIsoSeconds } from '../../../../core/names.ts';
+import { CLOCK_STEP_HAZARDS } from '../../../../core/restore/clock-step.ts';
 import type { Choice } from '../../../../core/restore/fit.ts';
 import { listPlannedChoices, type PlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import {
@@ -67,7 +68,8 @@ export async function planWalRestoreIfArchived(
   const order = listAffectedPartsReadersFirst(all, invariants, moving).toReversed();
   const logs = await resolveRestorePoints(ctx, request, parts, invariants, lost);
   if (logs.unlogged.size > 0) return planWithBackups();
-  const { accept, full, withRepairs } = request;
+  const { full, withRepairs } = request;
+  const accept = request.accept?.find((hazard) => !CLOCK_STEP_HAZARDS.some((each) => each === hazard));
   warnOfIgnoredOptions(ctx, { accept, full, withRepairs }, 'pgBackRest restores from its own repository');
   const { points } = logs;
 

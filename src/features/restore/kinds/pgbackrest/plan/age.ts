@@ -1,10 +1,10 @@
 import { getRestoreAgeLimit } from '../../../../../config/restore/restore-policy.ts';
-import { queryWithFallback } from '../../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../../core/names.ts';
 import { explainTooOld } from '../../../../../core/restore/faults.ts';
 import type { Point } from '../../../../../core/restore/points.ts';
 import { findNewestManifest } from '../../../../../vault/sets/newest.ts';
 import { readStateTimeAtPoint } from '../../../../../vault/sets/recovery-point.ts';
+import { queryOrWarn } from '../../../../backup/warn.ts';
 import type { Context } from '../../../../shared/context.ts';
 import type { ConfiguredPart } from '../../../survey/parts.ts';
 
@@ -28,7 +28,8 @@ export async function warnOfOldStates(
       const vault = await ctx.openVault();
       return readStateTimeAtPoint(vault, await findNewestManifest(vault, node), component, point.at);
     };
-    const time = formatIsoSeconds((await queryWithFallback(read, point.at)).answer);
+    const stateTime = await queryOrWarn(ctx, `the age of ${id} is not checked against its backups`, read);
+    const time = formatIsoSeconds(stateTime ?? point.at);
 
     const why = explainTooOld(time, ctx.clock.now(), getRestoreAgeLimit(config));
     if (why !== undefined) ctx.report({ type: 'warning', message: `${id} comes back to its state of ${time}: ${why}` });

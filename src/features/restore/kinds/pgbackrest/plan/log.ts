@@ -1,10 +1,12 @@
-import { defineError, ignoreError, LedgerholdError, queryWithFallback } from '../../../../../core/errors.ts';
+import { defineError, readOrElse } from '../../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../../core/names.ts';
+import { ClockSteppedBack, LAST_STOP } from '../../../../../core/restore/clock-step.ts';
 import { listLiveTimelines } from '../../../../../core/restore/live-timeline.ts';
 import type { ClockRange } from '../../../../../core/restore/points.ts';
 import { listComponentRestores } from '../../../../../core/restore/restore-log.ts';
 import { describeUnreadLog } from '../../../../../core/restore/server-steps.ts';
 import { memoize } from '../../../../../io/async/memoize.ts';
+import { ignoreGoneDatabase } from '../../../../../io/postgres/failures.ts';
 import type { Archive, RivalTimeline, Span } from '../../../../../io/postgres/wal/archive.ts';
 import { ArchiveLost } from '../../../../../io/postgres/wal/backrest.ts';
 import { measureClockOffset } from '../../../../../io/postgres/wal/clock.ts';
@@ -29,8 +31,10 @@ export async function readArchivedLog(
   const read = (timeline?: number) => readSoundArchive(ctx, part.node, server, { timeline, findsVanished: true, warn });
   const [archive, clock] = await Promise.all([
     chosenTimeline === undefined ? followLiveTimeline(ctx, part, time, read) : read(chosenTimeline),
-    // A lost server does not answer.
-    measureServerClockOffset(ctx, part).catch(ignoreError(LedgerholdError)),
+    readOrElse(
+      () => measureServerClockOffset(ctx, part).catch(ignoreGoneDatabase),
+      ({ message }) => void warn(`${part.id}: the clock of its server is not checked: ${message}`),
+    ),
   ]);
   for (const repo of archive.unusable) warn(`${part.id}: pgBackRest cannot restore from ${repo}, so it is left out`);
   for (const name of archive.spans.flatMap(({ unread = [] }) => unread))
@@ -49,9 +53,13 @@ export async function readArchivedLog(
     isClosed,
     clock,
     completeUntil: archive.completeUntil,
-    planPoint: async (at, isLogEnd) => {
+    planPoint: async (at, isLogEnd, stop) => {
       const isLatest = isLogEnd && time === 'latest';
-      const recovery = await archive.planRecovery(at, isLatest);
+      const takesLastStop = time !== 'latest' && stop === LAST_STOP;
+      const recovery = await (takesLastStop ? archive.planLastStop(at) : archive.planRecovery(at, isLatest));
+      // With `latest`, only a reader stops at a time, and it gets the rest from its source again.
+      if (recovery.clockStepAt !== undefined && time !== 'latest' && stop === undefined)
+        throw new ClockSteppedBack(server.stanza, at, recovery.clockStepAt);
       if (recovery.unread !== undefined) warn(`${part.id}: ${describeUnreadLog(recovery)}`);
 
       const later = time === 'latest' ? undefined : await archive.findLaterCommitInBackup(recovery, at);
@@ -109,6 +117,17 @@ async function assertNoRivalTimeline(ctx: Context, part: ConfiguredPart, archive
 const readRestores = async (ctx: Context, { node, component }: ConfiguredPart) =>
   listComponentRestores(component, await readRestoreLog(await ctx.openVault(), node));
 
+/** Without the recorded restores, a timeline that was given up could pass for the live one. */
+const readRestoresOrAdvise = (ctx: Context, part: ConfiguredPart) =>
+  readOrElse(
+    () => readRestores(ctx, part),
+    (failure) => {
+      const message = `to plan without the vault’s record of earlier restores, add \`--timeline ${part.id}=NUMBER\` with the timeline that the node ran on`;
+      ctx.report({ type: 'warning', message });
+      throw failure;
+    },
+  );
+
 /** Reads the archive along the timeline that the server ran on at `time`. Rejects with `TimelinesDiverged`. */
 async function followLiveTimeline(
   ctx: Context,
@@ -118,7 +137,7 @@ async function followLiveTimeline(
 ): Promise<Archive & { readonly isClosed?: boolean }> {
   const present = await readArchive();
   const all = time === 'latest' ? [] : await present.listTimelines(time);
-  const restores = all.length === 0 ? [] : (await queryWithFallback(() => readRestores(ctx, part), [])).answer;
+  const restores = all.length === 0 ? [] : await readRestoresOrAdvise(ctx, part);
   const [live, ...others] = time === 'latest' ? [] : listLiveTimelines(all, restores, time);
   if (live === undefined || live.timeline === present.timeline) {
     await assertNoRivalTimeline(ctx, part, present);

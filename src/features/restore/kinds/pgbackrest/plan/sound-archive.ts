@@ -1,4 +1,4 @@
-import { ignoreError, LedgerholdError, queryWithFallback } from '../../../../../core/errors.ts';
+import { readOrElse } from '../../../../../core/errors.ts';
 import { type Evidence, NO_EVIDENCE } from '../../../../../core/evidence/record.ts';
 import { isInRepository, listData } from '../../../../../core/kinds/kinds.ts';
 import { listRecordedFaults } from '../../../../../core/restore/faults.ts';
@@ -29,13 +29,18 @@ export async function readSoundArchive(
   const info = await client.readInfo();
   const toId = (repo: number, label: string) => formatPgBackRestId({ ...server, repo, label });
   // The log restores a server without the vault, which may have been lost with it.
-  const { answer: records, unasked } = await queryWithFallback(() => readRecords(ctx, node), undefined);
-  if (unasked !== undefined) warn?.(`it is not known which base backups are damaged: ${unasked}`);
+  const records = await readOrElse(
+    () => readRecords(ctx, node),
+    ({ message }) => void warn?.(`it is not known which base backups are damaged: ${message}`),
+  );
   const { evidence = NO_EVIDENCE, seqs } = records ?? {};
   const gone = new Set<string>();
   for (const repo of new Set(findsVanished ? info.backup.map(({ database }) => database['repo-key']) : [])) {
     const options = { environment: ctx.childEnv, signal: ctx.signal };
-    const listed = await listBackups({ ...server, repo }, options).catch(ignoreError(LedgerholdError));
+    const listed = await readOrElse(
+      () => listBackups({ ...server, repo }, options),
+      ({ message }) => void warn?.(`it is not checked whether base backups have vanished from repo${repo}: ${message}`),
+    );
     for (const { label, isPresent } of listed ?? []) if (!isPresent) gone.add(toId(repo, label));
   }
   const isSound = (id: string, fault: string | undefined) => {
