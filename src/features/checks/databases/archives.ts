@@ -225,7 +225,13 @@ const MAX_LAG_SECONDS = 900;
 interface ArchiveState {
   readonly archive: Omit<
     Archive,
-    'planRecovery' | 'findLaterCommitInBackup' | 'hasSteppedBackOver' | 'listRivals' | 'listTimelines' | 'completeUntil'
+    | 'planRecovery'
+    | 'planLastStop'
+    | 'findLaterCommitInBackup'
+    | 'hasSteppedBackOver'
+    | 'listRivals'
+    | 'listTimelines'
+    | 'completeUntil'
   >;
   readonly archiver: WalArchiverStatus;
   readonly now: number;

@@ -4,6 +4,7 @@ import {
   findLaterCommitBefore,
   findStopPoint,
   findStopPointAfter,
+  readLastEarlierCommit,
   type StopPoint,
   type StopPointAtTime,
 } from './stop-point.ts';
@@ -63,7 +64,7 @@ export async function chooseLastStop(span: BackupsWithLog, time: number): Promis
   if (backup === undefined) return first;
 
   const oldest = findFirstSegment(span.log, backup);
-  const { lastEarlier } = await findStopPoint(span.log, oldest, time);
+  const lastEarlier = await readLastEarlierCommit(span.log, oldest, time);
   if (lastEarlier === undefined || lastEarlier.lsn < backup.stopLsn) return first;
 
   const { lastWanted = lastEarlier, lastPrepared } = await findStopPointAfter(span.log, oldest, time, lastEarlier.lsn);

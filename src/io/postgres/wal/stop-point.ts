@@ -57,6 +57,15 @@ export async function findStopPoint(log: StoredLog, oldest: number, time: number
   return { ...point, lastEarlier: await findLastEarlierCommit(segments, time, summarize) };
 }
 
+/** The last commit that is stamped clearly before the time. Unlike a search, this reads every segment after that one. */
+export async function readLastEarlierCommit(log: StoredLog, oldest: number, time: number): Promise<Commit | undefined> {
+  for (let index = log.segments.length - 1; index >= oldest; index -= 1) {
+    const { lastEarlier } = summarizeSegment(await log.scan(index), time);
+    if (lastEarlier !== undefined) return lastEarlier;
+  }
+  return undefined;
+}
+
 /** The place at which a log passes a time after the position `lsn`. */
 export function findStopPointAfter(log: StoredLog, oldest: number, time: number, lsn: number): Promise<StopPoint> {
   const scan = async (index: number): Promise<ScannedSegment> => {

@@ -10,7 +10,7 @@ import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import { listReplayedLog, type ReplayedLog } from '../../../../io/postgres/wal/archive.ts';
 import { createPgBackRestClient } from '../../../../io/postgres/wal/backrest.ts';
 import type { Commit } from '../../../../io/postgres/wal/segment.ts';
-import { findStopPoint } from '../../../../io/postgres/wal/stop-point.ts';
+import { readLastEarlierCommit } from '../../../../io/postgres/wal/stop-point.ts';
 import { parseSegmentStart } from '../../../../io/postgres/wal/timelines.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
@@ -22,6 +22,9 @@ import { describeUncheckedStop, findReplayEnd } from './stop-check.ts';
 // If a server's clock was ahead for a moment, a replay ends there, however long before its time that was. A plan reads
 // only the log around that time, so a run reads all of it before the stop, and asks the restored server afterwards.
 
+/** The servers whose logs were read before the stop, and need not be read again while the node is down. */
+const withoutStep = new WeakSet<Server>();
+
 /** Rejects with `ClockSteppedBack` if the replay would leave out commits that are stamped before its time. */
 export async function assertStopChosen(server: Server, run: RunState): Promise<void> {
   const { stanza, at, recovery, isStopOpen } = server;
@@ -31,9 +34,10 @@ export async function assertStopChosen(server: Server, run: RunState): Promise<v
   const { log, firstLater, lastKept } = await readReplay(run.ctx, server);
   if (log === undefined || firstLater === undefined) return;
 
-  const { lastEarlier } = await findStopPoint(log.stored, 0, at);
+  const lastEarlier = await readLastEarlierCommit(log.stored, 0, at);
   if (lastEarlier !== undefined && lastEarlier.lsn > firstLater.lsn)
     throw new ClockSteppedBack(stanza, at, lastKept?.time);
+  withoutStep.add(server);
 }
 
 async function hasBegunRestore(server: Server, run: RunState): Promise<boolean> {
@@ -62,7 +66,7 @@ export async function findClockStepLoss(
   const log = await listReplayedLog(createPgBackRestClient(server, ctx.childEnv), recovery, Date.parse(plannedAt));
   if (typeof log === 'string') return { unchecked: log };
 
-  const { lastEarlier } = await findStopPoint(log.stored, 0, at);
+  const lastEarlier = await readLastEarlierCommit(log.stored, 0, at);
   const position = parseLsn(replayedTo);
   if (lastEarlier === undefined || lastEarlier.lsn < position) return {};
 
@@ -105,7 +109,7 @@ export function listClockStepNotices(server: Server): RunCondition[] {
   let isAsked = false;
 
   const read = async ({ ctx, notes }: RunState) => {
-    if (isAsked) return DONE;
+    if (isAsked || withoutStep.has(server)) return DONE;
     isAsked = true;
 
     const { loss, unchecked } = await readOrElse(
