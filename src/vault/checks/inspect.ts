@@ -1,6 +1,5 @@
 import type { Recovery } from '../../core/checks/findings.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
-import { LedgerholdError } from '../../core/errors.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { findArchivedNode } from '../../core/sets/archive.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
@@ -38,6 +37,7 @@ import type {
 } from './ports.ts';
 import { readNextRun } from './schedule.ts';
 import { readRecordedSchedule } from './schedules.ts';
+import { omitBackupsTooFarApart } from './sequencers.ts';
 import { type Candidates, getOldestTime, type JudgedSet, openCandidates, toUsableBackup } from './sets.ts';
 
 /** Reads what the checks need of each node, and each thing once. Make a new one for each pass over the checks. */
@@ -175,7 +175,7 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
       });
     }),
     readRecovery: async (node) => {
-      const backups = await readBackups(node);
+      const backups = await omitBackupsTooFarApart(node, inspector);
       const sources = nodes.filter(({ name }) => backups.fitting?.sourceNodes.includes(name));
       const sourceSchedules = await Promise.all(sources.map(readSchedule));
       const waitSeconds = Math.max(0, ...sourceSchedules.map((each) => each?.everySeconds ?? 0));
@@ -210,15 +210,10 @@ async function findSourceSet(
   sets: Candidates,
   invariants: readonly Invariant[],
 ): Promise<SourceSet | undefined> {
-  try {
-    for await (const newest of sets) {
-      const roles = newest.status.manifest?.components.map(({ role }) => role);
-      if (roles !== undefined && !invariants.some(({ upper }) => roles.includes(upper.role))) return undefined;
-      if (newest.rejection === undefined) return { node, newest, sets };
-    }
-  } catch (error) {
-    // That node's own checks report it.
-    if (!(error instanceof LedgerholdError)) throw error;
+  for await (const newest of sets) {
+    const roles = newest.status.manifest?.components.map(({ role }) => role);
+    if (roles !== undefined && !invariants.some(({ upper }) => roles.includes(upper.role))) return undefined;
+    if (newest.rejection === undefined) return { node, newest, sets };
   }
   return undefined;
 }

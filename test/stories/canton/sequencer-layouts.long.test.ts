@@ -6,7 +6,9 @@ import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { RecoveryRunJson } from '../../../src/features/restore/run/json.ts';
 import { describeWithPostgres } from '../../support/postgres.ts';
+import { pollUntilDefined } from '../../support/processes.ts';
 import { recover } from '../../support/restore/recover.ts';
+import { connectPostgres } from '../../support/sets/demo-network.ts';
 import { createSequencerSite, SEQUENCERS, type SequencerSite, toVariable } from '../../support/sets/sequencer-site.ts';
 
 const ANSWERS = ['--stay', '1 second', '--done', 'additions-net'];
@@ -36,8 +38,8 @@ const toOneNode = (more: readonly ReturnType<typeof toComponent>[] = []) => ({
 const ORDERER_ROWS = 'ord_epochs, ord_metadata_output_blocks, ord_pbft_messages_completed';
 
 /** Moves the orderer of each sequencer into the database `NAME-orderer`. */
-async function moveOrderers(site: SequencerSite): Promise<void> {
-  for (const name of SEQUENCERS) {
+async function moveOrderers(site: SequencerSite, names = SEQUENCERS): Promise<void> {
+  for (const name of names) {
     await site.sql('postgres', `CREATE DATABASE "${name}-orderer" TEMPLATE ${name}`);
     await site.sql(
       `${name}-orderer`,
@@ -164,6 +166,33 @@ describeWithPostgres('the sequencers of a synchronizer', () => {
     };
     expect(await listStarts(['s1'])).toEqual(['start-s1']);
     expect(await listStarts(SEQUENCERS)).toContain('start-bank');
+  });
+
+  test('a sequencer with its orderer is captured with the pairs, and a lost pair needs only its sequencer’s name', async () => {
+    await using site = await createSequencerSite();
+    const split = ['s2', 's3', 's4'];
+    await site.advance(20);
+    await moveOrderers(site, split);
+    await site.configure([
+      toOneNode(split.map((name) => toComponent(`${name}-orderer`, 'cantonbft', { reads: name }))),
+    ]);
+
+    // The dump of one orderer waits for this lock, while s1 gets ten epochs further.
+    await site.sql('s2-orderer', 'CREATE TABLE slow ()');
+    const locker = await connectPostgres(site.url('s2-orderer'));
+    await locker.query('BEGIN; LOCK slow');
+    const backup = site.backUp(['net']);
+    const findWaiter = async () => (await site.sql('postgres', 'SELECT 1 FROM pg_locks WHERE NOT granted'))[0];
+    await pollUntilDefined(findWaiter, 'the dump waits');
+    await site.advance(420, ['s1']);
+    await locker.end();
+    await backup;
+    expect((await site.run(['doctor', '--json'])).stdout).toContain('4 sequencers can be restored together');
+
+    await site.lose(['s2', '"s2-orderer"']);
+    expect((await site.run(['status', '--json'])).stdout).toMatch(/restore run --lost net\/s2(-orderer)? net\/s2/);
+    const plan = await site.run(['restore', 'plan', '--lost', 'net/s2', '--out', 'plan']);
+    expect(plan).toMatchObject({ exit: 0, stdout: expect.stringContaining('s2-orderer') });
   });
 
   test('orderers get their batches in a manual step, or from the recovery once `reads` pairs them', async () => {

@@ -194,6 +194,9 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
     await site.backUp(['s1', 's2', 's3']);
     await site.advance(400);
     await site.backUp(['s4']);
+    expect((await site.run(['status', '--json'])).json()).toMatchObject({
+      assessment: { recovery: expect.arrayContaining([expect.objectContaining({ node: 's4', restorable: 'no' })]) },
+    });
     await site.lose(SEQUENCERS);
     await using _ = await site.runNodes();
 
@@ -225,6 +228,7 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
       name.startsWith('cantonbft') ? [[getDatabase(name), getDatabase(components[name].reads)]] : [],
     );
     expect(Object.fromEntries(pairs)).toEqual(orderers);
+    for (const number of [1, 2, 3, 4]) expect(components[`cantonbft-${number}`].reads).toBe(`sequencer-${number}`);
 
     const backup = await site.run(['backup', '--json'], { cwd });
     expect(backup.json()).toMatchObject({

@@ -47,6 +47,9 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
     expect((await site.run(['status'])).stdout).toMatch(
       /10 epochs ahead.*would take\s+s1\/1,\s+s2\/1,\s+s3\/1,\s+s4\/1/s,
     );
+    expect((await site.run(['status', '--json'])).json()).toMatchObject({
+      assessment: { recovery: expect.arrayContaining([expect.objectContaining({ node: 's4', backup: 's4/1' })]) },
+    });
     await site.lose(SEQUENCERS);
 
     await using _ = await site.runNodes();

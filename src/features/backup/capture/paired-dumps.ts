@@ -1,11 +1,10 @@
 import { addAbortListener } from 'node:events';
 import { getLayout } from '../../../config/sections/layout.ts';
-import { ignoreError } from '../../../core/errors.ts';
+import { catchLedgerholdError, runBestEffort } from '../../../core/errors.ts';
 import { type ComponentReading, evaluateInvariants, getReadingIfKnown } from '../../../core/sets/positions.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
 import type { PostgresSource } from '../../../io/postgres/connection.ts';
 import type { OpenedSnapshot } from '../../../io/postgres/dumps/dump.ts';
-import { listPairedDumps } from '../../../protocols/canton/orderer/layout.ts';
+import { listPairedDumps, listSequencersBesidePairs } from '../../../protocols/canton/orderer/layout.ts';
 import { chooseMoment } from '../../../protocols/canton/orderer/moment.ts';
 import { hasPeersByDefault } from '../../../protocols/canton/orderer/outlook.ts';
 import { createValidatingPositionReader } from '../../../protocols/readers/position-reader.ts';
@@ -14,7 +13,8 @@ import { type DumpSession, openDumpSession, type SnapshotPorts, toMomentPorts } 
 
 /**
  * Takes the snapshots of an orderer and of its sequencer together, as soon as the members have theirs. The dumps keep
- * their waves, so the sequencer's snapshot stays open until its own wave begins.
+ * their waves, so the sequencer's snapshot stays open until its own wave begins. The node's other sequencers get
+ * their snapshots at the same time.
  */
 export interface PairedDumps {
   /** Called when a component's state is fixed, and again if its dump starts anew. */
@@ -39,7 +39,12 @@ interface HeldSnapshot {
 const MEMBER_ROLES = ['participant', 'mediator'];
 
 export function createPairedDumps(prepared: PreparedNode): PairedDumps {
-  const pairs = listPairedDumps(getLayout(prepared.node));
+  const layout = getLayout(prepared.node);
+  const pairs = listPairedDumps(layout);
+  // A held snapshot would take a dump away from its standby.
+  const others = listSequencersBesidePairs(layout).filter(
+    ({ component }) => prepared.databases.has(component) && prepared.node.components[component]?.dumpFrom === undefined,
+  );
   const states = new Map<string, ComponentReading>();
   const held = new Map<string, HeldSnapshot>();
   const members = prepared.components
@@ -57,12 +62,33 @@ export function createPairedDumps(prepared: PreparedNode): PairedDumps {
     return undefined;
   };
 
+  const holdOthers = async (followed: readonly ComponentReading[], ports: SnapshotPorts): Promise<void> => {
+    const holdOne = async (part: Part): Promise<void> => {
+      await (await releaseSnapshot(part.component))?.snapshot.close();
+      const opened = await takeWholeSequencer(prepared, part, followed, ports);
+      if (opened !== undefined)
+        held.set(part.component, { members: followed, release: holdSnapshot(opened, ports.signal) });
+    };
+    // After a failure, that sequencer's own capture tries again, and reports it.
+    await Promise.all(others.map((part) => runBestEffort(() => holdOne(part))));
+  };
+  let holdingOthers: Promise<void> | undefined;
+
   const openPair = async (pair: Pair, ports: SnapshotPorts): Promise<OpenedSnapshot> => {
     await (await releaseSnapshot(pair.sequencer.component))?.snapshot.close();
     await waitUnlessAborted(Promise.all(members.map(({ fixed }) => fixed.promise)), ports.signal);
 
     const followed = members.flatMap(({ component }) => states.get(component) ?? []);
-    const { orderer, sequencer } = await takePair(prepared, pair, followed, ports);
+    holdingOthers ??= holdOthers(followed, ports).finally(() => (holdingOthers = undefined));
+    const [taken, holding] = await Promise.allSettled([takePair(prepared, pair, followed, ports), holdingOthers]);
+    if (taken.status === 'rejected') throw taken.reason;
+
+    const { orderer, sequencer } = taken.value;
+    if (holding.status === 'rejected') {
+      await orderer.snapshot.close();
+      await sequencer?.snapshot.close();
+      throw holding.reason;
+    }
     if (sequencer !== undefined)
       held.set(pair.sequencer.component, { members: followed, release: holdSnapshot(sequencer, ports.signal) });
     return orderer;
@@ -96,11 +122,6 @@ async function takePair(
   ports: SnapshotPorts,
 ): Promise<{ readonly orderer: OpenedSnapshot; readonly sequencer?: OpenedSnapshot }> {
   const { protocol } = prepared;
-  const readState = async (part: Part, { queryFacts }: DumpSession): Promise<ComponentReading> => ({
-    ...part,
-    reading: await createValidatingPositionReader(protocol, part, undefined)(queryFacts),
-  });
-
   const sessions: DumpSession[] = [];
   const connect = async (part: Part): Promise<DumpSession> => {
     const session = await openDumpSession(requireSource(prepared, part), ports);
@@ -114,15 +135,12 @@ async function takePair(
 
     // A super validator fetches missing blocks from its peers, and Splice's manual wants its orderer's dump first.
     await sequencer.begin();
-    const { peers = [] } = getReadingIfKnown((await readState(pair.sequencer, sequencer)).reading) ?? {};
+    const { peers = [] } = getReadingIfKnown((await readState(prepared, pair.sequencer, sequencer)).reading) ?? {};
     const hasPeer = hasPeersByDefault(protocol) && peers.length > 0;
 
     const prepareOrderCheck = async () => {
-      const readers = [...members, await readState(pair.orderer, orderer)];
-      return async () => {
-        const readings = [...readers, await readState(pair.sequencer, sequencer)];
-        return evaluateInvariants({ laws: protocol.laws, sameIdentity: [], readings }).status !== 'violated';
-      };
+      const readers = [...members, await readState(prepared, pair.orderer, orderer)];
+      return () => hasReachedReaders(prepared, pair.sequencer, sequencer, readers);
     };
     const request = { orderer, sequencer, hasPeer, ...(!hasPeer && { prepareOrderCheck }) };
     const moment = await chooseMoment(request, toMomentPorts(ports));
@@ -136,6 +154,45 @@ async function takePair(
     for (const session of sessions) await session.close();
     throw error;
   }
+}
+
+/** For a sequencer whose database has its orderer. Undefined if it must take its snapshot in its own wave. */
+async function takeWholeSequencer(
+  prepared: PreparedNode,
+  part: Part,
+  members: readonly ComponentReading[],
+  ports: SnapshotPorts,
+): Promise<OpenedSnapshot | undefined> {
+  const session = await openDumpSession(requireSource(prepared, part), ports);
+  let opened: OpenedSnapshot | undefined;
+  try {
+    const prepareOrderCheck = async () => () => hasReachedReaders(prepared, part, session, members);
+    const request = { orderer: session, sequencer: session, hasPeer: false, prepareOrderCheck };
+    if ((await chooseMoment(request, toMomentPorts(ports))) !== 'unusable') opened = await session.handOver();
+    return opened;
+  } finally {
+    if (opened === undefined) await session.close();
+  }
+}
+
+const readState = async (
+  { protocol }: PreparedNode,
+  part: Part,
+  { queryFacts }: DumpSession,
+): Promise<ComponentReading> => ({
+  ...part,
+  reading: await createValidatingPositionReader(protocol, part, undefined)(queryFacts),
+});
+
+/** Whether a sequencer's snapshot has all that these states have read from it. */
+async function hasReachedReaders(
+  prepared: PreparedNode,
+  sequencer: Part,
+  session: DumpSession,
+  readers: readonly ComponentReading[],
+): Promise<boolean> {
+  const readings = [...readers, await readState(prepared, sequencer, session)];
+  return evaluateInvariants({ laws: prepared.protocol.laws, sameIdentity: [], readings }).status !== 'violated';
 }
 
 function requireSource({ databases }: PreparedNode, { component }: Part): PostgresSource {
@@ -159,8 +216,7 @@ function holdSnapshot(opened: OpenedSnapshot, signal: AbortSignal): HeldSnapshot
     const hasGivenWay = await watching;
     onAbort[Symbol.dispose]();
 
-    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the query only tests whether the session is still open
-    const isOpen = !hasGivenWay && (await snapshot.queryFacts([]).catch(ignoreError(CaptureFailed))) !== undefined;
+    const isOpen = !hasGivenWay && (await catchLedgerholdError(snapshot.queryFacts([]))) === undefined;
     if (isOpen) return opened;
     await snapshot.close();
     return undefined;

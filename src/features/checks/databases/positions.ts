@@ -44,9 +44,13 @@ export const positionsCheck: Check = {
         protocol.laws.length === 0
           ? []
           : [...openLiveDatabases(ctx, { node, databases }).keys()].filter((name) => !live.has(`${node.name}/${name}`));
+      const unreadIds = unread.map((name) => `${node.name}/${name}`);
+      // `--node` would also take back the databases that have survived.
+      const missing = unreadIds.filter((id) => errors.get(id) instanceof NoSuchDatabase);
+      const choice = missing.length < databases.size ? `--lost ${missing.join(' ')}` : `--node ${node.name}`;
       return [
         ...checkPositionInvariants({ name: node.name, protocol }, readings),
-        ...unread.map((name) => `${node.name}/${name}`).map((id) => toUnreadFinding(id, node.name, errors.get(id))),
+        ...unreadIds.map((id) => toUnreadFinding(id, choice, errors.get(id))),
       ].map((finding) => ({ ...finding, subject: node.name }));
     });
     return [
@@ -57,15 +61,15 @@ export const positionsCheck: Check = {
   },
 };
 
-/** `doctor` has the cause from its check of the databases, so this adds no exit code. */
-function toUnreadFinding(id: string, node: string, error: LedgerholdError | undefined): CheckFinding {
+/** `doctor` has the cause from its check of the databases, so this adds no exit code. `choice`: what to recover. */
+function toUnreadFinding(id: string, choice: string, error: LedgerholdError | undefined): CheckFinding {
   if (!(error instanceof NoSuchDatabase)) {
     const why = error?.message ?? 'its ledger offset could not be read';
     return toUnreadDatabaseFinding(`${id} is not compared with its backup: ${why}`, error);
   }
 
   // No alarm, because a restore renames databases. The next backup fails, and raises one.
-  const remedy = `If it is lost, run \`ledgerhold restore run --node ${node}\`. Otherwise correct its address in the config.`;
+  const remedy = `If it is lost, run \`ledgerhold restore run ${choice}\`. Otherwise correct its address in the config.`;
   return {
     ...toWarnFinding('DATABASE_MISSING', `the database of ${id} does not exist`, remedy),
     cause: getCause(error),

@@ -162,6 +162,13 @@ function nameComponent(database: DiscoveredDatabase, group: readonly DiscoveredD
 
   const findSerial = (each: DiscoveredDatabase) => ({ serial: each.serial ?? findDeclaredSource(each, group)?.serial });
   if (areGenerations(peers.map(findSerial))) return `${database.role}-${findSerial(database).serial}`;
+
+  // An orderer gets the number of its sequencer, if each orderer has a sequencer of its own.
+  const sources = new Set(peers.flatMap((each) => findDeclaredSource(each, group) ?? []));
+  const sequencer = database.role === 'cantonbft' ? findDeclaredSource(database, group) : undefined;
+  if (sequencer !== undefined && sources.size === peers.length)
+    return nameComponent(sequencer, group).replace('sequencer', database.role);
+
   return peers.length === 1 ? database.role : `${database.role}-${peers.indexOf(database) + 1}`;
 }
 

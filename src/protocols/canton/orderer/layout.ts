@@ -2,7 +2,7 @@ import type { Reader } from '../../../core/sets/positions.ts';
 import { findSharedSnapshot, type Ordering, sortIntoWaves } from '../../../core/sets/waves.ts';
 import { cantonOrdering } from '../ordering.ts';
 import { NO_TOPOLOGY_CHANGE, ORDERER_GUIDE, SAFE_LAYOUTS } from './messages.ts';
-import { listSplitPairs } from './pairs.ts';
+import { listOrdererPairs, listSplitPairs } from './pairs.ts';
 
 /** How the databases of a node are captured. */
 export interface Layout {
@@ -65,6 +65,17 @@ export function listPairedDumps(layout: Layout) {
     .filter(({ sequencer, orderer }) => !servers.has(sequencer.component) && !servers.has(orderer.component))
     .filter(({ orderer }) => !awaited.includes(orderer.component))
     .slice(0, MAX_PAIRED_DUMPS);
+}
+
+/**
+ * The dumped sequencers that have their orderers in their own databases, beside pairs. Their wave follows the dumps of
+ * the pairs' orderers, so a snapshot that is taken only then can be too many epochs newer than the pairs'.
+ */
+export function listSequencersBesidePairs(layout: Layout): Reader[] {
+  if (listPairedDumps(layout).length === 0) return [];
+
+  const whole = listOrdererPairs(layout.components).filter(({ orderer }) => orderer === undefined);
+  return whole.map(({ sequencer }) => sequencer).filter(({ component }) => !layout.servers.has(component));
 }
 
 /** Warns of each orderer that is captured apart from its sequencer. `areDumpsLocal`: one process takes all dumps. */

@@ -61,12 +61,14 @@ export async function chooseMoment(request: MomentRequest, ports: MomentPorts): 
     if (ofOrderer.orderer === undefined) return 'unusable';
 
     const isInOrder = await awaitSequencer(request, ports, deadline);
-    const ofSequencer = sequencer === orderer ? ofOrderer : await queryRestartState(sequencer.queryFacts);
+    const isSameSnapshot = sequencer === orderer && request.prepareOrderCheck === undefined;
+    const ofSequencer = isSameSnapshot ? ofOrderer : await queryRestartState(sequencer.queryFacts);
     if (ofSequencer.sequencer === undefined) return 'unusable';
 
     // Waiting does not undo a pruning.
     const unpruned = { ...ofSequencer.sequencer, prunedTime: undefined };
-    const restart = predictRestart({ orderer: ofOrderer.orderer, sequencer: unpruned, hasPeer });
+    const rows = (sequencer === orderer ? ofSequencer.orderer : undefined) ?? ofOrderer.orderer;
+    const restart = predictRestart({ orderer: rows, sequencer: unpruned, hasPeer });
     if (isInOrder && restart.kind === 'starts') return 'starts';
     if (ports.elapsed() + RETRY_MS >= deadline) return isInOrder ? 'late' : 'unusable';
 

@@ -38,6 +38,12 @@ test('a sequencer with blocks that no orderer has would fork', () => {
   expect(findQuorumProblem(standings)).toMatchObject({ kind: 'fork', newest: { id: 's4' } });
 });
 
+test('one block that no orderer has is a fork, and none is not', () => {
+  const findKind = (height: number) =>
+    findQuorumProblem([...at(100, 100, 100), { id: 's4', height, decided: 105 }])?.kind;
+  expect([105, 106].map(findKind)).toEqual([undefined, 'fork']);
+});
+
 test('the first to start are, with the survivors, exactly a quorum', () => {
   expect(selectFirstToStart(4, at(1719, 1723, 1715, 1683))).toEqual(['s2', 's1', 's3']);
   expect(selectFirstToStart(4, at(5, 7, 6))).toEqual(['s2', 's3']);

@@ -58,8 +58,17 @@ export async function surveyNetwork(
   // A surviving sequencer may have to go back with its peers.
   const synchronizers = await readSynchronizers(ctx, options.vault, replaced);
   const peers = synchronizers.flatMap(({ sequencers }) => sequencers.flatMap(listDatabaseIds));
+  const survey = await surveyAffectedParts(ctx, configured, replaced, { ...options, historyAt: logs?.at }, peers);
+
+  // An orderer is a part of its sequencer's process, so one that does not answer is lost with it.
+  const orderers = synchronizers
+    .flatMap(({ sequencers }) => sequencers)
+    .filter(({ sequencer, orderer }) => lost.has(sequencer.id) && survey.unread.has(orderer.id))
+    .map(({ orderer }) => orderer.id);
+  if (orderers.length > 0) return surveyNetwork(ctx, { ...request, lost: [...named, ...orderers] }, options);
+
   return {
-    ...(await surveyAffectedParts(ctx, configured, replaced, { ...options, historyAt: logs?.at }, peers)),
+    ...survey,
     configured: ctx,
     databases: configured,
     named: lost,

@@ -1,4 +1,4 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import { byHand, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { formatCount } from '../../../../core/text/format-count.ts';
 import { addMissingBatches, BATCH_COMMANDS, mayAddBatches } from '../../../../protocols/canton/orderer/batches.ts';
@@ -59,8 +59,9 @@ async function listObstacles(ctx: Context, sequencers: readonly RunSequencer[]):
       await using session = await connectToOrderer(ctx, each);
       return !each.isOrdererRestored || (await mayAddBatches(session));
     };
-    const { answer, unasked = 'its user may not add rows' } = await queryWithFallback(isUsable, false);
-    if (!answer) obstacles.push(`${each.orderer.id}: ${unasked}`);
+    const read = await tryRead(isUsable);
+    if (read.failure !== undefined) obstacles.push(`${each.orderer.id}: ${read.failure.message}`);
+    else if (!read.value) obstacles.push(`${each.orderer.id}: its user may not add rows`);
   }
   return obstacles;
 }

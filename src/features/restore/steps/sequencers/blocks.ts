@@ -1,6 +1,7 @@
-import { defineError, queryWithFallback } from '../../../../core/errors.ts';
+import { defineError, type LedgerholdError, tryRead } from '../../../../core/errors.ts';
 import { SEQUENCER_STANDING } from '../../../../core/restore/notes/sequencers.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import { isDatabaseGone } from '../../../../io/postgres/failures.ts';
 import {
   BLOCK_TIMES_QUERY,
   type BlockDifference,
@@ -32,25 +33,55 @@ export const SequencersForked = defineError('SequencersForked', 'violation', (di
   `${STOP_FORKED}. Run \`ledgerhold restore run --abandon\`, and recover what you have stopped from backups before that block: ${SEVERAL_SEQUENCERS_GUIDE}.`,
 ]);
 
+/** A failed read of each sequencer. */
+type Failures = Map<RunSequencer, LedgerholdError>;
+
 /** Notes where each sequencer stands while the restored ones are down, and refuses states of different histories. */
 export function buildCompareStep(synchronizer: RunSynchronizer): Step {
-  const { sequencers, toId } = synchronizer;
+  let seen = DONE;
+  const compare = async (run: RunState): Promise<StepCheck> => (seen = await compareBeforeStart(run, synchronizer));
+
   return {
-    id: toId('compare-sequencers'),
+    id: synchronizer.toId('compare-sequencers'),
     title: 'Compare the sequencers’ blocks',
     requires: [],
-    action: async (run) => {
-      for (const each of sequencers) {
-        const { answer } = await queryWithFallback(() => readStanding(run.ctx, each), undefined);
-        if (answer === undefined) run.notes.delete(SEQUENCER_STANDING, each.id);
-        else run.notes.set(SEQUENCER_STANDING, each.id, answer);
-      }
-
-      // Each restored state must be a part of the others' history.
-      for (const { height } of listNotedStandings(run, synchronizer.restored))
-        await assertSameBlocks(run, sequencers, height - BLOCKS_BEFORE_BACKUP, height);
-    },
+    alwaysActs: true,
+    action: async (run) => void (await compare(run)),
+    check: async (run) => (seen.state === 'done' ? seen : compare(run)),
   };
+}
+
+async function compareBeforeStart(run: RunState, synchronizer: RunSynchronizer): Promise<StepCheck> {
+  const { sequencers, restored, survivors } = synchronizer;
+  const failures: Failures = new Map();
+
+  for (const each of sequencers) {
+    const read = await tryRead(() => readStanding(run.ctx, each));
+    run.notes.delete(SEQUENCER_STANDING, each.id);
+    if (read.failure !== undefined) failures.set(each, read.failure);
+    else if (read.value !== undefined) run.notes.set(SEQUENCER_STANDING, each.id, read.value);
+  }
+
+  // Each restored state must be a part of the others' history.
+  for (const { height } of listNotedStandings(run, restored))
+    await assertSameBlocks(run, sequencers, { first: height - BLOCKS_BEFORE_BACKUP, last: height }, failures);
+
+  // A peer that is gone decides nothing. One that refuses does, unless another one was compared.
+  const areSurvivorsUnread = survivors.every((each) => failures.has(each));
+  const missed = [...failures].flatMap(([each, failure]) =>
+    each.isRestored || (areSurvivorsUnread && !isDatabaseGone(failure)) ? each : [],
+  );
+  if (missed.length === 0) return DONE;
+
+  const advice =
+    'Compare the newest blocks of the restored orderers with their peers’, by bft_ts in ord_metadata_output_blocks';
+  return cannotTell(`${describeUnreadBlocks(missed, failures)}. ${advice}`);
+}
+
+function describeUnreadBlocks(sequencers: readonly RunSequencer[], failures: Failures): string {
+  const causes = new Set(sequencers.flatMap((each) => failures.get(each)?.message ?? []));
+  const text = `the blocks of ${formatIds(sequencers)} cannot be read`;
+  return causes.size === 0 ? text : `${text} (${[...causes].join('; ')})`;
 }
 
 const BLOCKS_BEFORE_BACKUP = 100;
@@ -62,8 +93,8 @@ const PAGE_BLOCKS = 20_000;
 async function assertSameBlocks(
   run: RunState,
   sequencers: readonly RunSequencer[],
-  first: number,
-  last: number,
+  { first, last }: { readonly first: number; readonly last: number },
+  failures: Failures,
 ): Promise<RunSequencer[]> {
   const unread = new Set<RunSequencer>();
   const compared = new Set<RunSequencer>();
@@ -71,7 +102,10 @@ async function assertSameBlocks(
   for (let from = first; from <= last; from += PAGE_BLOCKS) {
     const histories = new Map<string, BlockTimes>();
     for (const each of sequencers) {
-      const times = await readBlockTimes(run, each, from, Math.min(last, from + PAGE_BLOCKS - 1));
+      const read = await tryRead(() => readBlockTimes(run, each, from, Math.min(last, from + PAGE_BLOCKS - 1)));
+      if (read.failure !== undefined) failures.set(each, read.failure);
+
+      const times = read.failure === undefined ? read.value : undefined;
       if (times === undefined) unread.add(each);
       else histories.set(each.id, times);
       if (times !== undefined && times.size > 0) compared.add(each);
@@ -90,25 +124,23 @@ async function readBlockTimes({ ctx }: RunState, each: RunSequencer, from: numbe
   const source = findOrdererSource(each);
   if (source === undefined) return undefined;
 
-  const read = async () => {
-    await using session = await connect(ctx, source);
-    return await queryBlockTimes(session, from, to);
-  };
-  return (await queryWithFallback(read, undefined)).answer;
+  await using session = await connect(ctx, source);
+  return await queryBlockTimes(session, from, to);
 }
 
 /** Compares the blocks from the oldest backup up to `last`. Rejects with `SequencersForked`. */
 export async function checkSameBlocks(run: RunState, synchronizer: RunSynchronizer, last: number): Promise<StepCheck> {
   const { sequencers, restored } = synchronizer;
   const first = Math.min(...listNotedStandings(run, restored).map(({ height }) => height));
-  const unread = await assertSameBlocks(run, sequencers, Math.min(first, last), last);
+  const failures: Failures = new Map();
+  const unread = await assertSameBlocks(run, sequencers, { first: Math.min(first, last), last }, failures);
 
   // A survivor that is down decides nothing, as long as another one was compared.
   const areSurvivorsUnread = synchronizer.survivors.every((each) => unread.includes(each));
   const missed = unread.filter(({ isRestored }) => isRestored || areSurvivorsUnread);
   if (missed.length > 0)
     return cannotTell(
-      `the blocks of ${formatIds(missed)} cannot be read. Compare blocks ${first} to ${last}, by bft_ts in each orderer’s ord_metadata_output_blocks`,
+      `${describeUnreadBlocks(missed, failures)}. Compare blocks ${first} to ${last}, by bft_ts in each orderer’s ord_metadata_output_blocks`,
     );
 
   const hasNobodyToCompare = sequencers.length === 1;

@@ -109,7 +109,6 @@ export function buildStalledRestartStep(id: string, candidates: readonly RunSequ
     directions: [
       byHand('if a sequencer gets no block for a minute, or its /health answers 503, restart it', RESTART_ONE),
     ],
-    isConditional: true,
   } as const;
 
   if (!haveControl(candidates)) {

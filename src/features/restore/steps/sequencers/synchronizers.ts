@@ -1,4 +1,3 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
 import type { NodeControl } from '../../../../core/restore/deployments.ts';
 import { type NotedStanding, SEQUENCER_STANDING } from '../../../../core/restore/notes/sequencers.ts';
 import { listPlannedPeerHelp } from '../../../../core/restore/peer-help.ts';
@@ -10,6 +9,7 @@ import { lacksOrderer } from '../../../../protocols/canton/orderer/groups.ts';
 import { SEQUENCER } from '../../../../protocols/canton/orderer/pairs.ts';
 import { canJoinSurvivors, type Standing, toStanding } from '../../../../protocols/canton/orderer/quorum.ts';
 import { parseRestartNotes } from '../../../../protocols/canton/orderer/state.ts';
+import { queryOrWarn } from '../../../backup/warn.ts';
 import { type Context, findConfiguredContext } from '../../../shared/context.ts';
 import { openDatabase } from '../../../shared/databases/database-readers.ts';
 import type { DatabasePlan } from '../../contracts/ledger.ts';
@@ -62,7 +62,8 @@ export async function resolveSynchronizers(
   const resolve = async (each: ConfiguredSequencer): Promise<RunSequencer> => {
     const name = each.sequencer.node;
     const resolveSurvivor = () => resolveRecoveredNode(source, plan.network, { name, parts: [], sets: [] });
-    const node = nodes.find((one) => one.name === name) ?? (await queryWithFallback(resolveSurvivor, undefined)).answer;
+    const node =
+      nodes.find((one) => one.name === name) ?? (await queryOrWarn(ctx, `${each.id} cannot be read`, resolveSurvivor));
 
     const control = isOnlySequencer(each) ? node?.control : undefined;
     return { ...each, isRestored: isAmong(each, ids), isOrdererRestored: ids.has(each.orderer.id), node, control };

@@ -1,8 +1,8 @@
-import { queryWithFallback } from '../../../../core/errors.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import { STALLED_SEQUENCERS } from '../../../../core/restore/notes/sequencers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import type { Standing } from '../../../../protocols/canton/orderer/quorum.ts';
+import { EPOCH_BLOCKS, type Standing } from '../../../../protocols/canton/orderer/quorum.ts';
 import { describeStanding, SEVERAL_SEQUENCERS_GUIDE } from '../../../../protocols/canton/orderer/quorum-messages.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { COMPARE_BY_HAND, checkSameBlocks } from './blocks.ts';
@@ -43,6 +43,8 @@ interface Watch {
   last?: { readonly heights: string; readonly since: number; readonly hasMoved: boolean };
   /** Set by a look that has found a standstill. */
   standstill?: { readonly text: string; readonly stalled: readonly RunSequencer[] };
+  /** The newest block of any sequencer at the first look after the start. */
+  heightAtStart?: number;
   restarts: number;
 }
 
@@ -95,23 +97,35 @@ async function checkProgress(
   wait: Wait,
   watch: Watch,
 ): Promise<StepCheck> {
-  const { sequencers, survivors, isStalled } = synchronizer;
+  const { sequencers, survivors, isStalled, total } = synchronizer;
   const awaited = wait.listAwaited(run);
   if (awaited === undefined || listNotedStandings(run, awaited).length < awaited.length)
     return cannotTell('the blocks of the sequencers before their start are not known');
 
   const newest = Math.max(...listNotedStandings(run, sequencers).flatMap(({ height, decided }) => [height, decided]));
-  const standings = await readStandings(run, sequencers);
-  const hasPassed = ({ id }: RunSequencer) => standings.some((each) => each.id === id && each.height > newest);
-  const behind = awaited.filter((each) => !hasPassed(each));
-  if (behind.length === 0) return checkSameBlocks(run, synchronizer, findLastSharedBlock(standings, awaited));
+  const { standings, unread } = await readStandings(run, sequencers);
+  const getHeight = ({ id }: RunSequencer): number => standings.find((each) => each.id === id)?.height ?? -1;
+  const hasPassed = (each: RunSequencer): boolean => getHeight(each) > newest;
+
+  // The peers keep ordering, so a sequencer that follows them is always some blocks behind the newest.
+  const highest = Math.max(...sequencers.map(getHeight));
+  watch.heightAtStart ??= highest;
+  const target = Math.max(newest + 1, watch.heightAtStart, highest - EPOCH_BLOCKS * total);
+
+  const behind = awaited.filter((each) => getHeight(each) < target);
+  if (behind.length === 0) {
+    const areSurvivorsUnread = unread.length > 0 && unread.length === survivors.length;
+    const same = await checkSameBlocks(run, synchronizer, findLastSharedBlock(standings, awaited));
+    if (same.state !== 'done' || !areSurvivorsUnread) return same;
+    return cannotTell(`the heights of the peers are not known: ${unread.join('; ')}`);
+  }
 
   const now = run.ctx.clock.now().getTime();
   const heights = standings.flatMap((each) => (behind.some(({ id }) => id === each.id) ? describeStanding(each) : []));
   const { since, hasMoved } = noteHeights(watch, heights.join(), now);
   const progress = heights.join();
   if (hasMoved && now - since < PAUSE_MS)
-    return { ...notDone(`catching up to block ${newest + 1}: ${formatIds(behind)}`), progress };
+    return { ...notDone(`catching up to block ${target}: ${formatIds(behind)}`), progress };
 
   const places = standings.map(describeStanding).join(', ');
   const stalled = [...behind, ...(isStalled && !sequencers.some(hasPassed) ? survivors : [])];
@@ -125,12 +139,18 @@ async function checkProgress(
   return { ...notDone(`no new block on ${formatIds(behind)}: ${places}. ${next}`), progress };
 }
 
-async function readStandings({ ctx }: RunState, sequencers: readonly RunSequencer[]): Promise<Standing[]> {
-  const read = async (each: RunSequencer) =>
-    each.isRestored
-      ? readStanding(ctx, each)
-      : (await queryWithFallback(() => readStanding(ctx, each), undefined)).answer;
-  return (await mapConcurrent(sequencers, read)).flatMap((each) => each ?? []);
+/** Rejects if a restored sequencer cannot be read. `unread`: each such survivor, with the cause. */
+async function readStandings({ ctx }: RunState, sequencers: readonly RunSequencer[]) {
+  const unread: string[] = [];
+  const standings = await mapConcurrent(sequencers, async (each): Promise<Standing | undefined> => {
+    const read = await tryRead(() => readStanding(ctx, each));
+    if (read.failure === undefined) return read.value;
+    if (each.isRestored) throw read.failure;
+
+    unread.push(`${each.id} (${read.failure.message})`);
+    return undefined;
+  });
+  return { standings: standings.flatMap((each) => each ?? []), unread: unread.toSorted() };
 }
 
 const findLastSharedBlock = (standings: readonly Standing[], awaited: readonly RunSequencer[]): number =>
