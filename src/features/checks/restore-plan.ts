@@ -3,6 +3,7 @@ import { Assessment } from '../../core/checks/findings.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import type { RestorePlanRequest } from '../restore/contracts/request.ts';
 import { RestorePlanJson } from '../restore/plan/json.ts';
+import { chooseSavedRoute } from '../restore/plan/log-route.ts';
 import type { RestorePlanResult } from '../restore/plan/plan.ts';
 import { planRestore } from '../restore/plan/plan.ts';
 import { assertNewestSignerKnown } from '../restore/shared/unknown-signer.ts';
@@ -38,7 +39,7 @@ export async function planAssessedRestore(
 ): Promise<AssessedRestorePlan> {
   const assessment = await assessBeforeRestore(ctx, request);
   await assertNewestSignerKnown(ctx, request);
-  return { result: await planRestore(ctx, request), assessment };
+  return { result: await planRestore(ctx, await chooseSavedRoute(ctx, request)), assessment };
 }
 
 /**

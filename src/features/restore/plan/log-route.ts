@@ -1,15 +1,16 @@
 import { ignoreError, LedgerholdError } from '../../../core/errors.ts';
+import { formatIsoSeconds } from '../../../core/names.ts';
 import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import { NoSafeSet } from '../../../core/restore/objections.ts';
 import { LogMissing, ServersCrossed } from '../../../core/restore/points.ts';
 import { getStateTime } from '../../../core/sets/ledger-time.ts';
 import { withReadCache } from '../../../vault/verify/read-cache.ts';
 import { readNodeBackupStatus } from '../../backup/node-status.ts';
-import type { Context } from '../../shared/context.ts';
+import { type Context, findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { getLogKey, type Points, resolveRestorePoints } from '../kinds/points.ts';
-import { resolveSurveyOptions, surveyWholeNode } from '../survey/choose-set.ts';
+import { applyDefaultNode, resolveSurveyOptions, surveyWholeNode } from '../survey/choose-set.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { canCatchUpFromPeers } from '../survey/sequencers.ts';
 import { chooseRecovery } from './choose.ts';
@@ -17,6 +18,27 @@ import { getRestoreSettings } from './set-warnings.ts';
 
 /** A plan that a second person must approve stays as it is. */
 export const mayReviewPoints = ({ config }: Context): boolean => (config.restore?.people ?? 1) === 1;
+
+export function listChosenParts(ctx: Context, { lost, node, set }: RestorePlanRequest): ConfiguredPart[] {
+  const names = lost ?? [node ?? set?.split('/')[0]];
+  return listConfiguredDatabasesWithInvariants(ctx).filter(
+    (part) => names.includes(part.id) || names.includes(part.node),
+  );
+}
+
+const namesRoute = ({ access }: VaultContext, { set, to, at, only }: RestorePlanRequest): boolean =>
+  [set, to, at, only, access.vault].some((each) => each !== undefined);
+
+/** The route of a run, for a plan that is saved. */
+export async function chooseSavedRoute(base: VaultContext, given: RestorePlanRequest): Promise<RestorePlanRequest> {
+  const ctx = namesRoute(base, given) ? undefined : findConfiguredContext(base);
+  if (ctx === undefined) return given;
+
+  const request = await applyDefaultNode(ctx, given);
+  // No run reviews the points of a saved plan after the stop.
+  const { stage: _, ...route } = await chooseRoute(ctx, request, listChosenParts(ctx, request));
+  return route;
+}
 
 /** The request with which a run loses least of these parts: their logs, unless a backup is named or newer. */
 export async function chooseRoute(
@@ -28,8 +50,7 @@ export async function chooseRoute(
   const logged = parts.filter(
     ({ config, component }) => config.components[component]?.postgres === undefined || findLog({ config, component }),
   );
-  const isChosen = [choice.set, choice.to, choice.at, choice.only, ctx.access.vault].some((each) => each !== undefined);
-  if (isChosen || logged.length === 0) return choice;
+  if (namesRoute(ctx, choice) || logged.length === 0) return choice;
   // A point in time would take the members back, whereas the peers have every block.
   if (await canCatchUpFromPeers(ctx, new Set(parts.map(({ id }) => id)))) return choice;
   const logs = await resolvePointsOrReason(ctx, choice, logged);
@@ -76,11 +97,11 @@ async function resolvePointsOrReason(
     ctx.signal.throwIfAborted();
     // Whoever names a vault must get its backup, even if the logs were lost with the site.
     if (error instanceof LedgerholdError && choice.vault !== undefined) return error.message;
-    if (error instanceof LedgerholdError)
-      ctx.report({
-        type: 'warning',
-        message: 'to recover from the newest backup instead, without the transaction log, add --set latest',
-      });
+    if (error instanceof LedgerholdError) {
+      const option = choice.lost === undefined ? '--set latest' : `--to ${formatIsoSeconds(ctx.clock.now().getTime())}`;
+      const message = `to recover from the newest backup instead, without the transaction log, add ${option}`;
+      ctx.report({ type: 'warning', message });
+    }
     throw error;
   }
 }
