@@ -137,7 +137,7 @@ nodes:
     const start = `sh -c 'psql -Xc "DELETE FROM events" "$DRILL_VALIDATOR_APP_URL" && psql -Xc "TABLE ledger" "$DRILL_PARTICIPANT_URL"'`;
     for (const args of [
       ['restore', 'test', '--start', start],
-      ['restore', 'plan', '--out', 'shared.json'],
+      ['restore', 'plan', '--set', 'latest', '--out', 'shared.json'],
     ])
       expect(await runCli(args, options)).toMatchObject({ exit: 0 });
     expect((await readFile(join(cwd, 'shared.json'), 'utf8')).match(/--type=immediate/g)).toHaveLength(1);
@@ -149,9 +149,9 @@ nodes:
     for (const command of ['list', 'verify'])
       expect(await runCli([command], options)).toMatchObject({ exit: 1, stdout: expect.stringMatching(GONE) });
     const unreachable = { cwd, env: { ...options.env, PGBACKREST_REPO1_PATH: join(cwd, 'not-mounted') } };
-    expect((await runCli(['restore', 'plan', '--out', 'unseen.json'], unreachable)).stderr).toContain(
-      'cannot check whether',
-    );
+    expect(
+      (await runCli(['restore', 'plan', '--set', 'latest', '--out', 'unseen.json'], unreachable)).stderr,
+    ).toContain('cannot check whether');
     for (const [command, exit] of Object.entries({ list: 0, verify: 3 }))
       expect(await runCli([command], unreachable)).toMatchObject({
         exit,
@@ -222,7 +222,7 @@ nodes:
       const { socketDir } = network.server(role);
       await runAsPostgres(`mkdir ${socketDir}; echo ${role} > ${socketDir}/stanza`);
     }
-    await succeed('restore', 'plan', '--out', 'plan.json');
+    await succeed('restore', 'plan', '--set', 'latest', '--out', 'plan.json');
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(cwd, 'plan.json'), 'utf8')));
     expect(plan.set).toBe('bank/1');
     expect(plan.loses).toContainEqual(expect.stringContaining('--at latest'));
@@ -260,7 +260,7 @@ nodes:
         nodes: [{ expired: [] }],
       });
       expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/1"/);
-      expect(await succeed('restore', 'plan', '--out', 'older.json')).toMatch(/bank\/3.*damaged/);
+      expect(await succeed('restore', 'plan', '--to', '2100-01-01', '--out', 'older.json')).toMatch(/bank\/3.*damaged/);
       await succeed('backup', '--slot', 'repaired');
       expect((await listLabels('participant')).at(-1)).toMatch(/F$/);
       expect((await run('status', '--json')).text).toMatch(/"backup": ?"bank\/4"/);

@@ -47,7 +47,7 @@ export interface Inspector extends InspectorPorts {
   readSchedule(node: CheckedNode): Promise<NodeSchedule | undefined>;
   readBackups(node: CheckedNode): Promise<NodeBackups>;
   /** The node's kept sets, newest first, each judged without regard to other nodes. */
-  listSets(node: CheckedNode): AsyncIterable<JudgedSet>;
+  listSets(node: CheckedNode): Candidates;
   /** The newest attempt at a scheduled run in the last two intervals. */
   readAttempt(node: CheckedNode): Promise<NewestAttempt | undefined>;
   readRestoreLog(node: CheckedNode): Promise<RestoreEntry[]>;

@@ -12,7 +12,7 @@ import {
 import { mapNodes } from '../access/concurrency.ts';
 import type { SetStatus } from '../sets/status.ts';
 import type { CheckedNode, NodeBackups } from './ports.ts';
-import { type JudgedSet, toUsableBackup } from './sets.ts';
+import { type Candidates, toUsableBackup } from './sets.ts';
 import { listStoredParts } from './stored-parts.ts';
 
 /** The part of the checks' inspector that is needed here. */
@@ -20,7 +20,7 @@ interface Inspector {
   readonly nodes: readonly CheckedNode[];
   readonly now: Date;
   readBackups(node: CheckedNode): Promise<NodeBackups>;
-  listSets(node: CheckedNode): AsyncIterable<JudgedSet>;
+  listSets(node: CheckedNode): Candidates;
   readRelatedCaptures(node: CheckedNode, set: SetStatus): Promise<ObservedCapture[]>;
 }
 

@@ -32,7 +32,7 @@ describe('a plan for RDS', () => {
     );
     network.rds.addInstance('ledger', {});
     await network.backUp('bank');
-    expect(await network.cli('restore', 'plan', '--out', planFile)).toMatchObject({ exit: 0 });
+    expect(await network.cli('restore', 'plan', '--set', 'latest', '--out', planFile)).toMatchObject({ exit: 0 });
     return network;
   }
 

@@ -13,7 +13,7 @@ async function restoreUnrecorded(network: DeployedNetwork): Promise<string> {
   network.shiftClock(60_000);
   await writeFile(join(folder, 'public.pem'), keys.publicKey);
   await rm(join(folder, 'signing-key.pem'));
-  await cli('restore', 'plan', '--out', 'plan.json', '--public-key', 'public.pem');
+  await cli('restore', 'plan', '--set', 'latest', '--out', 'plan.json', '--public-key', 'public.pem');
   await cli('restore', 'apply', 'plan.json', '--fenced', '--public-key', 'public.pem');
   expect(await readRestoreLog(vault, 'bank')).toEqual([]);
   network.shiftClock(60_000);

@@ -545,7 +545,7 @@ describe('with the construct’s grants and the stack’s name', () => {
 
   test('the CDK construct’s `restore` grant allows to plan, apply and undo a restore', async () => {
     for (const [command, exit] of [
-      ['restore plan --node validator --identity kms --out plan.json', 0],
+      ['restore plan --node validator --set latest --identity kms --out plan.json', 0],
       ['restore apply plan.json --fenced --identity kms', 3],
       ['restore apply plan.json --undo --fenced', 0],
     ] as const)

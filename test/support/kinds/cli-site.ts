@@ -16,7 +16,7 @@ export function askByCli(options: CliOptions, emptyUrl: string): Omit<KindSite, 
     plan: async () => {
       plans += 1;
       const file = `${options.cwd}/plan-${plans}.json`;
-      const { exit, stderr } = await runCli(['restore', 'plan', '--out', file], options);
+      const { exit, stderr } = await runCli(['restore', 'plan', '--to', '2100-01-01', '--out', file], options);
       if (exit !== 0) throw new Error(stderr);
       return [z.object({ seq: z.int() }).parse(JSON.parse(await readFile(file, 'utf8'))).seq];
     },

@@ -20,7 +20,9 @@ const OUTCOMES = {
   'repair-needed': { exit: 5, code: 'REPAIR_NEEDED' },
 } as const;
 export function definePlan(command: Command, act: HandlerFactory): void {
-  addChoiceOptions(command.command('plan').description('choose a backup, and write a plan for its restore'))
+  addChoiceOptions(
+    command.command('plan').description('choose a backup or transaction log, and write a plan for its restore'),
+  )
     .addOption(
       new Option(
         '--accept <hazard...>',

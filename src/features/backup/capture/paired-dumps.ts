@@ -42,8 +42,9 @@ export function createPairedDumps(prepared: PreparedNode): PairedDumps {
   const layout = getLayout(prepared.node);
   const pairs = listPairedDumps(layout);
   // A held snapshot would take a dump away from its standby.
+  const onStandby = Object.entries(prepared.node.components).flatMap(([name, { dumpFrom }]) => (dumpFrom ? name : []));
   const others = listSequencersBesidePairs(layout).filter(
-    ({ component }) => prepared.databases.has(component) && prepared.node.components[component]?.dumpFrom === undefined,
+    ({ component }) => prepared.databases.has(component) && !onStandby.includes(component),
   );
   const states = new Map<string, ComponentReading>();
   const held = new Map<string, HeldSnapshot>();

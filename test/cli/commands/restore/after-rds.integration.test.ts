@@ -9,7 +9,8 @@ const SYNC = '  - { name: sync, protocol: canton, components: { sequencer: { rds
 const refusal = (name: string, text = '') => ({ name, message: expect.stringContaining(text) });
 
 async function restore(network: DeployedNetwork, file: string, ...choice: readonly string[]) {
-  expect(await network.cli('restore', 'plan', '--out', file, ...choice)).toMatchObject({ exit: 0 });
+  const route = choice.length === 0 ? ['--set', 'latest'] : choice;
+  expect(await network.cli('restore', 'plan', '--out', file, ...route)).toMatchObject({ exit: 0 });
   const applied = await network.cli('restore', 'apply', file, '--fenced');
   // The config has no `positions`.
   expect(applied).toMatchObject({ exit: 3 });
@@ -157,7 +158,7 @@ describe('after a restore in RDS', () => {
     [105, undefined, [expect.stringContaining('ledger-bank-1 --max-allocated-storage 110')]],
   ])('an RDS restore keeps a storage autoscaling limit of %i GiB if it is valid', async (limit, set, dropped) => {
     await using network = await startBank({ MaxAllocatedStorage: limit });
-    await network.cli('restore', 'plan', '--out', 'plan.json');
+    await network.cli('restore', 'plan', '--set', 'latest', '--out', 'plan.json');
     const { json } = await network.cli('restore', 'apply', 'plan.json', '--fenced', '--json');
     expect(json()['dropped']).toEqual(dropped);
     expect(network.rds.state.instances.get('ledger-bank-1')?.shape.MaxAllocatedStorage).toBe(set);
@@ -174,7 +175,7 @@ describe('during a restore of several nodes', () => {
     for (const id of ['ledger', 'events', 'reports']) network.rds.addInstance(id);
     await network.backUp('bank');
     await network.backUp('sync');
-    const planned = await network.cli('restore', 'plan', '--lost', 'sync', '--out', 'lost');
+    const planned = await network.cli('restore', 'plan', '--lost', 'sync', '--to', '2100-01-01', '--out', 'lost');
     expect(planned).toMatchObject({ exit: 0 });
     return network;
   }

@@ -172,7 +172,7 @@ nodes:
       });
       return json()['set'] ?? json();
     };
-    expect(await setOf('restore', 'plan')).toBe('toy-2/1');
+    expect(await setOf('restore', 'plan', '--to', '2100-01-01')).toBe('toy-2/1');
     expect(await setOf('restore', '--only', 'app', '--to', 'app')).toBe('toy-2/1');
     expect(await setOf('show', 'latest')).toBe('toy-2/1');
     expect(await setOf('show', 'latest', '--node', 'toy-1')).toBe('toy-1/1');

@@ -53,10 +53,11 @@ const countCalls = ({ rds }: DeployedNetwork, prefix: RegExp): number =>
 
 describe('a validator with both databases on one server in RDS', () => {
   test.each([
-    ['rds', 'plan.json', ['--out', 'plan.json']],
-    ['rdsCluster', 'plan.json', ['--out', 'plan.json']],
+    ['rds', 'plan.json', ['--set', 'latest', '--out', 'plan.json']],
+    ['rdsCluster', 'plan.json', ['--set', 'latest', '--out', 'plan.json']],
     ['rds', 'plan.json', ['--at', 'latest', '--out', 'plan.json']],
-    ['rds', 'lost/validator-1.json', ['--lost', 'validator', '--out', 'lost']],
+    ['rds', 'lost/validator-1.json', ['--lost', 'validator', '--to', '2100-01-01', '--out', 'lost']],
+    ['rds', 'lost/validator-1-log.json', ['--lost', 'validator', '--out', 'lost']],
     ['rdsCluster', 'lost/validator-1-log.json', ['--lost', 'validator', '--at', 'latest', '--out', 'lost']],
   ])(
     'two databases that shared one RDS server (%s) are restored to one new server (%s, %j)',

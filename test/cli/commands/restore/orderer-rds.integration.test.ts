@@ -46,8 +46,8 @@ describe('an orderer on the RDS instance of its sequencer', () => {
     await readOutput(network, 'verify', '--deep');
     for (const command of [
       ['plan'],
-      ['restore', 'plan', '--lost', 'net', '--out', 'lost'],
-      ['restore', 'plan', '--out', 'plan.json'],
+      ['restore', 'plan', '--lost', 'net', '--to', '2100-01-01', '--out', 'lost'],
+      ['restore', 'plan', '--set', 'latest', '--out', 'plan.json'],
     ])
       expect(await readOutput(network, ...command)).not.toContain('drops every request');
 

@@ -218,7 +218,7 @@ describe('databases in RDS and on self-hosted servers', () => {
       { lost: false, rejected: [unread] },
       { lost: false, rejected: [unread] },
     ]);
-    const stays = await plan('--lost', 'bank/app', '--out', 'refused');
+    const stays = await plan('--lost', 'bank/app', '--to', '2100-01-01', '--out', 'refused');
     expect(stays).toMatchObject({ exit: 3, json: { error: { name: 'PositionUnread' } } });
   });
 

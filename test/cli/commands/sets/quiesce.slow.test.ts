@@ -229,7 +229,7 @@ describeWithPostgres('a backup that stops the writers of a Canton network’s da
         new RegExp(`block-height.*\\b${stoppedAt}\\b`),
       );
       expect(await inRds('verify', '--deep')).toMatchObject({ exit: 0, stdout: expect.stringMatching(/^Verified /) });
-      expect(await inRds('restore', 'plan', '--out', 'rds.json')).toMatchObject({ exit: 0 });
+      expect(await inRds('restore', 'plan', '--set', 'latest', '--out', 'rds.json')).toMatchObject({ exit: 0 });
       const preview = await inRds('restore', 'apply', 'rds.json', '--dry-run', '--json');
       const copy = { identifier: `ledger-node-1-${set}`, step: { next: 'restore' } };
       expect(preview.json()).toMatchObject({ copies: COMPONENTS.map((component) => ({ component, ...copy })) });
