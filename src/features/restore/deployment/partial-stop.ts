@@ -16,6 +16,11 @@ export function keepOthersRunning(node: RecoveredNode): RecoveredNode {
   return catchesUp && hasOthers ? { ...node, deployment: {}, control: undefined, keepsOthersRunning: true } : node;
 }
 
+/** What stops and starts, for a title: the node, or those of its components. */
+export function describeStopped({ name, parts, keepsOthersRunning }: RecoveredNode): string {
+  return keepsOthersRunning === true ? `only ${parts.map(({ component }) => component).join(', ')} of ${name}` : name;
+}
+
 /** Undefined if the whole node stops and starts. */
 export function listPartialDirections(node: RecoveredNode, verb: 'stop' | 'start'): Command[] | undefined {
   if (node.keepsOthersRunning !== true) return undefined;

@@ -8,13 +8,11 @@ import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { mapPartIdsToWalArchiveServers } from '../kinds/points.ts';
 import { suggestArchives } from '../plan/archive-advice.ts';
-import { chooseRoute } from '../plan/log-route.ts';
+import { chooseRoute, listChosenParts } from '../plan/log-route.ts';
 import { getDefaultPlanFolder, NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
 import type { RestorePlanResult } from '../plan/plan.ts';
 import { planRestore } from '../plan/plan.ts';
 import { formatPartId } from '../shared/wording.ts';
-import type { ConfiguredPart } from '../survey/parts.ts';
-import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 
 /** Plans the route that loses least, and resolves to the plan's file: the archived log, unless a backup is named. */
 export async function planBestRoute(ctx: Context, choice: RestorePlanRequest): Promise<string> {
@@ -52,13 +50,6 @@ async function treatSecondVaultAsOwn(ctx: Context, choice: RestorePlanRequest): 
 /** A new server needs its stanza before a plan can read its repository. */
 export async function addMissingStanzas(ctx: Context, choice: RestorePlanRequest): Promise<void> {
   for (const part of listChosenParts(ctx, choice)) await findLog(part)?.prepare?.(ctx, choice.identity, part);
-}
-
-function listChosenParts(ctx: Context, { lost, node, set }: RestorePlanRequest): ConfiguredPart[] {
-  const names = lost ?? [node ?? set?.split('/')[0]];
-  return listConfiguredDatabasesWithInvariants(ctx).filter(
-    (part) => names.includes(part.id) || names.includes(part.node),
-  );
 }
 
 export const RepairNeeded = defineError('RepairNeeded', 'refused');

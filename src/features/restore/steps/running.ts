@@ -15,7 +15,7 @@ import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { isInUse, mayBeNode, requireNoOtherClients } from '../deployment/clients.ts';
 import { checkDeploymentDown, defineStopStep } from '../deployment/control.ts';
 import { findSetOf, listClients, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
-import { listPartialDirections } from '../deployment/partial-stop.ts';
+import { describeStopped, listPartialDirections } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { ignoreOutOfReach } from '../shared/unread.ts';
@@ -31,6 +31,7 @@ export function buildStopStep(node: RecoveredNode): Step {
     ];
   return {
     ...defineStopStep(name, control, ...otherwise),
+    title: `Stop ${describeStopped(node)}`,
     check: async (run) => {
       const seen = await checkDown(run, node, run.notes.has(RESTORED_AT) ? mayBeNode : blocksRestore);
       if (seen.state === 'not-done') run.notes.delete(STOPPED_AT_MS, name);

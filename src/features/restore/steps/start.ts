@@ -14,7 +14,7 @@ import type { RestoreLedger } from '../contracts/ledger.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { commandsOrPerson } from '../deployment/control.ts';
 import { findSetOf, listReadableParts, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
-import { listPartialDirections } from '../deployment/partial-stop.ts';
+import { describeStopped, listPartialDirections } from '../deployment/partial-stop.ts';
 import { requireNoLeftover, requireNotBegun, requireStillDone } from '../shared/conditions.ts';
 import { listKeyChangeDirections } from './key-changes.ts';
 import { buildMovingSteps, isCantonNode } from './moving.ts';
@@ -145,7 +145,7 @@ function buildUsualStart(node: RecoveredNode, catchUp: readonly Step[], offline:
   const split = restoresOnlyApps ? undefined : control?.split;
   const otherwise = listPartialDirections(node, 'start') ??
     protocol.restore.steps?.start ?? [byHand('start the node', `start ${name} in the usual way`)];
-  const title = split === undefined ? `Start ${name}` : `Start the apps of ${name}`;
+  const title = split === undefined ? `Start ${describeStopped(node)}` : `Start the apps of ${name}`;
   const whole = defineStartStep(node, 'start', title, split?.apps ?? control?.start, otherwise);
 
   if (split === undefined && (!hasApps || restoresOnlyApps)) return { steps: [whole], first: whole, rest: [] };
