@@ -18,6 +18,9 @@ export interface Replay {
   readonly unread: readonly string[];
 }
 
+/** A week of log has 10,000 files. */
+const FILES_PER_REPORT = 100;
+
 /** Only replays that end within the log, because the rest of it can still grow. */
 const known = new WeakMap<PlannedServer, Replay>();
 
@@ -44,7 +47,8 @@ async function scanReplay(ctx: Context, server: PlannedServer): Promise<Replay> 
 
   for (const index of log.names.keys()) {
     ctx.signal.throwIfAborted();
-    ctx.report({ type: 'progress', message: `reading the log of ${stanza}: file ${index + 1} of ${log.names.length}` });
+    const message = `reading the log of ${stanza}: file ${index + 1} of ${log.names.length}`;
+    if (index % FILES_PER_REPORT === 0) ctx.report({ type: 'progress', message });
 
     const segment = await log.stored.scan(index);
     const firstLater = segment.commits.find(endsReplay);
