@@ -1,0 +1,3 @@
+import { ALARMING_CHECKS, describeStatusSweep } from '../../support/checks/status-sweep.ts';
+
+describeStatusSweep(ALARMING_CHECKS, (all) => all);

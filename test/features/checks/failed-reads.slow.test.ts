@@ -1,0 +1,14 @@
+import { jest } from '@jest/globals';
+import fc from 'fast-check';
+import { ALARMING_CHECKS, describeStatusSweep } from '../../support/checks/status-sweep.ts';
+
+function sample<T>(all: readonly T[], count: number): T[] {
+  const size = Math.min(count, all.length);
+  const subset = fc.shuffledSubarray([...all], { minLength: size, maxLength: size });
+  return fc.sample(subset, { seed: jest.getSeed(), numRuns: 1 }).flat();
+}
+
+/** Only the running database shows this fault. */
+const LIVE_CHECK = 'changes';
+
+describeStatusSweep([...new Set([LIVE_CHECK, ...sample(ALARMING_CHECKS, 3)])], (all) => sample(all, 25));

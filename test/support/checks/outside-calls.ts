@@ -1,0 +1,93 @@
+/** Lets a test fail one outside call of a command. Import this file first, and the product only afterwards. */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { Socket } from 'node:net';
+import { jest } from '@jest/globals';
+import { VaultUnavailable } from '../../../src/core/vault.ts';
+import * as reads from '../../../src/local/folder/folder-read.ts';
+
+/** A read of a folder vault, or a login, query or request on a connection. `nth` counts the calls with that name. */
+export interface OutsideCall {
+  readonly name: string;
+  readonly nth: number;
+}
+
+export interface Failure extends OutsideCall {
+  /** Whether the later calls with that name fail too. */
+  readonly isLasting: boolean;
+}
+
+/** Tells the command's connections from those of a load that runs beside it. */
+const inCommand = new AsyncLocalStorage<true>();
+
+let watch: { readonly calls: OutsideCall[]; readonly failure: Failure | undefined; failed: number } | undefined;
+
+function shouldFail(name: string): boolean {
+  if (watch === undefined) return false;
+
+  const { calls, failure } = watch;
+  const nth = calls.filter((each) => each.name === name).length + 1;
+  calls.push({ name, nth });
+
+  const fails = name === failure?.name && (failure.isLasting ? nth >= failure.nth : nth === failure.nth);
+  if (fails) watch.failed += 1;
+  return fails;
+}
+
+function callVault(operation: string, { root }: { readonly root: string }, key: string): void {
+  const name = `${operation} ${root.split('/').at(-1)}/${key}`;
+  if (shouldFail(name)) throw new VaultUnavailable(`${root}: input/output error`, 'Check the disk.');
+}
+
+const failingReads: Pick<typeof reads, 'readObject' | 'listObjects' | 'statObject'> = {
+  async *readObject(tree, key, ...rest) {
+    callVault('read', tree, key);
+    yield* reads.readObject(tree, key, ...rest);
+  },
+  async *listObjects(tree, prefix, startAfter) {
+    callVault('list', tree, prefix);
+    yield* reads.listObjects(tree, prefix, startAfter);
+  },
+  async statObject(tree, key) {
+    callVault('stat', tree, key);
+    return reads.statObject(tree, key);
+  },
+};
+jest.unstable_mockModule('../../../src/local/folder/folder-read.ts', () => ({ ...reads, ...failingReads }));
+
+/** Undefined for a write that is no call of its own, such as a step of a login. */
+function nameRequest(chunk: unknown): string | undefined {
+  const text = Buffer.from(chunk as string).toString('latin1');
+  if (/^[A-Z]+ \S+ HTTP/.test(text)) return text.split(/[ ?]/, 2).join(' ');
+  if (text.includes('\0database\0')) return 'login';
+
+  // A query of PostgreSQL, or the body of a request.
+  const isCall = /^[QP]\0|^[{[]|^Action=/.test(text);
+  return isCall ? text.replace(/[^a-z]+/gi, ' ').slice(0, 120) : undefined;
+}
+
+/** Runs `work`, and lists its outside calls. A connection fails by being reset. `failed` counts the failed calls. */
+export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Failure) {
+  const own = { calls: [], failure, failed: 0 };
+  const { write } = Socket.prototype;
+
+  // The fakes' servers run in this process too. Their sockets have a `server`, and pipes have no address.
+  const isClient = (socket: Socket) =>
+    !Reflect.get(socket, 'server') && (socket.connecting || socket.remotePort !== undefined);
+  Socket.prototype.write = function (this: Socket, ...args: unknown[]): boolean {
+    const name = inCommand.getStore() && isClient(this) ? nameRequest(args[0]) : undefined;
+    if (name === undefined || !shouldFail(name)) return Reflect.apply(write, this, args);
+
+    this.destroy(Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' }));
+    return false;
+  };
+
+  watch = own;
+  try {
+    const result = await inCommand.run(true, work);
+    return { result, calls: own.calls as readonly OutsideCall[], failed: own.failed };
+  } finally {
+    watch = undefined;
+    Reflect.deleteProperty(Socket.prototype, 'write');
+  }
+}
