@@ -17,7 +17,7 @@ const IMAGES = join(import.meta.dirname, '../docs/images');
 
 const VIEWPORT = { width: 1480, height: 560 };
 
-const MEMBERS_AREA = { x: 0, y: 0, width: VIEWPORT.width, height: 360 };
+const MEMBERS_AREA = { x: 0, y: 0, width: VIEWPORT.width, height: 380 };
 
 const TODAYS_HEIGHT = 100;
 

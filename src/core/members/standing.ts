@@ -44,8 +44,11 @@ export function judgeMember(facts: MemberFacts, viewpoint: Viewpoint): Standing 
 
   let nextDeliveryAt: string | null = null;
   if (dueAt !== undefined && isOnAws) nextDeliveryAt = addSeconds(dueAt, WORKFLOW_SECONDS);
-  else if (dueAt !== undefined && typeof serveSeconds === 'number')
-    nextDeliveryAt = addSeconds(dueAt, phase === 'failing' ? 0 : serveSeconds);
+  else if (dueAt !== undefined && typeof serveSeconds === 'number') {
+    // `serve` keeps a retry's time, once it has seen the failure.
+    const seenAt = Date.parse(facts.at) + serveSeconds * 1000;
+    nextDeliveryAt = phase === 'failing' ? addSeconds(Math.max(dueAt, seenAt), 0) : addSeconds(dueAt, serveSeconds);
+  }
 
   return {
     phase,

@@ -344,6 +344,8 @@ const OwnCopy = z.object({
   /** Null if the member has not registered. */
   status: StatusView.nullable(),
   standing: Standing.nullable(),
+  /** False if the copy is in a folder or on another server. Only the operator can register those. */
+  isOnAws: z.boolean(),
   needsAttention: z.boolean(),
   next: z.object({ text: z.string(), command: z.string().nullable() }).nullable(),
   verification: Verification.extend({ message: z.string(), details: z.array(z.string()) }).nullable(),

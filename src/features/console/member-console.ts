@@ -107,7 +107,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
         const keyFiles = publicKey.length === 0 ? ['KEY_FILE'] : publicKey.map(quoteShellPath);
         const memory = remember === undefined ? [] : ['--remember', quoteShellPath(remember)];
         if (checkpoint !== undefined) memory.push('--checkpoint', quoteShellPath(checkpoint));
-        const isOnAws = status === null || isAwsBucketDestination(status.destination);
+        const isOnAws = status === null || status.destination === null || isAwsBucketDestination(status.destination);
         const verifyFolder = ctx.formatCommand([
           'verify',
           '--all',
@@ -119,6 +119,7 @@ export async function openMemberConsole(ctx: BaseContext, options: MemberConsole
         return {
           status,
           standing,
+          isOnAws,
           needsAttention,
           next: next && { text: next.text, command: next.argv && formatCommand(...next.argv) },
           verification,

@@ -66,7 +66,7 @@ export async function runDelivery(ctx: Context, request: DeliverRequest): Promis
 }
 
 /** The worst outcome decides. Paused deliveries are not a failure. */
-function getWorstDeliveryStatus({ results, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
+export function getWorstDeliveryStatus({ results, unreadable, damages }: LocalDelivery): DeliveryFinished['status'] {
   if (damages.some((error) => error instanceof VaultOutdated)) return 'VAULT_BEHIND';
   if (unreadable.length + damages.length > 0) return 'DAMAGED';
   if (results.some(({ fault }) => READ_BACK_FAULTS.includes(fault?.name ?? ''))) return 'TAMPERED';

@@ -41,7 +41,9 @@ async function request(
   });
   if (response.ok) return response;
   const { error = NO_ANSWER } = (await response.json()) as { error?: ProblemJson };
-  if (response.status === 401 && !(method === 'POST' && path === 'session')) signedOut.value ??= error;
+  // A request may have left before the user signed in again.
+  const isAboutSession = token === localStorage.getItem(TOKEN_KEY) && !(method === 'POST' && path === 'session');
+  if (response.status === 401 && isAboutSession) signedOut.value ??= error;
   throw new RequestFailed(error);
 }
 

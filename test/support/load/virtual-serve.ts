@@ -27,13 +27,14 @@ export class VirtualServe implements AsyncDisposable {
 
   async start(ctx: Context): Promise<void> {
     const { nodes, ports } = await prepareServe(ctx);
-    const { steps, alarms, outages, retired } = ports;
+    const { steps, alarms, outages, retired, deliveryWatch } = ports;
     const tracked = {
       ...this.#track(ports),
       steps: this.#track(steps),
       alarms: this.#track(alarms),
       ...(outages && { outages: this.#track(outages) }),
       ...(retired && { retired: this.#track(retired) }),
+      deliveryWatch: deliveryWatch && this.#track(deliveryWatch),
       pause: this.#pause,
     };
     this.#ended = runScheduler(

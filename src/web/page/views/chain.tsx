@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks';
-import { listNodesWithReason } from '../../../core/checks/verdict.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { NodeActivityJson, ViewData } from '../../../features/console/contract.ts';
 import { downloadChainFile } from '../api.ts';
@@ -149,12 +148,13 @@ function SchedulePanel({ node, chain: { schedule, commands } }: { node: NodeActi
 function NextRun({ node }: { node: string }) {
   const assessment = useView('overview').value?.data.assessment;
   const { nextRunAt, schedulerSeenAt } = assessment?.recovery.find((each) => each.node === node) ?? {};
-  if (assessment === undefined || nextRunAt === undefined) return null;
+  if (assessment === undefined) return null;
   return (
     <Fact label="Next run">
-      <When at={nextRunAt} />
-      {listNodesWithReason(assessment, 'NO_SCHEDULER').includes(node) && (
+      {nextRunAt === undefined ? (
         <Badge tone="warn">{describeMissingScheduler(schedulerSeenAt)}</Badge>
+      ) : (
+        <When at={nextRunAt} />
       )}
     </Fact>
   );

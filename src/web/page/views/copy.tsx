@@ -1,5 +1,4 @@
 import { useState } from 'preact/hooks';
-import { isAwsBucketDestination } from '../../../core/members/destination.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import type { ViewData } from '../../../features/console/contract.ts';
 import { ActionButton, ConfirmButton, DownloadButton } from '../components/buttons.tsx';
@@ -25,7 +24,7 @@ export function CopyView() {
 }
 
 function CopyDetails({ copy }: { copy: Copy }) {
-  const { status, standing, next } = copy;
+  const { status, standing, next, isOnAws } = copy;
   if (status === null || standing === null || status.destination === null) {
     return (
       <>
@@ -40,23 +39,22 @@ function CopyDetails({ copy }: { copy: Copy }) {
   }
 
   // Only the operator can register any other destination, or let a suspended or removed member register.
-  const isOnAws = isAwsBucketDestination(status.destination);
   const mayRegister = isOnAws && standing.phase !== 'suspended' && status.mayReturn !== false;
   return (
     <>
       <StandingNotice member={status.member} standing={standing} nextCommand={next?.command ?? null} />
-      <Deliveries status={status} standing={standing} command={copy.commands.status} />
-      <Verification copy={copy} isOnAws={isOnAws} />
+      <Deliveries status={status} standing={standing} copy={copy} />
+      <Verification copy={copy} />
       {standing.phase !== 'left' && <Files />}
       {mayRegister && <Bucket copy={copy} />}
     </>
   );
 }
 
-function Deliveries({ status, standing, command }: { status: OwnStatus; standing: Standing; command: string }) {
+function Deliveries({ status, standing, copy }: { status: OwnStatus; standing: Standing; copy: Copy }) {
   const { destination, check, checkWanted, totals, lastReceiptAt, environmentBackupTarget } = status;
   const isBucket = destination?.kind !== 'folder';
-  const mayReturn = standing.phase !== 'suspended' && isAwsBucketDestination(destination);
+  const mayReturn = standing.phase !== 'suspended' && copy.isOnAws;
   const tools = status.state !== 'left' && (
     <>
       <ActionButton action={{ kind: 'check-copy' }} label={isBucket ? 'Check bucket' : 'Check folder'} />
@@ -81,7 +79,7 @@ function Deliveries({ status, standing, command }: { status: OwnStatus; standing
   );
   const checkResult = check?.faults.length === 0 ? 'Passed' : <Badge tone="fail">Failed</Badge>;
   return (
-    <Panel title="Deliveries" basis={<BasisLabel kind="recorded" />} tools={tools} command={command}>
+    <Panel title="Deliveries" basis={<BasisLabel kind="recorded" />} tools={tools} command={copy.commands.status}>
       <Facts>
         <Fact label="State">
           <MemberState standing={standing} />
@@ -112,7 +110,7 @@ function VerificationBasis({ verification }: Pick<Copy, 'verification'>) {
   return <BasisLabel kind={verification?.status === 'proven' ? 'verified' : 'unknown'} at={verification?.at} />;
 }
 
-function Verification({ copy: { verification, commands }, isOnAws }: { copy: Copy; isOnAws: boolean }) {
+function Verification({ copy: { verification, commands, isOnAws } }: { copy: Copy }) {
   const hasKey = (state.value.value?.keys.length ?? 0) > 0;
   return (
     <Panel
