@@ -100,7 +100,8 @@ test.each(listSeeds(1))(
 
       const planned = await site.cli('restore', 'plan', '--node', node, '--out', `plan-${n}.json`);
       const { summary, problem } = await readKept('steps', { node });
-      const expected = planned.error?.message ?? `restores ${(planned['plan'] as { set: string }).set},`;
+      const expected =
+        (planned['error'] as Error | undefined)?.message ?? `restores ${(planned['plan'] as { set: string }).set},`;
       expect([step, problem ?? summary[0]]).toEqual([step, expect.stringContaining(expected)]);
     }
     expect(await readdir(site.cwd)).toContain(`report-${names.length - 1}`);

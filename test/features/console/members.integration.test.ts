@@ -23,7 +23,7 @@ beforeEach(async () => {
   page = await openSiteConsole(site, now);
   skipped += 60_000;
 });
-afterEach(() => site[Symbol.asyncDispose]());
+afterEach(async () => site[Symbol.asyncDispose]());
 
 async function backUpByHand(): Promise<void> {
   site.grow();
