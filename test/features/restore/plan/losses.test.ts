@@ -12,7 +12,7 @@ await replaceExports('features/restore/survey/parts', {
     node: { databases: Map<string, { state: string }> },
   ) => {
     const state = node.databases.get(component)?.state ?? config.components[component]?.positions?.url;
-    if (state === 'away' || state === 'deleted') throw new DatabaseUnavailable('it does not answer', 'Start it.');
+    if (state === 'away' || state === 'deleted') throw new DatabaseUnavailable('connect ECONNREFUSED', 'Start it.');
     return { status: state === 'empty' ? 'unknown' : 'known' };
   },
 });
