@@ -85,22 +85,6 @@ export function ignoreViolation(error: unknown): undefined {
   if (!(error instanceof LedgerholdError && error.kind === 'violation')) throw error;
 }
 
-/**
- * Runs a query whose failure is not fatal. After a `LedgerholdError`, `answer` is the fallback, and `unasked` is the
- * error's message.
- */
-export async function queryWithFallback<T>(
-  query: () => Promise<T>,
-  fallback: T,
-): Promise<{ answer: T; unasked?: string }> {
-  try {
-    return { answer: await query() };
-  } catch (error) {
-    if (error instanceof LedgerholdError) return { answer: fallback, unasked: error.message };
-    throw error;
-  }
-}
-
 /** What a read has given. A failure has no value, so that it cannot pass for an empty answer. */
 export type ReadResult<T> = { readonly value: T; readonly failure?: undefined } | { readonly failure: LedgerholdError };
 

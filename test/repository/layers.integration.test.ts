@@ -76,6 +76,17 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ["export const parse = (text: string) => text.split(',');"],
     ["export const e = finding.nodes.includes('a');"],
   ],
+  'src/vault/sets/reader.ts': [
+    ['export const a = read().catch(ignoreError(LedgerholdError));', 'no-dropped-failure'],
+    ['export const b = read().catch(ignoreError(NoSuchKey, VaultUnavailable));', 'no-dropped-failure'],
+    ['export const c = read().catch(ignoreError(NoSuchKey));'],
+    ['export const d = readOrElse(read, () => []);', 'no-dropped-failure'],
+    ['export const e = readOrElse(read, (failure) => notChecked(failure));'],
+    ['const f = await tryRead(read); export const g = f.failure ? [] : f.value;', 'no-dropped-failure'],
+    ['const h = await tryRead(read); export const i = h.failure ? h.failure.message : h.value;'],
+    ['try { read(); } catch (error) { if (!(error instanceof LedgerholdError)) throw error; }', 'no-dropped-failure'],
+    ['try { read(); } catch (error) { if (error instanceof LedgerholdError) warn(error.message); }'],
+  ],
   'src/core/impure.ts': [
     ['export const time = Date.now();', 'no-restricted-properties'],
     ['export const chance = Math.random();', 'no-restricted-properties'],
