@@ -9,7 +9,13 @@ import type { Vault } from '../../../core/vault.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
 import { isWithin } from '../../../protocols/ethereum/restore/mounts.ts';
 import { type EthereumNode, getOwnNodeName, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
-import { NODE_FILES, NODE_IDS, readIdentityRecords } from '../../../vault/chain/identity.ts';
+import {
+  describeNewerDamage,
+  NODE_FILES,
+  NODE_IDS,
+  readIdentityLog,
+  readIdentityRecords,
+} from '../../../vault/chain/identity.ts';
 
 /** What the config and the vault know about the operator's own node of a chain. */
 export interface OwnNode {
@@ -18,6 +24,8 @@ export interface OwnNode {
   readonly id: string | undefined;
   /** The newest record for each path of the config, or of `listUnnamedFiles`, that has one. The key's is that of `id`. */
   readonly stored: ReadonlyMap<string, StoredNodeFile>;
+  /** For each path of `stored` whose record may not be the newest, the reason. */
+  readonly doubts?: ReadonlyMap<string, string>;
   /** The records of all validators' keys from Secrets Manager, oldest first. Neither a test nor a recovery opens them. */
   readonly secrets: readonly StoredNodeFile[];
 }
@@ -42,7 +50,8 @@ export async function readOwnNode(
   name: string = getOwnNodeName(chain),
 ): Promise<OwnNode> {
   const recorded = (await readIdentityRecords(vault, NODE_IDS, chain.name, publicKeys)).at(-1)?.ids[name];
-  const records = await readIdentityRecords(vault, NODE_FILES, chain.name, publicKeys);
+  const log = await readIdentityLog(vault, NODE_FILES, chain.name, publicKeys);
+  const { records } = log;
   const all = records.filter((each) => !isKeySecretRecord(each));
   const own = all.filter(({ owner }) => owner === name);
   const id = chain.restore?.nodeId ?? recorded ?? own.findLast((each) => each.id !== undefined)?.id;
@@ -57,7 +66,14 @@ export async function readOwnNode(
     const record = findRecord(path);
     return record === undefined ? [] : [[path, record] as const];
   });
-  return { name, id, stored: new Map(entries), secrets: records.filter(isKeySecretRecord) };
+
+  const doubts = new Map<string, string>();
+  for (const [path, record] of entries) {
+    const damage = describeNewerDamage(log, record);
+    if (damage !== undefined) doubts.set(path, damage);
+  }
+
+  return { name, id, stored: new Map(entries), doubts, secrets: records.filter(isKeySecretRecord) };
 }
 
 export const decryptNodeFile = async ({ data }: StoredNodeFile, decrypt: ByteFilter): Promise<FileContents> =>

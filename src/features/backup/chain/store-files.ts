@@ -74,7 +74,8 @@ async function storeIfChanged(
   const hasKeyOf = isKey ? undefined : findOwnKey(contents, own, heldOwnKey(chain, own, path));
   const { mac, secret } = await deriveFromContents(ctx, path, contents);
   const stored = own.stored.get(path);
-  if (stored?.mac === mac && stored.hasKeyOf === hasKeyOf) return;
+  const isNewest = own.doubts?.has(path) !== true;
+  if (isNewest && stored?.mac === mac && stored.hasKeyOf === hasKeyOf) return;
 
   // Docker makes an empty folder in place of a mounted file or folder that is lost.
   if (isEmptyFolder(contents) && stored !== undefined && !stored.mac.startsWith(EMPTY_FOLDER_PREFIX))

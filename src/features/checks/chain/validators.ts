@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { chooseNodeId, formatNodeId } from '../../../core/chain/identity.ts';
 import { describeSplit, SPLIT_REMEDY } from '../../../core/chain/observations.ts';
 import {
@@ -15,7 +16,13 @@ import { findSplit } from '../../../protocols/ethereum/nodes/split.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { openKeySecretProblems } from '../../../vault/chain/key-secrets.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
-import { decryptNodeFile, formatOtherKeyRemedy, type OwnNode, readOwnNode } from '../../backup/chain/own-node.ts';
+import {
+  decryptNodeFile,
+  formatOtherKeyRemedy,
+  listBackedUpPaths,
+  type OwnNode,
+  readOwnNode,
+} from '../../backup/chain/own-node.ts';
 import { openChainClients } from '../../backup/chain/source.ts';
 import type { Check, CheckContext } from '../check.ts';
 
@@ -40,6 +47,7 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
       ...(await checkNodeId(ctx, chain, own, heads)),
       ...(await checkStoredFiles(ctx, chain, own, heads)),
       ...(await checkNewKeySecrets(ctx, chain, own)),
+      ...checkOutdatedFiles(ctx, chain, own),
     ];
   });
   const ofNetwork: CheckFinding[] = split
@@ -107,6 +115,24 @@ async function checkStoredFiles(
       remedy,
     ),
   ];
+}
+
+/** The files on this machine that the next backup must store. */
+function checkOutdatedFiles(ctx: CheckContext, chain: EthereumNode, { stored, doubts }: OwnNode): CheckFinding[] {
+  if (ctx.config.vault.readOnly === true) return [];
+
+  const remedy = `Run \`ledgerhold backup --node ${chain.name}\`, as a user who can read it.`;
+  const present = listBackedUpPaths(ctx.config, chain).filter((path) => existsSync(ctx.path(path)));
+
+  return present.flatMap((path) => {
+    const doubt = doubts?.get(path);
+    if (doubt !== undefined)
+      return toWarnFinding('NODE_FILES_OUTDATED', `the backup of ${path} may be outdated: ${doubt}`, remedy);
+
+    // `checkStoredFiles` reports those that the config names.
+    const isCovered = stored.has(path) || listOwnFiles(chain).includes(path);
+    return isCovered ? [] : toWarnFinding('NODE_FILES_OUTDATED', `no backup has ${path} yet`, remedy);
+  });
 }
 
 /** The entries of `restore.keySecrets` that were added after the last backup. */

@@ -223,6 +223,22 @@ test('the empty folder that Docker makes for a lost mount does not replace its b
   expect(await list('vault/ledgers')).toEqual(stored);
 });
 
+test('an older file does not pass for the damaged newest one, and the next backup stores it again', async () => {
+  await configure([OWN], FILES);
+  await backUp();
+  await writeFile(at('data/keystore/account'), 'a newer wallet');
+  await backUp();
+  const newest = (await list('vault/ledgers')).findLast((name) => /node-files.*json$/.test(name));
+  await rm(at(`vault/ledgers/${newest}`));
+  await writeFile(at(`vault/ledgers/${newest}`), 'damaged');
+  await writeFile(at('data/keystore/account'), 'a wallet');
+  expect((await cli('status')).stdout).toContain('the backup of data/keystore may be outdated');
+
+  await backUp();
+
+  expect((await cli('status')).stdout).not.toContain('may be outdated');
+});
+
 test('without encryption, `doctor` names the peers in the data directory', async () => {
   await writeFile(at('data/static-nodes.json'), '[]');
   await configure([OWN], { datadir: 'data' }, { encryption: 'none' });

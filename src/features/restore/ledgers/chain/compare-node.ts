@@ -17,6 +17,7 @@ import { resolveDeployment } from '../../deployment/open.ts';
 import { askClient } from './compatible-client.ts';
 import { readComposeModel, readServiceMounts } from './compose-service.ts';
 import { askContainerUser } from './container.ts';
+import { readImageDefaults } from './image-defaults.ts';
 import { tryReadConfigFile } from './import-options.ts';
 import { compareDatadirs } from './mounted-datadir.ts';
 import { type RunningClient, readRunningClient } from './running-service.ts';
@@ -119,10 +120,20 @@ async function readService(
 const createUnreadError = ({ unread = 'its options name no data directory' }: RunningClient): Error =>
   new DeploymentUnreadable(unread, 'Compare `restore` in the config with the node’s options yourself.');
 
-async function compareStorage({ node, binary, container, running, childEnv }: Compared): Promise<NodeDifference[]> {
+async function compareStorage({
+  node,
+  binary,
+  container,
+  running,
+  childEnv,
+  signal,
+}: Compared): Promise<NodeDifference[]> {
   const { client, restore } = node;
-  const options = { args: restore?.args ?? [], environment: childEnv };
-  const configText = await tryReadConfigFile({ client, places: { ...options, container }, environment: childEnv });
+
+  // An import gets the variables of the image too.
+  const image = await readImageDefaults({ childEnv, signal }, container.image);
+  const options = { args: restore?.args ?? [], environment: { ...image.environment, ...childEnv } };
+  const configText = await tryReadConfigFile({ client, places: { ...options, container }, ...options });
 
   const ofNode = readStorageSettings(client, running, running.configText);
   const ofImport = readImportSettings(client, options, configText);

@@ -37,6 +37,8 @@ export interface NodeIdentity {
   readonly files: ReadonlyMap<string, StoredNodeFile | undefined>;
   /** Those of `files` that the config does not name, because the client reads them without an option. */
   readonly unnamed?: ReadonlySet<string>;
+  /** For each of `files` whose record may not be the newest, the reason. */
+  readonly doubts?: ReadonlyMap<string, string>;
   /** Where a path of the config is on this machine. */
   readonly locate: (file: string) => string;
 }
@@ -45,7 +47,7 @@ export interface NodeIdentity {
 export function locateNodeFiles(
   { path }: Pick<LoadedConfig, 'path'>,
   chain: EthereumNode,
-  { name, id, stored }: OwnNode,
+  { name, id, stored, doubts = new Map() }: OwnNode,
   datadir: string,
 ): NodeIdentity {
   const { keyFile, datadir: usual = datadir } = chain.restore ?? {};
@@ -61,6 +63,8 @@ export function locateNodeFiles(
     keyPath: keyFile === undefined ? join(datadir, CLIENT_COMMANDS[chain.client].nodeKey) : locate(keyFile),
     files: new Map([...listOwnFiles(chain), ...unnamed].map((file) => [locate(file), stored.get(file)])),
     unnamed: new Set(unnamed.map(locate)),
+    // The key is chosen by its id, so every version of it is the right one.
+    doubts: new Map([...doubts].filter(([file]) => file !== keyFile).map(([file, why]) => [locate(file), why])),
     locate,
   };
 }
@@ -125,6 +129,13 @@ export async function readMissingFiles(
         `the backup of ${record.path} is encrypted`,
         'Add --identity FILE. If that key is lost, remove the path from the config, and put the file back yourself.',
       );
+
+    const doubt = node.doubts?.get(path);
+    if (doubt !== undefined)
+      ctx.report({
+        type: 'warning',
+        message: `${path} comes back as of ${record.storedAt}, and may be outdated: ${doubt}`,
+      });
 
     const contents = Object.entries(await decryptNodeFile(record, decrypt));
     if (contents.length === 0 && !existsSync(path)) missing.set(`${path}${FOLDER_SUFFIX}`, new Uint8Array());
