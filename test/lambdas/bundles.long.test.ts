@@ -29,6 +29,7 @@ const LISTS = {
   'read-back': { bytesPerDay: 1 },
   'export-range': {},
   'seal-chain': {},
+  'store-keys': {},
   'member-api': { members: {}, chains: {} },
   'deliver-member': { members: { 'bank-a': '333333333333' }, off: [] },
   'list-members': { off: [] },
