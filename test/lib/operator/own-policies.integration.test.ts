@@ -41,6 +41,7 @@ import { createLoopbackCertificate } from '../../support/certificate.ts';
 import { buildToyChain } from '../../support/chain/toy-chain.ts';
 import { installToyClient } from '../../support/chain/toy-client.ts';
 import { buildBranch } from '../../support/chain/toy-network.ts';
+import { KEYS } from '../../support/chain/validators.ts';
 import { runCli } from '../../support/cli/cli.ts';
 import { useRealTime } from '../../support/clock.ts';
 import { createTestContext } from '../../support/context.ts';
@@ -64,6 +65,7 @@ const FIRST = '111111111111';
 const SECOND = '222222222222';
 const MEMBER = '333333333333';
 const SECRET = `arn:aws:secretsmanager:eu-central-1:${FIRST}:secret:password-AbCdEf`;
+const KEY_SECRET = `arn:aws:secretsmanager:eu-central-1:${FIRST}:secret:validator-AbCdEf`;
 const IDENTITY_SECRET = `arn:aws:secretsmanager:eu-west-1:${SECOND}:secret:identity-AbCdEf`;
 const VPC = '{ id: vpc-0a1b2c3d, subnets: [subnet-0a1b2c3d], securityGroups: [sg-0a1b2c3d] }';
 /** Each is also the name of a role that has this grant of the construct. */
@@ -101,7 +103,7 @@ async function startNodes() {
   const participant = createDemoParticipant('validator');
   const validator = await startValidatorEndpoint({ participant, tls, accepts: oauth.accepts });
   const { blocks, hashes } = await buildToyChain(buildBranch(40, 1));
-  const chain = await startFakeEthereumNode({ blocks, head: 5 });
+  const chain = await startFakeEthereumNode({ blocks, head: 5, nodeId: KEYS.own.id });
   const head = { number: '0x27', hash: hashes[39], stateRoot: `0x${'00'.repeat(32)}` };
   const genesis = join(folder, 'genesis.json');
   writeFileSync(genesis, '{ "config": {} }');
@@ -164,7 +166,7 @@ async function startNodes() {
     enabled: true
     timesADay: 4
     confirmations: 0
-    restore: { genesis: '${genesis}', image: 'ethereum/client-go:v1.13.15', storeState: true }
+    restore: { genesis: '${genesis}', image: 'ethereum/client-go:v1.13.15', storeState: true, keySecrets: ['${KEY_SECRET}'] }
     monitor: { rpc: '${chain.url}' }
     validators: [{ name: bank-a, rpc: '${chain.url}' }]`;
   return { yaml, chain, head, ecs, certificate: tls.cert.toString() };
@@ -303,7 +305,7 @@ nodes: ${nodes.yaml}`;
   here.addCluster('participant', { KmsKeyId });
   deployment = await deploy(app, {
     rds: [here, there],
-    secrets: { [SECRET]: password, [IDENTITY_SECRET]: identity },
+    secrets: { [SECRET]: password, [IDENTITY_SECRET]: identity, [KEY_SECRET]: KEYS.own.text },
     ecsServices: nodes.ecs.env['AWS_ENDPOINT_URL_ECS'],
     members: { 'bank-a-files': MEMBER },
     enforced: [...GRANTS, 'Recovery/Loop/Role'],
