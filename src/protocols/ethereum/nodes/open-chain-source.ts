@@ -7,6 +7,7 @@ import { getPushback } from '../../../io/async/pushback.ts';
 import { HostUnreachable } from '../../../io/http/http-errors.ts';
 import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http/http-guard.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
+import { isServerFailure } from '../../shared/answers.ts';
 import { systemRetryTiming } from '../../shared/retry.ts';
 import type { Client } from '../clients.ts';
 import {
@@ -175,5 +176,7 @@ function toNodeUnavailable(error: unknown, { name, url, isHostShown }: RpcAddres
   const message = isHostShown ? error.message.replace(name, `${name} at ${URL.parse(url)?.host}`) : error.message;
   const ownRemedy = error instanceof HostUnreachable ? START_NODE_REMEDY : error.remedy;
   const remedy = rateLimitRemedy && getPushback(error) ? `${ownRemedy} ${rateLimitRemedy}` : ownRemedy;
-  return new NodeUnavailable(message, remedy, isHostShown ? {} : { cause: error });
+  // The checks tell a node that fails from one that is stopped by the cause.
+  const keepsCause = !isHostShown || isServerFailure(error);
+  return new NodeUnavailable(message, remedy, keepsCause ? { cause: error } : {});
 }
