@@ -76,6 +76,7 @@ export class MemberApi extends Construct {
           // Includes the chain files, because a presigned URL has only its signer's permissions.
           read: ['keys/*', 'settings/*', ...MEMBER_LOG_PATTERNS, 'leases/*', 'chain/*'],
           writeOnce: ['members/*', 'settings/*'],
+          setsLocks: false,
         });
       },
     });

@@ -22,6 +22,8 @@ import { avoidAccessLogAcls, createVaultBucket, importRetainedBucket, protectOwn
 export interface VaultPermissions {
   readonly read?: readonly string[];
   readonly writeOnce?: readonly string[];
+  /** False for a step that sets no locks. The renewal locks what it writes. */
+  readonly setsLocks?: boolean;
 }
 
 /** The vault's bucket and keys. They outlive the stack. */
@@ -126,17 +128,19 @@ export class Storage extends Construct {
   }
 
   /** Grants a step read and write-once access. It can neither delete nor overwrite. */
-  grant(role: Role, { read = [], writeOnce = [] }: VaultPermissions): void {
+  grant(role: Role, { read = [], writeOnce = [], setsLocks = true }: VaultPermissions): void {
     this.#grantListAndGet(role, read);
     this.#allowInOwnAccount(role, {
       because: `It adds ${writeOnce.join(', ')} to the vault. The bucket refuses to overwrite.`,
       actions: ['s3:PutObject', 's3:AbortMultipartUpload'],
       resources: this.#buildObjectArns(writeOnce),
     });
+
+    const locked = setsLocks ? writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined) : [];
     this.#allowInOwnAccount(role, {
       because: 'It locks new objects against deletion. It cannot remove or shorten a lock.',
       actions: ['s3:PutObjectRetention'],
-      resources: this.#buildObjectArns(writeOnce.filter((pattern) => getLockDays(pattern, this.lock) !== undefined)),
+      resources: this.#buildObjectArns(locked),
     });
     allowWritingWithBucketKey(role, this.bucketKey);
   }

@@ -19,7 +19,9 @@ describe('the alarms of a network', () => {
     const here = awsAlarms.filter(
       (name) => ![...OTHER_STACK_SCOPES, 'replicated node'].includes(getCloudWatchAlarmRule(name).each),
     );
-    expect(new Set(made.alarms.map(({ AlarmName }) => parseAlarmKind(AlarmName)))).toEqual(new Set(here));
+    expect(new Set(made.alarms.map(({ AlarmName }) => parseAlarmKind(AlarmName)))).toEqual(
+      new Set([...here, 'LOCKS_NOT_RENEWED']),
+    );
     expect(named('_validator-1_')).toHaveLength(countNodeAlarms({ components: COMPONENTS }));
     expect(new Set(made.alarms.map(({ AlarmName }) => AlarmName)).size).toBe(made.alarms.length);
   });
@@ -50,7 +52,7 @@ describe('the alarms of a network', () => {
       Dimensions.map(({ Name, Value }) => `${Name} ${JSON.stringify(Value)}`);
     const lambdas = [retention?.steps.retainNode.lambda, steps.failRun.lambda];
     const named = lambdas.map((lambda) => [`FunctionName ${idOf(lambda?.functionName ?? '')}`]);
-    expect(of('AWS/Lambda').map(subject)).toEqual(named);
+    expect(of('AWS/Lambda').map(subject)).toEqual([[expect.stringMatching(/^FunctionName .*RenewLocks/)], ...named]);
     expect(of('AWS/SQS').map(({ MetricName }) => MetricName)).toEqual(['ApproximateNumberOfMessagesVisible']);
     for (const alarm of [...of('AWS/Lambda'), ...of('AWS/SQS')]) {
       expect([alarm.Threshold, alarm.TreatMissingData]).toEqual([0, 'notBreaching']);

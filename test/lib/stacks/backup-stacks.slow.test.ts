@@ -29,10 +29,10 @@ interface ScheduleProperties {
   readonly State: string;
   readonly Target: { readonly Input: string };
 }
-/** Of runs; the watchdog, retention and the read-back have their own. */
+/** Of runs; the watchdog, retention, the read-back and the locks have their own. */
 const schedulesOf = (template: Template): ScheduleProperties[] =>
   Object.entries(template.findResources('AWS::Scheduler::Schedule'))
-    .filter(([id]) => !/Watchdog|Retention|ReadBack|StartMissing/.test(id))
+    .filter(([id]) => !/Watchdog|Retention|ReadBack|RenewLocks|StartMissing/.test(id))
     .map(([, { Properties }]) => Properties);
 
 describe('a network’s stacks', () => {

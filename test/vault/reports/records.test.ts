@@ -65,7 +65,7 @@ test('each new key of the config asks for its control', () => {
   expect(getPolicy('retention: { monthly: 12 }').assessesRetention).toBe(true);
   expect(getPolicy('', undefined, ', retention: { daily: 1 }').assessesRetention).toBe(true);
   const locked = getPolicy('', '{ s3: { bucket: vault, objectLock: { artifacts: 7 days } } }');
-  expect(locked.locks).toEqual({ days: 7, renew: false });
+  expect(locked.locks).toEqual({ days: 7, renew: true });
   const { nodes } = getPolicy(
     'objectives: { dataLoss: 6h, recoveryTime: 2h }',
     undefined,
