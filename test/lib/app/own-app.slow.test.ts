@@ -103,10 +103,11 @@ test('the off-site account runs its own hourly retention, and may delete no RDS 
   const retention = JSON.stringify({ keep: { keepLast: 6, daily: 7 }, timeZone: 'UTC' });
   expect(listProperties(template, 'AWS::Lambda::Function')).toMatchObject([
     { Environment: { Variables: { VAULT_BUCKET: expect.anything() } } },
+    { Environment: { Variables: { VAULT_LOCK: expect.anything() } } },
     { Environment: { Variables: { NETWORK: 'acme', RETENTION: retention } } },
   ]);
   expect(listProperties(template, 'AWS::Scheduler::Schedule')).toMatchObject(
-    Array(2).fill({ ScheduleExpression: 'rate(1 hour)' }),
+    Array(3).fill({ ScheduleExpression: 'rate(1 hour)' }),
   );
   const statements = listProperties(template, 'AWS::IAM::Policy').flatMap(
     (policy) => (flattenIntrinsics(policy['PolicyDocument']) as { Statement: object[] }).Statement,
