@@ -127,6 +127,12 @@ export class Storage extends Construct {
     return { ...this.environment, VAULT_LOCK: JSON.stringify(this.lock) };
   }
 
+  /** Like `lockingEnvironment`, for a step that writes only a run's files, and has no byte of its environment to spare. */
+  get runLockingEnvironment(): Storage['lockingEnvironment'] {
+    const { mode, recordDays, artifactDays } = this.lock;
+    return { ...this.environment, VAULT_LOCK: JSON.stringify({ mode, recordDays, artifactDays }) };
+  }
+
   /** Grants a step read and write-once access. It can neither delete nor overwrite. */
   grant(role: Role, { read = [], writeOnce = [], setsLocks = true }: VaultPermissions): void {
     this.#grantListAndGet(role, read);
