@@ -70,7 +70,7 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       vpc,
       settings: { tags, recipients, probed, tokenSecrets, sharedServers },
       environment: {
-        ...storage.lockingEnvironment,
+        ...storage.runLockingEnvironment,
         CAPTURES: stringifyCapturesWithinEnvLimit(storage.network, captures, dumps?.places),
         DUMP_PLACES: JSON.stringify(dumps?.places ?? {}),
         ENVELOPE_KEY: storage.envelopeKey.keyArn,
