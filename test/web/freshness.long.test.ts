@@ -146,7 +146,7 @@ describeWithChromium('a console that stays open', (getBrowser) => {
     for (const view of [recovery, offline]) await view.open('Recovery');
     await report.open('Report');
     await waitForPlan('validator-1/2');
-    await intact.getByText('Met', { exact: true }).waitFor();
+    await intact.locator('.result.met').waitFor();
 
     const runs = inVault('sets/validator-1/runs');
     const dumps = (await readdir(runs, { recursive: true })).filter((file) => /participant.*\.age$/.test(file));
@@ -155,7 +155,7 @@ describeWithChromium('a console that stays open', (getBrowser) => {
     expect((await consortium.validator.run(['verify', 'validator-1/2'])).status).toBe(1);
 
     await waitForPlan('validator-1/1');
-    await intact.getByText('Not met').waitFor();
+    await intact.locator('.result.not-met').waitFor();
     await recovery.page.goto(`${recovery.program.url}/#/backups/validator-1/2`);
     await recovery.page.getByText('This backup cannot be restored').waitFor();
     expect(await recovery.panel('To restore this backup').count()).toBe(0);
