@@ -521,7 +521,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await expectFundsFromBackupAlone(1);
       await restored.stop();
 
-      await operator.restartReplica(() => rmSync(operator.dir('replica/shop'), { recursive: true }));
+      await operator.restartReplica(() => rmSync(operator.dir('replica'), { recursive: true }));
       await operator.setUp('new');
       expect(await operator.run('new', 'setup --install')).toMatchObject({ exit: 0 });
       const node = await start('new');

@@ -70,9 +70,8 @@ function toProblem(error: unknown): Preparation {
 function listSpoolDiskProblems(config: LightningdConfig): string[] {
   const file = getDatabasePath(config);
   const spools = join(config.folder, SPOOLS_FOLDER);
-  const problem = isOnMemoryFileSystem(spools)
-    ? `${spools} is in memory, so a restart of this machine would lose it`
-    : findSpoolDiskProblem(config.folder, existsSync(file) ? file : dirname(file));
+  const inMemory = isOnMemoryFileSystem(spools) ? `${spools} is in memory, so a reboot would lose it` : undefined;
+  const problem = findSpoolDiskProblem(config.folder, existsSync(file) ? file : dirname(file)) ?? inMemory;
   const step = 'Make it a link to a folder on another disk, or run `ledgerhold lightning setup --alone-after 0`';
   return problem === undefined ? [] : [`${problem}. ${step}`];
 }
