@@ -529,7 +529,8 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       await node.kill();
       expect((await operator.query('new', 'status'))['version']).toBeLessThan(Number(oldVersion));
 
-      await operator.recover('third', { 'start-shop': async () => (restored = await start('third')) });
+      const steps = { 'start-shop': async () => (restored = await start('third')) };
+      await operator.recover('third', steps, '--skip', 'channels');
       expect(restored.id).toBe(old.id);
     });
 
