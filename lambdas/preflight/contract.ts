@@ -16,8 +16,7 @@ export type SnapshotsByNode = z.infer<typeof SnapshotsByNode>;
  */
 export const preflight = defineStep({
   name: 'preflight',
-  /** `COPIED_ELSEWHERE` is always `no`. A deployment changes the environment before the code, and 0.9.0 requires it. */
-  env: ['SNAPSHOTS', 'COPIED_ELSEWHERE'],
+  env: ['SNAPSHOTS'],
   input: z.strictObject({ run: Run }),
   /** Number of snapshots that the run will take. If 0, nothing was checked. */
   output: z.strictObject({ snapshots: z.int().min(0) }),

@@ -3,7 +3,7 @@ import type { Construct } from 'constructs';
 import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
 import { getClusterSnapshotPrefix, getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
 import { TAG, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
-import { addRolePermission, formatAnyKeyArn, formatArn, listRdsArns } from './grants.ts';
+import { addRolePermission, formatArn, listRdsArns } from './grants.ts';
 
 /** The ARNs of the databases of one kind that are captured as snapshots, and of these snapshots. */
 interface KindResources {
@@ -83,15 +83,6 @@ export function allowDescribingSources(
     because: 'It checks a cluster before a snapshot: its state and key, and that it is no replica.',
     actions: ['rds:DescribeDBClusters'],
     resources: clusters,
-  });
-}
-
-/** Only for runs in flight: a deployment changes a role before its Lambda's code, and 0.9.0 makes this call. */
-export function allowDescribingKmsKeys(role: Role, resources: RdsResources): void {
-  addRolePermission(role, {
-    because: 'During an upgrade, the previous release still looks up the key of each database.',
-    actions: ['kms:DescribeKey'],
-    resources: hasDatabases(resources) ? [formatAnyKeyArn(role)] : [],
   });
 }
 

@@ -35,7 +35,7 @@ export class BackupSteps extends Construct {
 
   constructor(scope: Construct, id: string, storage: Storage, props: BackupStepsProps) {
     super(scope, id);
-    const { captures, secrets, dumps, copiedElsewhere } = props;
+    const { captures, secrets, dumps } = props;
     const upgrading = listUpgradingNodes(storage, props.nodes, captures);
     const isUpgrading = upgrading.length > 0;
     this.claimSlot = new StepLambda(this, 'ClaimSlot', {
@@ -61,7 +61,7 @@ export class BackupSteps extends Construct {
         allowAskingProbes(role, storage, upgrading);
       },
     });
-    this.preflight = new Preflight(this, { network: storage.network, captures, copiedElsewhere });
+    this.preflight = new Preflight(this, { network: storage.network, captures });
     // Pure computation, so it needs no permissions.
     this.planWaves = new StepLambda(this, 'PlanWaves', {
       step: planWaves,

@@ -75,8 +75,6 @@ export interface LedgerBackupProps extends VaultRetentionProps {
   readonly fargate?: Readonly<Record<string, FargateNode>>;
   /** The probes that read these nodes' RDS databases. Default: none. */
   readonly probes?: readonly ProbeDeployment[];
-  /** Whether snapshots are copied to the network's second vault. Default: whether `secondVault` is given. */
-  readonly copiedElsewhere?: boolean;
   /** The snapshots of the network's next backups, for which copies leave room in the quota. Default: of these nodes. */
   readonly reservedSnapshots?: SnapshotNeeds | undefined;
   /** Tags for the RDS snapshots, which also get their database's tags. Default: none. */
@@ -141,7 +139,6 @@ export class LedgerBackup extends Construct {
       secrets: this.identities,
       vpc,
       dumps: this.dumps,
-      copiedElsewhere: props.copiedElsewhere ?? props.secondVault !== undefined,
       recipients,
       sharedServers: props.sharedServers,
     };

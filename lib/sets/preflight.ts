@@ -4,19 +4,12 @@ import type { Construct } from 'constructs';
 import { preflight, type SnapshotsByNode } from '../../lambdas/preflight/contract.ts';
 import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
 import { addRolePermission } from '../permissions/grants.ts';
-import {
-  allowDescribingKmsKeys,
-  allowDescribingSources,
-  buildRdsArns,
-  hasDatabases,
-} from '../permissions/rds-permissions.ts';
+import { allowDescribingSources, buildRdsArns, hasDatabases } from '../permissions/rds-permissions.ts';
 import { StepLambda } from '../steps/step-lambda.ts';
 
 export interface PreflightProps {
   readonly network: string;
   readonly captures: CaptureSources;
-  /** Whether snapshots are copied to a second vault. See `allowDescribingKmsKeys`. */
-  readonly copiedElsewhere?: boolean | undefined;
 }
 
 export class Preflight extends StepLambda<typeof preflight> {
@@ -27,20 +20,18 @@ export class Preflight extends StepLambda<typeof preflight> {
       step: preflight,
       // At most 32 databases. Each needs about three calls of 0.1 s, with up to three tries.
       timeout: Duration.minutes(5),
-      environment: {
-        SNAPSHOTS: JSON.stringify(snapshots),
-        COPIED_ELSEWHERE: 'no',
-      },
+      environment: { SNAPSHOTS: JSON.stringify(snapshots) },
       grant: (role) => allowPreflight(role, props),
     });
+    // The code of 0.12.0 requires this variable, and a deployment changes the environment before the code.
+    this.lambda.addEnvironment('COPIED_ELSEWHERE', 'no');
   }
 }
 
 /** Allows looking whether the snapshots of a run can be taken. */
-export function allowPreflight(role: Role, { network, captures, copiedElsewhere }: PreflightProps): void {
+export function allowPreflight(role: Role, { network, captures }: PreflightProps): void {
   const resources = buildRdsArns(role, network, captures);
   allowDescribingSources(role, resources);
-  if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);
   addRolePermission(role, {
     because: 'It reads how many manual snapshots the account has and may have. RDS has no narrower resource.',
     actions: ['rds:DescribeAccountAttributes'],

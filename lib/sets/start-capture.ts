@@ -11,7 +11,7 @@ import type { SharedServers } from '../../src/core/snapshots/turns.ts';
 import { listRecordPatterns } from '../../src/core/storage/vault-folders.ts';
 import { requireApiRoutes } from '../network/api-routes.ts';
 import { addRolePermission, allowInvoking, allowReadingSecrets } from '../permissions/grants.ts';
-import { allowCreatingSnapshots, allowDescribingKmsKeys, buildRdsArns } from '../permissions/rds-permissions.ts';
+import { allowCreatingSnapshots, buildRdsArns } from '../permissions/rds-permissions.ts';
 import { StepLambda } from '../steps/step-lambda.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { DumpTasks } from './dump-tasks.ts';
@@ -23,8 +23,6 @@ export interface StartCaptureProps {
   readonly captures: CaptureSources;
   readonly nodes?: readonly BackupNode[] | undefined;
   readonly secrets: IdentitiesSecrets;
-  /** Whether snapshots are copied to a second vault. See `allowDescribingKmsKeys`. */
-  readonly copiedElsewhere?: boolean | undefined;
   /** The private network of the nodes. Only this step calls nodes; the later ones call AWS. */
   readonly vpc?: VpcPlacement | undefined;
   /** The Fargate tasks that dump databases. Undefined if no node has `fargate` in the config. */
@@ -47,7 +45,6 @@ export class StartCapture extends StepLambda<typeof startCapture> {
       captures,
       nodes = [],
       secrets,
-      copiedElsewhere,
       vpc,
       dumps,
       snapshotTags: tags = {},
@@ -99,7 +96,6 @@ export class StartCapture extends StepLambda<typeof startCapture> {
         tokens.grantReadWrite(role);
         const resources = buildRdsArns(scope, storage.network, captures);
         allowCreatingSnapshots(role, storage.network, resources);
-        if (copiedElsewhere === true) allowDescribingKmsKeys(role, resources);
         dumps?.grantStart(role);
         const probeArns = probes.map(({ lambda }) => lambda.functionArn);
         allowInvoking(role, probeArns, 'It asks a node’s probe about each database before its snapshot.');

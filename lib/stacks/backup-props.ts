@@ -106,7 +106,6 @@ export function buildBackupProps(config: Config): readonly [GroupProps, ...Group
       hasAdoptedVault: hasAdoptedVault(config),
       retention,
       listeners,
-      copiedElsewhere: secondVault !== undefined,
       members,
       recipients,
       functionSettings,

@@ -26,7 +26,7 @@ import { refuseChangedArn } from '../permissions/roles.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { containsToken } from './contains-token.ts';
 import { findFunctionSettings } from './function-settings.ts';
-import { getReleasedVariables } from './released-variables.ts';
+import { buildSettingsVariable } from './settings-variable.ts';
 import { buildJsonPathPayload, type Ref } from './state-ref.ts';
 
 /** A step with settings needs them. They override what `provideFunctionSettings` offers. */
@@ -126,7 +126,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     this.step = props.step;
     const given = props.settings as object | undefined;
     this.settings = given && { ...findFunctionSettings(this, props.step.name), ...given };
-    const released = getReleasedVariables(this, props.step.name, this.settings);
+    const variable = buildSettingsVariable(this, props.step.name, this.settings);
     this.#timeout = props.timeout;
     const named = props.roleName === undefined ? {} : { roleName: props.roleName };
     const role = new Role(this, 'Role', { ...named, assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
@@ -146,9 +146,9 @@ export class StepLambda<const S extends AnyStep> extends Construct {
       logGroup,
       runtime: Runtime.NODEJS_24_X,
       architecture: Architecture.ARM_64,
-      code: this.#buildCode(released.withSettings),
+      code: this.#buildCode(variable?.name),
       handler: 'index.handler',
-      environment: { ...props.environment, ...released.environment },
+      environment: { ...props.environment, ...(variable && { [variable.name]: variable.value }) },
       timeout: props.timeout,
       memorySize: props.memoryMiB ?? 512,
       ...(vpc && importVpcPlacement(this, vpc)),

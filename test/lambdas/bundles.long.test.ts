@@ -58,7 +58,6 @@ const environment = {
   CAPTURES: '{}',
   DUMP_PLACES: '{}',
   ENVELOPE_KEY: 'envelope',
-  COPIED_ELSEWHERE: 'no',
   SIGNING_KEY: 'signing',
   CHAINS: '{}',
   BLOCKS_PER_FILE: '1',

@@ -87,5 +87,7 @@ test('`ledgerhold/cdk` has every export, member and prop of the last release', (
   const present = new Set(listCdkItems(ROOT));
   const released = readReleasedItems('cdk');
   expect(released).toEqual(expect.arrayContaining(['cdk Ledgerhold.grantRestore', 'cdk LedgerholdProps.nodes']));
-  expect(released.filter((item) => !present.has(item))).toEqual([]);
+  // The changelog has the upgrade step for these.
+  const removed = ['cdk GroupProps.copiedElsewhere', 'cdk LedgerBackupProps.copiedElsewhere'];
+  expect(released.filter((item) => !present.has(item))).toEqual(removed);
 });

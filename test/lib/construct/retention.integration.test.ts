@@ -12,15 +12,10 @@ import { Ledgerhold } from '../../../lib/cdk.ts';
 import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { RELEASE_RECEIVED } from '../../../src/core/sets/hold.ts';
 import { HISTORY_GAP_FOUND } from '../../../src/core/sets/retention-state.ts';
+import { readStepSettings } from '../../support/step-settings.ts';
 
 const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-retention-'));
 afterAll(() => rmSync(outdir, { recursive: true }));
-
-function readPolicy(template: Template): unknown {
-  const having = { Properties: { Environment: { Variables: { RETENTION: Match.anyValue() } } } };
-  const [lambda] = Object.values(template.findResources('AWS::Lambda::Function', having));
-  return JSON.parse(lambda?.['Properties'].Environment.Variables.RETENTION);
-}
 
 test('every policy of the construct reaches its Lambda, and one beyond the quota is refused', () => {
   const env = { account: '111111111111', region: 'eu-central-1' };
@@ -37,7 +32,7 @@ test('every policy of the construct reaches its Lambda, and one beyond the quota
     },
     nodes: [{ name: 'one', protocol: 'canton', components: { participant }, retention: { monthly: 120 } }],
   });
-  expect(RetainPolicy.parse(readPolicy(Template.fromStack(stack)))).toMatchObject({
+  expect(RetainPolicy.parse(readStepSettings(stack, 'retain-node'))).toMatchObject({
     keep: { within: 172_800 },
     own: [{ nodes: ['one'], keep: { monthly: 120 } }],
     second: { url: 's3://acme-second/acme/', keep: { yearly: 7, history: 'forever' } },
@@ -49,7 +44,10 @@ test('every policy of the construct reaches its Lambda, and one beyond the quota
   );
 
   const second = Template.fromStack(secondVaultStack);
-  expect(CopyRetention.parse(readPolicy(second)).keep).toEqual({ yearly: 7, history: 'forever' });
+  expect(CopyRetention.parse(readStepSettings(secondVaultStack, 'prune-copies')).keep).toEqual({
+    yearly: 7,
+    history: 'forever',
+  });
   second.hasResourceProperties('AWS::Logs::MetricFilter', { FilterPattern: `"${HISTORY_GAP_FOUND}"` });
   second.hasResourceProperties('AWS::Logs::MetricFilter', { FilterPattern: `"${RELEASE_RECEIVED}"` });
   second.hasResourceProperties('AWS::CloudWatch::Alarm', {

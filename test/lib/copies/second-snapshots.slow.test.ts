@@ -133,13 +133,3 @@ test('copies leave room in the quota for the backups of all stacks', () => {
 test('a second vault gets no key for intermediate copies unasked', () => {
   expect(Object.keys(ours.findResources('AWS::KMS::Key')).filter((id) => id.includes('SecondVault'))).toEqual([]);
 });
-
-test('the steps of 0.9.0 keep their variable and their permission until a deployment has replaced their code', () => {
-  const values = Object.values(ours.findResources('AWS::Lambda::Function')).flatMap(
-    ({ Properties }) => Properties.Environment?.Variables.COPIED_ELSEWHERE ?? [],
-  );
-  const statements = listStatements(ours, 'AWS::IAM::Policy', /(Preflight|StartCapture)Role/);
-
-  expect(values).toEqual(['no', 'no']);
-  expect(statements.filter(({ Action }) => Action === 'kms:DescribeKey')).toHaveLength(2);
-});

@@ -8,7 +8,6 @@ import { Match, Template } from 'aws-cdk-lib/assertions';
 import { PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import { AwsSolutionsChecks } from 'cdk-nag';
 import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
-import { getReleasedVariables } from '../../../lib/steps/released-variables.ts';
 import { type StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
@@ -78,7 +77,7 @@ describe('a backup step’s Lambda', () => {
 
   test('each backup Lambda gets the environment variables that it declares, and runs on Node 24', () => {
     for (const each of backup.steps.all) {
-      const released = Object.keys(getReleasedVariables(each, each.step.name).environment);
+      const released = each.step.name === 'preflight' ? ['COPIED_ELSEWHERE'] : [];
       expect(new Set(environmentOf(each))).toEqual(new Set([...each.step.env, ...released]));
     }
 

@@ -6,6 +6,7 @@ import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
+import { readStepSettings } from '../../support/step-settings.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
 interface Statement {
@@ -79,12 +80,9 @@ describe('retention on AWS', () => {
       expect(JSON.stringify(policy.Resource)).toContain(`/acme/sets/*/${kind}/*`);
   });
 
-  test('the retention Lambda’s environment has the retention policy, and no node’s settings', () => {
-    template.hasResourceProperties('AWS::Lambda::Function', {
-      Environment: {
-        Variables: { RETENTION: '{"keep":{"keepLast":6,"daily":7},"timeZone":"Europe/Zurich"}', NETWORK: 'acme' },
-      },
-    });
+  test('the retention Lambda gets the retention policy, and no node’s settings', () => {
+    const policy = { keep: { keepLast: 6, daily: 7 }, timeZone: 'Europe/Zurich' };
+    expect(readStepSettings(backup, 'retain-node')).toEqual(policy);
   });
 
   test('deleted objects stay recoverable for a month, and then expire', () => {

@@ -6,7 +6,7 @@ import { App, CfnParameter, Stack } from 'aws-cdk-lib';
 import type { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import { buildBackupProps, type GroupProps } from '../../../lib/stacks/backup-props.ts';
 import { GroupBackup } from '../../../lib/stacks/group-backup.ts';
-import { getReleasedVariables } from '../../../lib/steps/released-variables.ts';
+import { buildSettingsVariable } from '../../../lib/steps/settings-variable.ts';
 import { StepLambda, UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { parseConfigForCdkDeploy } from '../../../src/config/for-deployment.ts';
 
@@ -40,7 +40,7 @@ function build(count: number, override: (stack: Stack, props: GroupProps) => Par
   };
 }
 
-test('a hundred nodes have policies of their own, and the released code gets no part of them', () => {
+test('a hundred nodes have policies of their own', () => {
   const find = build(100);
   const retention = find('retain-node');
   const readBack = find('read-back');
@@ -48,26 +48,22 @@ test('a hundred nodes have policies of their own, and the released code gets no 
   expect(retention.settings.own).toHaveLength(100);
   expect(retention.settings.own.at(-1)).toEqual({ nodes: ['validator-99'], keep: { keepLast: 100 } });
   expect(readBack.settings.retention.own).toEqual(retention.settings.own);
-  expect(retention.variables).not.toHaveProperty('RETENTION');
-  expect(readBack.variables).not.toHaveProperty('READ_BACK');
   // With a longer window, an upgrade would delete what 0.11.0 has kept.
   expect(retention.settings.pruningWindows).toEqual({ '*': 48 });
 });
 
-test('the released variables have the same settings wherever they fit', () => {
+test('settings without a token are only bundled', () => {
   const find = build(2);
 
   expect(find('retain-node').settings.pruningWindows).toEqual({ 'validator-0': 48, 'validator-1': 72 });
-  expect(JSON.parse(find('retain-node').variables.RETENTION)).toEqual(find('retain-node').settings);
-  expect(JSON.parse(find('read-back').variables.READ_BACK)).toEqual(find('read-back').settings);
-  expect(find('start-capture').variables.COPIED_ELSEWHERE).toBe('no');
+  expect(find('retain-node').variables).not.toHaveProperty('RETENTION');
+  expect(find('read-back').variables).not.toHaveProperty('READ_BACK');
 });
 
-test('a setting without a prop reaches only its own function, and no released variable', () => {
+test('a setting without a prop reaches only its own function', () => {
   const find = build(1, () => ({ functionSettings: { 'retain-node': { added: true } } }));
 
   expect(find('retain-node').settings.added).toBe(true);
-  expect(find('retain-node').variables.RETENTION).not.toContain('added');
   expect(find('read-back').settings).not.toHaveProperty('added');
 });
 
@@ -92,10 +88,10 @@ test('a number that CloudFormation resolves reaches the function by its variable
   const stack = new Stack();
   const keepLast = new CfnParameter(stack, 'Count', { type: 'Number' }).valueAsNumber;
 
-  const { environment, withSettings } = getReleasedVariables(stack, 'retain-node', { keep: { keepLast } });
+  const variable = buildSettingsVariable(stack, 'retain-node', { keep: { keepLast } });
 
-  expect(withSettings).toBe('RETENTION');
-  expect(stack.resolve(environment)).toEqual({
-    RETENTION: { 'Fn::Join': ['', ['{"keep":{"keepLast":', { Ref: 'Count' }, '}}']] },
+  expect(stack.resolve(variable)).toEqual({
+    name: 'RETENTION',
+    value: { 'Fn::Join': ['', ['{"keep":{"keepLast":', { Ref: 'Count' }, '}}']] },
   });
 });
