@@ -6,6 +6,7 @@ import { App, Stack } from 'aws-cdk-lib';
 import { backupsOf, createSecondStack, createStacks, Drills, drillsOf, LedgerBackup } from '../../../lib/cdk.ts';
 import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { BASE_CONFIG, flattenIntrinsics, ISOLATED_NODE, NODE, S3 } from '../../support/second-vault-stacks.ts';
+import { readStepSettings } from '../../support/step-settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-own-app-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -100,11 +101,11 @@ test('the off-site account runs its own hourly retention, and may delete no RDS 
   const app = createApp();
   createSecondStack(app, file);
   const { template } = app.synth().getStackByName('Ledgerhold-acme-Second');
-  const retention = JSON.stringify({ keep: { keepLast: 6, daily: 7 }, timeZone: 'UTC' });
+  expect(readStepSettings(app, 'prune-copies')).toEqual({ keep: { keepLast: 6, daily: 7 }, timeZone: 'UTC' });
   expect(listProperties(template, 'AWS::Lambda::Function')).toMatchObject([
     { Environment: { Variables: { VAULT_BUCKET: expect.anything() } } },
     { Environment: { Variables: { VAULT_LOCK: expect.anything() } } },
-    { Environment: { Variables: { NETWORK: 'acme', RETENTION: retention } } },
+    { Environment: { Variables: { NETWORK: 'acme' } } },
   ]);
   expect(listProperties(template, 'AWS::Scheduler::Schedule')).toMatchObject(
     Array(3).fill({ ScheduleExpression: 'rate(1 hour)' }),
