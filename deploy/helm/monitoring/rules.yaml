@@ -142,6 +142,16 @@ groups:
           summary: LOCKS_NOT_RENEWED for {{ $labels.subject }} ({{ $labels.network }})
           description: the locks of kept backups could not be extended; once they end, these backups can be deleted
           runbook: docs/runbooks/locks-not-renewed.md
+      - alert: LedgerholdSnapshotsNotRetained
+        expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SNAPSHOTS_NOT_RETAINED"}) == 1
+        labels:
+          severity: warning
+          level: notify
+          alarm: SNAPSHOTS_NOT_RETAINED
+        annotations:
+          summary: SNAPSHOTS_NOT_RETAINED for {{ $labels.subject }} ({{ $labels.network }})
+          description: volume snapshots could not be set to `Retain`, so deleting their namespace would delete these backups
+          runbook: docs/runbooks/snapshots-not-retained.md
       - alert: LedgerholdSecondVaultBehind
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="SECOND_VAULT_BEHIND"}) == 1
         labels:
@@ -300,7 +310,7 @@ groups:
           alarm: NODE_WENT_BACK
         annotations:
           summary: NODE_WENT_BACK for {{ $labels.subject }} ({{ $labels.network }})
-          description: "a node’s position has fallen or its database was replaced, and no restore is recorded: the node has lost data that an older backup has"
+          description: "a node’s position has fallen, or its database was emptied or replaced, and no restore is recorded: the node has lost data that an older backup has"
           runbook: docs/runbooks/node-went-back.md
       - alert: LedgerholdVaultBehind
         expr: max by (namespace, network, subject) (ledgerhold_alarm_raised{network!="", alarm="VAULT_BEHIND"}) == 1

@@ -6,13 +6,13 @@ export const ERROR_NAMES_BY_KIND = {
     CopiesDiffer CopiesLost CopyDamaged CopyRefused DemoFailed DrillSnapshotGone DumpDamaged EncodedBody
     EntryDamaged EnvelopeDamaged EvidenceBlocked ForeignDatabase ForeignParticipant GenesisOutdated HistoryDamaged
     HsmSecretOfOtherNode HsmSecretUnusable IdentitiesUnusable ImportRefused KeyOfOtherAddress KeysDamaged LogDamaged
-    MaintenanceBlocked NeedMissing NetworkGenesisRefused NoPrivateKeys NoSuchKey NodeFellIll NotADocument
-    NotASnapshot NotAToken NotIdentities NotJsonRpc NotLedgerApi NotMultiChain NotSvIdentities ObjectTooLarge
-    OlderState OrderViolated OtherBlock OtherGenesis PgBackRestDamaged PostgresPackageChanged RebuildFailed
-    RecordUntrusted RecoveryWouldFork RedirectRefused ReplicaUnusable RestoreIncomplete RestoreTestFailed
-    RestoredChainDiffers RestoredDiffers RetentionRefused RlpInvalid SealsWrong SequencerHangs SequencersForked
-    SetNotSound SnapshotGone StaleSet StateNotReached StatePruned StoredLimitExceeded TarDamaged UsersDamaged
-    ValidatorsWrong VaultOutdated WalletDamaged WrongDatabase`,
+    MaintenanceBlocked NeedMissing NetworkGenesisRefused NoPrivateKeys NoSuchKey NodeFellIll NodeUnsuited
+    NotADocument NotASnapshot NotAToken NotIdentities NotJsonRpc NotLedgerApi NotMultiChain NotSvIdentities
+    ObjectTooLarge OlderState OrderViolated OtherBlock OtherGenesis PgBackRestDamaged PostgresPackageChanged
+    RebuildFailed RecordUntrusted RecoveryWouldFork RedirectRefused ReplicaUnusable RestoreIncomplete
+    RestoreTestFailed RestoredChainDiffers RestoredDiffers RetentionRefused RlpInvalid SealsWrong SequencerHangs
+    SequencersForked SetNotSound SnapshotGone StaleSet StateNotReached StatePruned StoredLimitExceeded TarDamaged
+    UsersDamaged ValidatorsWrong VaultOutdated WalletDamaged WrongDatabase`,
   usage: `
     AddressUnusable ApiUnknown BadPostgresSource Bzip2Missing ClientKeyUnusable ClientMissing ClientTooNew
     ConfigInvalid ConfigMissing ConfigUnverified CredentialsRefused CyclicOrder DatabaseUnusable DeploymentOutdated
@@ -38,19 +38,19 @@ export const ERROR_NAMES_BY_KIND = {
     TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
   refused: `
     ActionNotAllowed AddressRefused AncientFolderNotEmpty AnotherChain ApprovalMissing ArchiveTargetMissing
-    BootVolume CannotStop ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClocksApart ConditionFailed
-    ContractBroken CopyOnOldBranch DatabaseExists DatabaseNameTaken DatabaseNotInLog DatadirBusy DatadirNotEmpty
-    DatadirNotMounted DefinitionRefused DeploymentUnusable DrillRunning DumpTaskRivalled FallNotAccepted
-    FenceMissing FillUnfinished FolderInUse ForeignSubscription FreshIdentity HistoryExists IdentityChanged
-    IdentityUnread InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused
-    NeedUnusable NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut
-    NodeNotContinued NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive
-    OldServerActive OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken
-    PlanOutdated PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken
-    QuotaReached RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack
-    RestoreConflict RestoreRunning RestoreUnfinished SecretExists ServerNotVerified ServerVersionMissing
-    SetBlockMissing SetBlocksReplaced SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen
-    StandbyOutOfStep StartNeedsMissing StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked
-    TargetInUse TimelinesDiverged TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack
-    VolumeNotWhole VolumeShared WriteRefused`,
+    BootVolume CannotStop ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClockSteppedBack ClocksApart
+    ConditionFailed ContractBroken CopyOnOldBranch DatabaseExists DatabaseNameTaken DatabaseNotInLog DatadirBusy
+    DatadirNotEmpty DatadirNotMounted DefinitionRefused DeploymentUnusable DrillRunning DumpTaskRivalled
+    FallNotAccepted FenceMissing FillUnfinished FolderInUse ForeignSubscription FreshIdentity HistoryExists
+    IdentityChanged IdentityUnread InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused
+    MemberRefused NeedUnusable NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet
+    NodeLockedOut NodeNotContinued NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused
+    OldNodeActive OldServerActive OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo
+    ParticipantIdTaken PlanOutdated PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused
+    PromotionOvertaken QuotaReached RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded
+    ReplicaSetBack RestoreConflict RestoreRunning RestoreUnfinished SecretExists ServerNotVerified
+    ServerVersionMissing SetBlockMissing SetBlocksReplaced SetShrunk SignInRefused SourceReplaced StaleFence
+    StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing StateTooLarge StepsDoNotFit StoppedTooOften
+    SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged TooManyActs VaultBehind VaultReadOnly VaultUnfit
+    VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared WriteRefused`,
 };
