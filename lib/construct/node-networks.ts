@@ -2,6 +2,7 @@ import { Annotations, CfnResource } from 'aws-cdk-lib';
 import {
   CfnRoute,
   CfnVPCEndpoint,
+  CfnVPNGatewayRoutePropagation,
   Connections,
   type IConnectable,
   type ISubnet,
@@ -14,9 +15,10 @@ import {
 } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
 import { isDrilledInFargate } from '../../src/config/aws/drill-tasks.ts';
-import type { SetNode, VpcPlacement } from '../../src/config/nodes.ts';
+import type { AnyNode, SetNode, VpcPlacement } from '../../src/config/nodes.ts';
 import { isChainNode } from '../../src/config/order.ts';
 import type { Config } from '../../src/config/schema.ts';
+import { findSecretReferences } from '../../src/config/secrets.ts';
 import { toArchiveName } from '../../src/config/sets/archives.ts';
 import { getErrorMessage } from '../../src/core/errors.ts';
 import { hasMembersWithAwsAccount } from '../members/list.ts';
@@ -115,9 +117,7 @@ export class NodeNetworks extends Construct {
   /** Checks at synthesis, because an app may add routes and endpoints until then. */
   checkRoutesOut(config: Config): void {
     const validate = (): string[] => {
-      const all = this.node.root.node
-        .findAll()
-        .filter((each) => each instanceof CfnRoute || each instanceof CfnVPCEndpoint);
+      const all = this.node.root.node.findAll().filter((each) => NETWORK_PARTS.some((type) => each instanceof type));
       for (const node of config.nodes) {
         const { vpc, subnets = [] } = this.#places.get(node.name) ?? {};
         if (vpc === undefined || subnets.every((subnet) => hasRoute(vpc, subnet, all))) continue;
@@ -126,9 +126,9 @@ export class NodeNetworks extends Construct {
           : listCaptureVpcEndpoints(node.fargate !== undefined);
         const missing = listMissingEndpoints(all, vpc.vpcId, services);
         const text = `${node.name} runs in subnets without a route out, and this app has no VPC endpoint for ${missing.join(', ')}: without them every backup fails. Add them, or choose other \`vpcSubnets\`. Snapshots in RDS need no \`vpc\`.`;
-        // An imported VPC may have endpoints that the app does not know.
-        const isCertain = node.enabled && subnets.every((subnet) => subnet instanceof Subnet);
-        if (missing.length > 0 && isCertain) addRefusal(this, 'ledgerhold:no-way-out', text);
+        const isCertain = node.enabled && subnets.every((subnet) => areRoutesKnown(subnet, all));
+        if (isCertain && missing.some((service) => isCalled(service, node)))
+          addRefusal(this, 'ledgerhold:no-way-out', text);
         else if (missing.length > 0) Annotations.of(this).addWarningV2('ledgerhold:no-way-out', text);
 
         const forTask = listMissingEndpoints(all, vpc.vpcId, ['ecr.api', 'ecr.dkr', 'logs']);
@@ -149,6 +149,25 @@ export class NodeNetworks extends Construct {
     this.#groups.set(vpc, group);
     return group;
   }
+}
+
+const NETWORK_PARTS = [CfnRoute, CfnVPCEndpoint, CfnVPNGatewayRoutePropagation];
+
+/** An imported VPC may have endpoints that the app does not know, and a VPN gateway adds routes by itself. */
+function areRoutesKnown(subnet: ISubnet, all: readonly Construct[]): boolean {
+  const propagations = all.filter((each) => each instanceof CfnVPNGatewayRoutePropagation);
+  const isPropagated = propagations.some(({ routeTableIds }) => routeTableIds.includes(subnet.routeTable.routeTableId));
+  return subnet instanceof Subnet && !isPropagated;
+}
+
+/** Only some nodes call RDS or Secrets Manager. */
+function isCalled(service: string, node: AnyNode): boolean {
+  if (service === 'secretsmanager') return [...findSecretReferences(node)].length > 0;
+  if (service !== 'rds') return true;
+  if (isChainNode(node)) return false;
+
+  const components = Object.values(node.components);
+  return node.archiveOf !== undefined || components.some(({ rds, rdsCluster }) => (rds ?? rdsCluster) !== undefined);
 }
 
 const hasRoute = (vpc: IVpc, subnet: ISubnet, all: readonly Construct[]): boolean =>

@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
-import { type IVpc, Vpc } from 'aws-cdk-lib/aws-ec2';
+import {
+  GatewayVpcEndpointAwsService,
+  InterfaceVpcEndpointAwsService,
+  type IVpc,
+  SubnetType,
+  Vpc,
+} from 'aws-cdk-lib/aws-ec2';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine, type DatabaseInstanceProps } from 'aws-cdk-lib/aws-rds';
@@ -123,6 +129,34 @@ test('the take-over of a lost account only gets warnings, but an earlier signing
 
   expect(readMessages(defineNetwork({ network: { adoptedVault } }), 'error')).toEqual({});
   expect(Object.keys(readMessages(defineNetwork({ network: { earlierKeys } }), 'error')).toSorted()).toEqual(REFUSALS);
+});
+
+describe('a dumped node in isolated subnets', () => {
+  const OF_DUMPS = ['kms', 'secretsmanager', 'ecs', 'ecr.api', 'ecr.dkr', 'logs'];
+
+  test.each([
+    ['is refused without an endpoint that it calls', OF_DUMPS.slice(1), false, 'error'],
+    ['is refused without the endpoint for its secret', OF_DUMPS.toSpliced(1, 1), false, 'error'],
+    ['only gets a warning without the endpoint of RDS, which it does not call', OF_DUMPS, false, 'warning'],
+    ['only gets a warning if a VPN gateway propagates its routes', [], true, 'warning'],
+  ] as const)('%s', (_, services, vpnGateway, level) => {
+    const app = createApp();
+    const stack = new Stack(app, 'Ledger', { env });
+    const subnetConfiguration = [{ name: 'nodes', subnetType: SubnetType.PRIVATE_ISOLATED }];
+    const vpc = new Vpc(stack, 'Vpc', { subnetConfiguration, vpnGateway }) as IVpc;
+    vpc.addGatewayEndpoint('S3', { service: GatewayVpcEndpointAwsService.S3 });
+    for (const name of services) vpc.addInterfaceEndpoint(name, { service: new InterfaceVpcEndpointAwsService(name) });
+
+    const components = { participant: { database: new Secret(stack, 'Url') as ISecret } };
+    const settings = { fargate: { verifyTls: true } };
+    new Ledgerhold(stack, 'Backup', {
+      network: 'acme',
+      nodes: [{ name: 'dumped', protocol: 'canton', vpc, components, settings }],
+    });
+
+    expect(readMessages(app, level)).toHaveProperty('no-way-out');
+    expect(Object.keys(readMessages(app, 'error'))).toEqual(level === 'error' ? ['no-way-out'] : []);
+  });
 });
 
 test('a mistyped recipient does not count as one', () => {

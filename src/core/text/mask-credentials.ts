@@ -6,13 +6,14 @@ const SECRET_NAME = String.raw`[\w.-]*?(?:pass(?:word|wd|phrase)?|pwd|secret|tok
 /** What stands before a secret. */
 const LEADS = [
   String.raw`(?<![\w.-])${SECRET_NAME}=`,
-  String.raw`(?<![\w.-])--${SECRET_NAME} +(?!-)`,
+  String.raw`(?<![\w.-])password += *`,
+  String.raw`(?<![\w.-])(?:--${SECRET_NAME}|walletpassphrase) +(?!-)`,
   String.raw`(?<![\w.-])${SECRET_NAME}"?: *(?:(?:bearer|basic|token) +)?`,
   String.raw`\bauthorization: *(?:\w+ +)?`,
   String.raw`[?&](?:key|sig|code)=`,
   String.raw`\bsshpass +-p *`,
   String.raw`\b(?:redis-cli|docker login)\b[^;|&]*? -[ap] +`,
-  String.raw`\bcurl\b[^;|&]*? (?:-u *|--user[ =])[\w.@-]*:`,
+  String.raw`\bcurl\b[^;|&]*? (?:-[a-z]*u *|--user[ =])['"]?[\w.@-]*:`,
 ];
 
 /** A shell word ends at any character that could start another command. */
@@ -39,13 +40,20 @@ export function maskCredentials(command: string): string {
     .replace(WEB_PATH, (_, server: string, path: string) => server + path.replace(KEY_IN_PATH, '…$1'));
 }
 
+/** After such a program or option, an argument may be a whole script. */
+const STARTS_SCRIPT = /(?:^|\/)(?:\w*sh|su)$|^-[a-z]*[cS]$|^--command$/;
+
 /** Like `maskCredentials`, for a program and its arguments, in which a secret may contain any character. */
 export function maskCredentialArguments(argv: readonly string[]): string {
   const assignment = new RegExp(`^(${SECRET_NAME}=)(.+)$`, 'is');
   const option = new RegExp(`^--${SECRET_NAME}$`, 'i');
 
   const masked = argv.map((word, index) => {
-    if (option.test(argv[index - 1] ?? '') && !word.startsWith('-')) return maskValue(word);
+    const before = argv.slice(0, index);
+    if (/\s/.test(word) && before.some((each) => STARTS_SCRIPT.test(each))) return word;
+
+    const isValue = option.test(before.at(-1) ?? '') || before.slice(-2).join(' ').endsWith('sshpass -p');
+    if (isValue && !word.startsWith('-')) return maskValue(word);
     return word.replace(assignment, (_, name: string, value: string) => name + maskValue(value));
   });
   return maskCredentials(masked.join(' '));

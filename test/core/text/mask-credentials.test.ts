@@ -12,6 +12,10 @@ const COMMANDS = [
   'psql postgres://bank:%@db/participant',
   "psql 'host=db password=% user=bank'",
   'curl -fsS -u bank:% https://node.example.com/stop',
+  "curl -fsSu 'bank:%' https://node.example.com/stop",
+  'curl --user "bank:%" https://node.example.com/stop',
+  "psql 'host=db password = % user=bank'",
+  'multichain-cli chain walletpassphrase % 60',
   "curl -H 'Authorization: Bearer %' https://node.example.com/stop",
   "curl -H 'X-Api-Key: %' https://node.example.com/stop",
   "curl 'https://node.example.com/stop?token=%&node=1'",
@@ -47,4 +51,23 @@ test.each([
 test('an argument is masked whole', () => {
   const argv = ['mail', '--password', 'two words', '--token=and more', 'ops@example.com'];
   expect(maskCredentialArguments(argv)).toBe('mail --password *** --token=*** ops@example.com');
+});
+
+test.each([
+  [['sh', '-c'], 'sh -c'],
+  [['/bin/bash', '-ec'], '/bin/bash -ec'],
+  [['ssh', 'db'], 'ssh db'],
+  [['docker', 'exec', 'db', 'su', 'postgres', '-c'], 'docker exec db su postgres -c'],
+])('a script for %j stays visible after its first assignment', (program, shown) => {
+  const argv = [...program, 'PGPASSWORD=word pg_dump --host other.example.com'];
+  expect(maskCredentialArguments(argv)).toBe(`${shown} PGPASSWORD=*** pg_dump --host other.example.com`);
+});
+
+test('the password of `sshpass` is masked whole', () => {
+  expect(maskCredentialArguments(['sshpass', '-p', 'two words', 'ssh', '-p', '22'])).toBe('sshpass -p *** ssh -p 22');
+});
+
+test('an argument without spaces is masked whole after any option', () => {
+  const argv = ['kubectl', 'exec', 'db', '-c', 'postgres', '--', 'env', 'PGPASSWORD=a(b)c', 'psql'];
+  expect(maskCredentialArguments(argv)).toBe('kubectl exec db -c postgres -- env PGPASSWORD=*** psql');
 });
