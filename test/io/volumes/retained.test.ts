@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { listWithRetained } from '../../../src/core/sets/volumes.ts';
+import { RETAINED_LABEL, removeSnapshot } from '../../../src/io/volumes/contents.ts';
 import { KubectlFailed } from '../../../src/io/volumes/errors.ts';
 import type { Kubectl } from '../../../src/io/volumes/kubectl.ts';
 import { assertClaimCanBeSnapshotted } from '../../../src/io/volumes/preflight.ts';
@@ -113,4 +114,40 @@ test('an account that may not list the contents finds none, but another failure 
 test('a StatefulSet of another API group is no operator', () => {
   const ownerReferences = [{ apiVersion: 'apps.kruise.io/v1beta1', kind: 'StatefulSet', name: 'pg' }];
   expect(findClaimOperator({ ownerReferences })).toBeUndefined();
+});
+
+const OURS = { [RETAINED_LABEL]: 'bank' };
+
+/** Removes `canton/backup-1` from a cluster with this retained content, and resolves to the changes. */
+async function listChanges(labels: object, namespace: string, name: string): Promise<string[]> {
+  const spec = { deletionPolicy: 'Retain', volumeSnapshotRef: { namespace, name } };
+  const items = [{ metadata: { name: 'content', labels }, spec }];
+  const changes: string[] = [];
+  const kubectl: Kubectl = {
+    isAllowed: async () => true,
+    remove: async (kind) => void changes.push(`delete ${kind}`),
+    runJson: async ([verb, kind], answer) => {
+      if (verb !== 'get') changes.push(`${verb} ${kind}`);
+      return answer.parse({ items });
+    },
+  };
+
+  await removeSnapshot(kubectl, 'canton', 'backup-1');
+  return changes;
+}
+
+test('a content that we have retained is freed with its snapshot', async () => {
+  expect(await listChanges(OURS, 'canton', 'backup-1')).toEqual([
+    'patch volumesnapshotcontent',
+    'delete volumesnapshot',
+    'delete volumesnapshotcontent',
+  ]);
+});
+
+test.each([
+  ['that its class or a person has retained', {}, 'canton', 'backup-1'],
+  ['of another namespace', OURS, 'other', 'backup-1'],
+  ['of another snapshot', OURS, 'canton', 'backup-2'],
+])('a content %s stays', async (_, labels, namespace, name) => {
+  expect(await listChanges(labels, namespace, name)).toEqual(['delete volumesnapshot']);
 });
