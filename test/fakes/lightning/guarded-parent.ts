@@ -3,6 +3,8 @@ import { spawn } from 'node:child_process';
 import { PLUGIN } from './plugin-process.ts';
 
 process.title = 'lightningd';
+// A lightningd that is up has this subdaemon, which ends with its input.
+if (process.argv[2] === 'up') spawn('/bin/cat', { argv0: 'lightning_connectd' });
 const plugin = spawn(process.execPath, [PLUGIN], { stdio: ['pipe', 'pipe', 'inherit'] });
 process.stdin.pipe(plugin.stdin);
 plugin.stdout.pipe(process.stdout);

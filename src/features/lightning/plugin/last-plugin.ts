@@ -35,6 +35,12 @@ export function createLastPluginCheck(): () => boolean {
   };
 }
 
+/** Whether this process's parent is a lightningd that has finished its start. False whenever `/proc` is inconclusive. */
+export function isParentUp(): boolean {
+  const others = tryOrUndefined(listOtherProcesses) ?? [];
+  return others.some(({ isSibling, program }) => isSibling && program === 'lightning_connectd');
+}
+
 /** Omits zombies: a stopping lightningd does not reap its children. */
 function listOtherProcesses(): Process[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);

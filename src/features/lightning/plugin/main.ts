@@ -4,7 +4,7 @@ import { tryOrUndefined } from '../../../core/errors.ts';
 import type { NodeReport } from '../ports.ts';
 import { GUARD_REMEDY, GUARD_RISK, writeGuardProblems } from './guard-problems.ts';
 import { armGuards, findParentLightningd, type Guards } from './guards.ts';
-import { createLastPluginCheck } from './last-plugin.ts';
+import { createLastPluginCheck, isParentUp } from './last-plugin.ts';
 import { superviseWorker, type Worker } from './supervisor.ts';
 
 const WORKER = 'worker';
@@ -67,9 +67,13 @@ async function superviseWithGuards(): Promise<number> {
     pause,
     isLastPlugin: createLastPluginCheck(),
     onStart: () => {
-      guards ??= guardParent();
+      // After `plugin start` or `plugin rescan`, lightningd kills a plugin that is not dynamic, and must survive that.
+      if (!isParentUp()) guards ??= guardParent();
     },
-    onFirstWrite: () => publishGuardProblems(guards?.problems ?? []),
+    onFirstWrite: () => {
+      guards ??= guardParent();
+      return publishGuardProblems(guards?.problems ?? []);
+    },
   });
 
   if (end === 'failed') {

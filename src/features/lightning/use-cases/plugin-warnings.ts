@@ -17,7 +17,9 @@ export async function listPluginWarnings(
   const hasPlugin = options.some(({ name, value }) => name === 'important-plugin' && PLUGIN_FILE.test(value));
   if (hasPlugin && !options.some(({ name }) => name === REQUIRED_OPTION)) {
     const text = `lightningd could start without the plugin, because its config lacks the line ${REQUIRED_OPTION}`;
-    warnings.push(toWarnFinding('PLUGIN_NOT_REQUIRED', text, 'Run `ledgerhold lightning setup`, which adds it.'));
+    const remedy =
+      'Run `ledgerhold lightning setup`, which adds it. If the config names an older plugin, replace that line with the printed ones, and restart lightningd.';
+    warnings.push(toWarnFinding('PLUGIN_NOT_REQUIRED', text, remedy));
   }
   return warnings;
 }

@@ -137,7 +137,7 @@ function listSetupSteps(
         ]
       : []),
     [
-      `Make sure that ${configFile} has these lines. With the second, lightningd cannot start without the plugin:`,
+      `Make sure that ${configFile} has these lines, and names no other copy of the plugin. With the second, lightningd cannot start without the plugin:`,
       PLUGIN_LINE,
       REQUIRED_OPTION,
     ],

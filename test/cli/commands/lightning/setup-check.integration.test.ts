@@ -13,7 +13,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { Command } from 'commander';
 import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/cli/command.ts';
 import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
@@ -21,6 +21,7 @@ import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { REQUIRED_OPTION } from '../../../../src/features/lightning/plugin/required-option.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
+import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import { findPluginPath } from '../../../../src/features/lightning/use-cases/setup.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
@@ -211,10 +212,10 @@ describe('lightning setup and check', () => {
   test('lightning setup requires the plugin once, and only if that plugin knows the option', async () => {
     const countLines = () => readFileSync(join(folder, 'config'), 'utf8').split(`\n${REQUIRED_OPTION}\n`).length - 1;
     await setUp();
-    await run('setup');
+    expect((await run('setup')).text.join('\n')).toContain('names no other copy of the plugin');
     expect(countLines()).toBe(0);
     expect((await run('status')).data['warnings']).toEqual([
-      expect.stringContaining(`lacks the line ${REQUIRED_OPTION}`),
+      expect.stringMatching(`lacks the line ${REQUIRED_OPTION}.*older plugin`),
     ]);
     expect(await run('check')).toMatchObject({ exit: 0 });
 
@@ -236,6 +237,24 @@ describe('lightning setup and check', () => {
     await store(3);
     database(5);
     expect(await run('status')).toMatchObject({ exit: 1, data: { version: 3, newerVersion: 5 } });
+  });
+
+  test('lightning snapshot does not call a database old because an older replica cannot compare its runes', async () => {
+    await setUp();
+    database(5);
+    using file = new DatabaseSync(join(folder, 'lightningd.sqlite3'));
+    file.exec(
+      `CREATE TABLE runes (id, rune); INSERT INTO runes VALUES (0, '${randomBytes(36).toString('base64url')}')`,
+    );
+    await run('snapshot');
+    file.exec('UPDATE runes SET id = 1');
+    await expect(run('snapshot')).rejects.toMatchObject({ remedy: expect.stringContaining('Never start') });
+
+    const { status } = ReplicatedNode.prototype;
+    using _ = jest.spyOn(ReplicatedNode.prototype, 'status').mockImplementation(function (this: ReplicatedNode, is) {
+      return { ...status.call(this, is), copyId: undefined };
+    });
+    await expect(run('snapshot')).rejects.toMatchObject({ remedy: expect.stringContaining('Upgrade and restart') });
   });
 
   test('lightning check refuses a spool in memory', async () => {

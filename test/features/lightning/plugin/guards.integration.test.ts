@@ -19,8 +19,8 @@ const PARENT = join(import.meta.dirname, '../../../fakes/lightning/guarded-paren
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  async function startNode(id = 'cln:getmanifest#1', path = process.env['PATH']) {
-    const node = spawn(process.execPath, [PARENT], { cwd: folder, env: { PATH: path } });
+  async function startNode(id = 'cln:getmanifest#1', path = process.env['PATH'], state = 'starting') {
+    const node = spawn(process.execPath, [PARENT, state], { cwd: folder, env: { PATH: path } });
     const ended = once(node, 'close').then(([code, signal]) => signal ?? code);
     node.stderr.resume();
     let output = '';
@@ -29,7 +29,7 @@ const PARENT = join(import.meta.dirname, '../../../fakes/lightning/guarded-paren
 
     node.stdin.write(serializeMessage({ id, method: 'getmanifest', params: {} }));
     await waitFor('db_write');
-    const [plugin = Number.NaN] = listChildProcesses(node.pid as number);
+    const plugin = listChildProcesses(node.pid as number).at(-1) ?? Number.NaN;
     return { input: node.stdin, plugin, ended, waitFor };
   }
 
@@ -64,6 +64,21 @@ const PARENT = join(import.meta.dirname, '../../../fakes/lightning/guarded-paren
     const { input, ended } = await startNode();
     input.end();
     expect(await ended).toBe(0);
+  });
+
+  test('a running lightningd survives when it kills the plugin that `plugin start` has added', async () => {
+    const { plugin, ended } = await startNode(undefined, undefined, 'up');
+    process.kill(plugin, 'SIGKILL');
+    expect(await ended).toBe(0);
+  });
+
+  test('a plugin that was added later arms its guards at its first write', async () => {
+    const { input, plugin, ended, waitFor } = await startNode(undefined, folder, 'up');
+    input.write(serializeMessage({ id: 2, method: 'db_write', params: { data_version: 1, writes: ['SELECT 1'] } }));
+    await waitFor('is not armed');
+
+    process.kill(plugin, 'SIGKILL');
+    expect(await ended).toBe('SIGKILL');
   });
 
   test('the probe of `lightning check` arms nothing', async () => {
