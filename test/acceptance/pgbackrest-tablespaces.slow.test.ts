@@ -66,7 +66,8 @@ function suite(): void {
     await site.plan(at);
 
     await server.shell(`pg_ctl start -t 600 -D other -l other.log -o "-c listen_addresses= -k $PWD/other"`);
-    const refused = await site.run().finally(() => server.shell('pg_ctl stop -t 600 -D other'));
+    const refused = await site.run();
+    await server.shell('pg_ctl stop -t 600 -D other');
     expect(refused.stderr).toMatch(/new disk.*a running PostgreSQL uses/);
     expect(await server.shell('find disk "new disk" -name "*.before-restore-*"')).toBe('');
 

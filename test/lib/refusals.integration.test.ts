@@ -63,7 +63,7 @@ function defineNetwork(lines: Lines = {}): App {
 /** The messages of a stack at one level, by their id. */
 function readMessages(app: App, level: 'error' | 'warning', stackName = 'Ledger'): Record<string, string> {
   const messages = app.synth().getStackByName(stackName).messages;
-  const texts = messages.filter((each) => each.level === level).map(({ entry }) => String(entry.data));
+  const texts = messages.filter((each) => each.level === level).map(({ entry }) => entry.data as string);
   return Object.fromEntries(texts.map((text) => [/ledgerhold:([\w-]+)\]$/.exec(text)?.[1] ?? text, text]));
 }
 

@@ -140,7 +140,9 @@ async function countRemainingBlocks(
   if (!hasReachedFilesPerRunLimit(manifest)) return 0;
   const height = await readOrElse(
     () => source.fetchHeight(signal),
-    (failure) => void warn(`the number of remaining blocks is not known: ${failure.message}`),
+    (failure): undefined => {
+      warn(`the number of remaining blocks is not known: ${failure.message}`);
+    },
   );
   return height === undefined ? undefined : Math.max(0, height - (manifest.head?.number ?? -1));
 }

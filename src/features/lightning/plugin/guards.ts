@@ -118,7 +118,7 @@ function armTripwire(lightningd: number): Disarm {
 
   setFlags(FCNTL.async);
   // This fails if lightningd has exited already. Otherwise a failure only cuts its stop short.
-  return () => void tryOrUndefined(() => setFlags(0));
+  return () => tryOrUndefined(() => setFlags(0));
 }
 
 function openUnlinkedFifo(): readonly [number, number] {

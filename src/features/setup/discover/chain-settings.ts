@@ -59,7 +59,9 @@ export async function describeService(
 ): Promise<ServiceSettings> {
   const { client } = node;
   const { project, model, name, service } = found;
-  const warn = (message: string): undefined => void ctx.report({ type: 'warning', message });
+  const warn = (message: string): undefined => {
+    ctx.report({ type: 'warning', message });
+  };
 
   const image = getServiceImage(model, name);
   const volumes = await readServiceMounts(ctx, model, service);

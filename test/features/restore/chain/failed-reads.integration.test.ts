@@ -1,6 +1,4 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -9,6 +7,7 @@ import { checkNode } from '../../../../src/features/restore/ledgers/chain/check.
 import { withDatadirLock } from '../../../../src/features/restore/ledgers/chain/datadir-lock.ts';
 import { listSavedBlockFiles } from '../../../../src/features/restore/ledgers/chain/saved-blocks.ts';
 import { toNamedNode } from '../../../../src/features/restore/ledgers/chain/survey.ts';
+import { serve } from '../../../support/loopback.ts';
 
 let dir: string;
 beforeEach(() => void (dir = mkdtempSync(join(tmpdir(), 'lh-failed-reads-'))));
@@ -45,13 +44,12 @@ test.each<[object, string, string]>([
     const block = params[0] === '0x5' ? { number: '0x5', hash: HASH } : null;
     return { jsonrpc: '2.0', id, result: method === 'eth_blockNumber' ? '0x5' : block };
   };
-  await using server = createServer(async (request, response) => {
+  await using server = await serve(async (request, response) => {
     const body = Object(await json(request));
     response.setHeader('content-type', 'application/json').setHeader('connection', 'close');
     response.end(JSON.stringify(Array.isArray(body) ? body.map(answer) : answer(body)));
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const node = toNamedNode('--rpc', `http://127.0.0.1:${(server.address() as AddressInfo).port}`, AbortSignal.any([]));
+  const node = toNamedNode('--rpc', server.origin, AbortSignal.any([]));
 
   expect(await checkNode(node, 5, new Map([[5, HASH]]))).toMatchObject({ state, text: expect.stringContaining(text) });
 });

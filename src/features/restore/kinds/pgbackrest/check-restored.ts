@@ -24,10 +24,9 @@ export async function listWrongStops(ctx: Context, plan: NetworkPlan): Promise<s
 
     const server = { ...planned, ...archived, plannedAt };
     const check = async () => checkServer(ctx, server, await resolvePostgresSource(ctx, postgres));
-    const answer = await readOrElse(
-      check,
-      ({ message }) => void ctx.report({ type: 'warning', message: describeUncheckedStop(server, message) }),
-    );
+    const answer = await readOrElse(check, ({ message }): undefined => {
+      ctx.report({ type: 'warning', message: describeUncheckedStop(server, message) });
+    });
     if (answer !== undefined) wrong.push(answer);
   }
   return wrong;

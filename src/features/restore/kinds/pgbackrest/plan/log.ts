@@ -33,7 +33,9 @@ export async function readArchivedLog(
     chosenTimeline === undefined ? followLiveTimeline(ctx, part, time, read) : read(chosenTimeline),
     readOrElse(
       () => measureServerClockOffset(ctx, part).catch(ignoreGoneDatabase),
-      ({ message }) => void warn(`${part.id}: the clock of its server is not checked: ${message}`),
+      ({ message }): undefined => {
+        warn(`${part.id}: the clock of its server is not checked: ${message}`);
+      },
     ),
   ]);
   for (const repo of archive.unusable) warn(`${part.id}: pgBackRest cannot restore from ${repo}, so it is left out`);

@@ -31,7 +31,9 @@ export async function readSoundArchive(
   // The log restores a server without the vault, which may have been lost with it.
   const records = await readOrElse(
     () => readRecords(ctx, node),
-    ({ message }) => void warn?.(`it is not known which base backups are damaged: ${message}`),
+    ({ message }): undefined => {
+      warn?.(`it is not known which base backups are damaged: ${message}`);
+    },
   );
   const { evidence = NO_EVIDENCE, seqs } = records ?? {};
   const gone = new Set<string>();
@@ -39,7 +41,9 @@ export async function readSoundArchive(
     const options = { environment: ctx.childEnv, signal: ctx.signal };
     const listed = await readOrElse(
       () => listBackups({ ...server, repo }, options),
-      ({ message }) => void warn?.(`it is not checked whether base backups have vanished from repo${repo}: ${message}`),
+      ({ message }): undefined => {
+        warn?.(`it is not checked whether base backups have vanished from repo${repo}: ${message}`);
+      },
     );
     for (const { label, isPresent } of listed ?? []) if (!isPresent) gone.add(toId(repo, label));
   }
