@@ -1,5 +1,6 @@
 import type { Recovery } from '../../core/checks/findings.ts';
 import type { CheckFinding, CheckInfo } from '../../core/checks/results.ts';
+import { readOrElse } from '../../core/errors.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { findArchivedNode } from '../../core/sets/archive.ts';
 import type { Invariant } from '../../core/sets/positions.ts';
@@ -113,9 +114,15 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     const recorded = await readRecordedSchedule({ ...given, trust: await readTrust() }, name, now);
     return recorded && applyChainSettings(vault, { ...recorded.schedule, isOnAws: false });
   });
-  const readSources = async (reader: CheckedNode, invariants: readonly Invariant[]) => {
+  const readSources = async (reader: CheckedNode, invariants: readonly Invariant[], doubts: string[]) => {
     const others = nodes.filter((node) => node !== reader && node.kind === 'sets');
-    const found = await mapNodes(others, (node) => findSourceSet(node.name, getSets(node), invariants));
+    const found = await mapNodes(others, (node) =>
+      readOrElse(
+        () => findSourceSet(node.name, getSets(node), invariants),
+        (failure) =>
+          void doubts.push(`it was not compared with ${node.name}, which could not be read: ${failure.message}`),
+      ),
+    );
     // An archive is the same ledger node as the one in RDS, only older.
     return found.flatMap((source) =>
       source && findArchivedNode(source.newest.status.manifest ?? { facts: {} }) === undefined ? source : [],
@@ -129,16 +136,21 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
     );
   };
   const readBackups = memoize(async (node: CheckedNode): Promise<NodeBackups> => {
+    // One unreadable node must not stop the checks of all others.
+    const doubts: string[] = [];
     const backups = await (node.kind === 'chain'
       ? readChainBackups(node.name, ports)
       : chooseSets(
           node.name,
           getSets(node),
-          (invariants) => readSources(node, invariants),
+          (invariants) => readSources(node, invariants, doubts),
           (set) => readRelated(node, set),
           ports,
         ));
-    return (await readGivenTrust()).size > 0 ? backups : { ...backups, doubt: NO_PUBLIC_KEY };
+    if ((await readGivenTrust()).size === 0) return { ...backups, doubt: NO_PUBLIC_KEY };
+
+    const [doubt] = doubts.toSorted();
+    return doubt === undefined ? backups : { ...backups, doubt };
   });
   const inspector: Inspector = {
     ...ports,

@@ -149,7 +149,8 @@ describe('one watchdog run', () => {
     vault.refused = 'toy-2';
     const { values, log, turn } = fixture(vault);
     expect(await turn(['toy-1', 'toy-2', 'toy-3'])).toEqual({ watched: 2, unreadable: 1 });
-    expect(values.get('FailedChecks')).toBe(1);
+    // The others may read from toy-2, and were not compared with it.
+    expect(values.get('FailedChecks')).toBe(3);
     expect([...values.keys()].filter((key) => key.includes('toy-2'))).toEqual([]);
     expect([values.get('RpoAge toy-1 app'), values.get('RpoAge toy-3 ledger')]).toEqual([540, 540]);
     expect(log.join('\n')).toContain(
