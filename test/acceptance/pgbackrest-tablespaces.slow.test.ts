@@ -77,6 +77,21 @@ function suite(): void {
     expect(await hashFiles('"new disk"/PG_*.before-restore-1')).toBe(before);
   });
 
+  test('is kept if an interrupted restore did not know of it', async () => {
+    await using started = await startSite();
+    const { server, site, at, hashFiles } = started;
+    const { data } = server;
+    const before = await hashFiles('"new disk"/PG_*');
+    await site.reset();
+    await server.shell(`rm ${data}/*; pgbackrest --stanza=main restore; cp postmaster.opts ${data}`);
+    await server.shell(`rm ${data}/global/pg_control; cp repo/backup/main/*F/backup.manifest ${data}`);
+
+    await site.plan(at);
+    await site.run();
+    expect(await server.sql(COUNT)).toBe('1000');
+    expect(await hashFiles('"new disk"/PG_*.before-restore-1')).toBe(before);
+  });
+
   test('is restored by the printed command, and the old server still starts', async () => {
     await using started = await startSite();
     const { server, at } = started;

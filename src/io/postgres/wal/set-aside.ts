@@ -67,6 +67,13 @@ describe data ${quote(data)}`);
   return all.filter(({ path }) => !all.some((outer) => path.startsWith(`${outer.path}/`)));
 }
 
+/** For an interrupted restore, which may have had another plan. Only the tablespaces that it links to are its own. */
+export async function listUnlinkedTablespaces(shell: ServerShell, places: ServerPlaces): Promise<OldPlace[]> {
+  const own = await listOldPlaces(shell, { ...places, tablespaces: [] });
+  const all = await listOldPlaces(shell, places);
+  return all.filter(({ path }) => !own.some((each) => each.path === path));
+}
+
 const getKeptPath = ({ path, number }: OldPlace): string => `${path}.before-restore-${number}`;
 
 /**

@@ -18,7 +18,12 @@ import { KeptSettingMissing, readSettings, readStartCommand } from '../../../../
 import { LONG_TIMEOUT_SECONDS, PgBackRestFailed } from '../../../../io/postgres/wal/repository.ts';
 import { readRecoveryStatus } from '../../../../io/postgres/wal/restored.ts';
 import { openServerShell, readServerFiles, ServerCommandFailed } from '../../../../io/postgres/wal/server-shell.ts';
-import { listOldPlaces, setAside } from '../../../../io/postgres/wal/set-aside.ts';
+import {
+  listOldPlaces,
+  listUnlinkedTablespaces,
+  type OldPlace,
+  setAside,
+} from '../../../../io/postgres/wal/set-aside.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
@@ -168,7 +173,9 @@ export async function restoreServer(server: Server, run: Run): Promise<void> {
   // A restore test begins with an empty folder, and refuses a log that creates a tablespace.
   const created = copy === undefined ? await listCreatedTablespaces(server, run, layout, needs) : [];
   const createLocations = created.map((location) => `mkdir -p -m 700 ${quote(location)}`);
-  if (!isInterrupted) await keepOldFiles(server, run, { ...layout, tablespaces: [...layout.tablespaces, ...created] });
+  const written = { ...layout, tablespaces: [...layout.tablespaces, ...created] };
+  const old = isInterrupted ? await listUnlinkedTablespaces(shell, written) : await listOldPlaces(shell, written);
+  await keepOldFiles(server, run, old);
   if (needs !== undefined) await writeConfigFiles(shell, needs);
 
   const links =
@@ -200,10 +207,9 @@ async function listCreatedTablespaces(
 }
 
 /** Renames nothing unless it can rename everything. */
-async function keepOldFiles(server: Server, run: Run, layout: ServerLayout): Promise<void> {
+async function keepOldFiles(server: Server, run: Run, places: readonly OldPlace[]): Promise<void> {
   const { stanza } = server;
   const shell = openShell(server, run);
-  const places = await listOldPlaces(shell, layout);
 
   for (const { path, isUsed, canRename } of places) {
     if (isUsed)
