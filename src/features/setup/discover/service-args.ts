@@ -45,14 +45,13 @@ export function selectServiceArgs(
       const path = service.resolve((values[0] ?? '').replace(/^file:\/\//, ''));
       if (values[0] !== undefined && isMounted(path)) args.push(`${flag}=${path}`);
     } else if (isKnownHarmless(client, option)) args.push(...words);
-    else if (flag !== '' && findOptionUse(client, name) !== 'drop') withheld.push(flag);
+    // A word with one hyphen may be the password of the option before it.
+    else if (flag.startsWith('--') && findOptionUse(client, name) !== 'drop') withheld.push(flag);
   }
 
-  const ofImport = readImportSettings(
-    client,
-    { args, environment: {} },
-    hasMountedConfig ? service.configText : undefined,
-  );
+  // geth's settings all become arguments, which are also stored with the genesis.
+  const configText = client === 'besu' && hasMountedConfig ? service.configText : undefined;
+  const ofImport = readImportSettings(client, { args, environment: {} }, configText);
   for (const [flag, value] of readStorageSettings(client, service, service.configText))
     if (!ofImport.has(flag)) args.push(`${flag}=${value}`);
 

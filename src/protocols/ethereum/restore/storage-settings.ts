@@ -1,3 +1,4 @@
+import { isOlderVersion } from '../../../core/parsing/versions.ts';
 import type { Client } from '../clients.ts';
 import type { ClientOptions } from './client-options.ts';
 import { isProofOfStakeOnlyGeth } from './geth-versions.ts';
@@ -38,9 +39,22 @@ export function readStorageSettings(client: Client, options: ClientOptions, conf
   return settings;
 }
 
-/** geth's import ignores most of its config file. */
-export const readImportSettings = (client: Client, options: ClientOptions, configText?: string): StorageSettings =>
-  readStorageSettings(client, options, client === 'besu' ? configText : undefined);
+/** geth's import ignores the other settings of its config file. */
+export const isImportedFromConfigFile = (flag: string): boolean => flag === BESU_FORMAT || flag === '--db.engine';
+
+export function readImportSettings(client: Client, options: ClientOptions, configText?: string): StorageSettings {
+  const withFile = [...readStorageSettings(client, options, configText)];
+  return new Map([
+    ...readStorageSettings(client, options),
+    ...withFile.filter(([flag]) => isImportedFromConfigFile(flag)),
+  ]);
+}
+
+const FIRST_BESU_WITH_BONSAI_AS_DEFAULT = '24.2.0';
+
+/** The settings of a Besu of this version whose options name no format. */
+export const getBesuDefaults = (version: string | undefined): StorageSettings =>
+  new Map([[BESU_FORMAT, isOlderVersion(version, FIRST_BESU_WITH_BONSAI_AS_DEFAULT) ? 'FOREST' : 'BONSAI']]);
 
 export interface StorageDifference {
   readonly flag: string;

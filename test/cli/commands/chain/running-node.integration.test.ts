@@ -69,6 +69,9 @@ beforeEach(async () => {
       compose\\ config*) cat compose.yaml;;
       image*) echo '${JSON.stringify(image)}';;
       *--entrypoint=id*) echo 'uid=0(root) gid=0(root)';;
+      *--entrypoint=cat*) cat "image$last";;
+      *besu:23*--version) echo besu/v23.4.1/linux-x86_64;;
+      *--version) echo besu/v26.2.0/linux-x86_64;;
     esac`,
   );
 });
@@ -77,7 +80,10 @@ afterEach(() => stops.disposeAsync());
 test('`init` takes the options, the user and the files from the process, and backs up the key', async () => {
   write('config/more', '--static-nodes-file config/peers.json # the others\n');
   startBesu(
-    ['--data-path=data', '@config/more', `--plugin-db-login=${SECRET}`, `--privacy-url=http://me:${SECRET}@tessera`],
+    [
+      ...['--data-path=data', '@config/more', '--ethstats-contact', `-x${SECRET}`],
+      ...[`--plugin-db-login=${SECRET}`, `--privacy-url=http://me:${SECRET}@tessera`],
+    ],
     ['BESU_DATA_STORAGE_FORMAT=FOREST', `BESU_ETHSTATS=node:${SECRET}@stats`, `BESU_KEYSTORE_FILE=${SECRET}`],
   );
 
@@ -140,22 +146,74 @@ test.each<[string[], unknown, string]>([
   expect(await cli('backup')).toMatchObject({ exit: 0 });
 });
 
-test('a genesis with other rules than the node’s does not suit it', async () => {
-  startBesu(['--data-path=data']);
-  await cli('init', url);
-  write('own.json', '{ "config": { "chainId": 1, "londonBlock": 0 } }');
-  write('config/genesis.json', '{ "config": { "chainid": 1, "londonBlock": 9 } }');
-  write('ledgerhold.yaml', read('ledgerhold.yaml').replace('storeState: true', 'genesis: own.json'));
-  startBesu(['--data-path=data', '--genesis-file=config/genesis.json']);
+/** Compares the running node with the config of `init`, in whose `restore` these keys are changed. */
+async function compare(changes: Readonly<Record<string, unknown>>) {
+  const config = parseDocument(read('ledgerhold.yaml'));
+  for (const [key, value] of Object.entries(changes)) config.setIn(['nodes', 0, 'restore', ...key.split('.')], value);
 
-  const loaded = {
-    config: parseConfig('', read('ledgerhold.yaml')),
-    path: (path) => resolve(cwd, path),
-  } as LoadedConfig;
+  const loaded = { config: parseConfig('', config.toString()), path: (path) => resolve(cwd, path) } as LoadedConfig;
   const asker = { childEnv: { PATH: `${at('bin')}:/usr/bin:/bin` }, signal: AbortSignal.any([]) };
   const [node] = loaded.config.nodes.filter(isChainNode);
+  const comparison = node && (await compareWithRunningNode(loaded, asker, node));
 
-  expect(node && (await compareWithRunningNode(loaded, asker, node))).toMatchObject({
-    differences: [{ text: expect.stringMatching(/differs from own.json in londonblock$/) }],
-  });
+  return {
+    differences: comparison?.differences.map(({ text, remedy }) => `${text}. ${remedy}`),
+    unchecked: comparison?.unchecked.map(({ text }) => text),
+  };
+}
+
+const SUITS = { differences: [], unchecked: [] };
+const differs = (text: string) => ({ differences: [expect.stringContaining(text)], unchecked: [] });
+const isUnchecked = (text: string) => ({ differences: [], unchecked: [expect.stringContaining(text)] });
+
+const FOREST = '--data-storage-format=FOREST';
+const BONSAI = '--data-storage-format=BONSAI';
+
+test('the options of an import count from every file that it reads', async () => {
+  write('image/etc/besu.toml', 'data-storage-format="FOREST"\n');
+  write('config/more', `${FOREST}\n`);
+  startBesu(['--data-path=data', FOREST]);
+  await cli('init', url);
+
+  expect(await compare({ args: ['--config-file=/etc/besu.toml'] })).toEqual(SUITS);
+  expect(await compare({ args: ['@/node/config/more'] })).toEqual(SUITS);
+  expect(await compare({ args: ['--config-file=/node/config/closed.toml'] })).toEqual(isUnchecked('closed.toml'));
+
+  startBesu(['--data-path=data']);
+  expect(await compare({ args: ['--config-file=/etc/besu.toml'] })).toEqual(differs(`Write ${BONSAI}`));
+});
+
+test('the default storage format is that of each side’s version of Besu', async () => {
+  startBesu(['--data-path=data']);
+  await cli('init', url);
+  const old = { 'container.image': 'besu:23' };
+
+  expect(await compare(old)).toEqual(differs(`Write ${BONSAI}`));
+
+  write('compose.yaml', read('compose.yaml').replace('besu:1', 'besu:23'));
+  expect(await compare({ ...old, args: [FOREST] })).toEqual(SUITS);
+
+  startBesu(['--data-path=data', BONSAI]);
+  expect(await compare(old)).toEqual(differs(`Write ${BONSAI}`));
+});
+
+test('a genesis suits the node unless it has other rules for new blocks', async () => {
+  startBesu(['--data-path=data']);
+  await cli('init', url);
+  startBesu(['--data-path=data', '--genesis-file=config/genesis.json']);
+
+  const rules = { chainid: 1, londonBlock: 9, qbft: { blockperiodseconds: 5 } };
+  write('config/genesis.json', JSON.stringify({ config: rules }));
+  const compareWith = (changes: object) => {
+    write('own.json', JSON.stringify({ config: { ...rules, ...changes } }));
+    return compare({ genesis: 'own.json' });
+  };
+  const transitions = { qbft: [{ block: 70, blockperiodseconds: 5 }] };
+
+  expect(await compareWith({ qbft: { blockPeriodSeconds: '5' } })).toEqual(SUITS);
+  expect(await compareWith({ londonBlock: 0 })).toEqual(differs('differs from own.json in londonblock.'));
+  expect(await compareWith({ qbft: { blockperiodseconds: 2 } })).toEqual(differs('in qbft.'));
+  expect(await compareWith({ transitions: { qbft: [{ block: 70, blockreward: 1 }] } })).toEqual(differs('in qbft.'));
+  // As `restore plan` corrects a period that was raised in place.
+  expect(await compareWith({ qbft: { blockperiodseconds: 2 }, transitions })).toEqual(isUnchecked('transitions'));
 });

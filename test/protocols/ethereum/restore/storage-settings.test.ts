@@ -18,6 +18,8 @@ test.each<[Client, string, string, string, string[]]>([
   ['geth', '', '--state.scheme=hash --gcmode=archive', '', []],
   ['geth', '--state.scheme=hash --db.engine leveldb', '', '', ['--state.scheme', '--db.engine']],
   ['geth', '', '', '[Eth]\nNoPruning=true', ['--gcmode']],
+  ['geth', '', '', '[Node]\nDBEngine="leveldb"', []],
+  ['geth', '--db.engine=pebble', '', '[Node]\nDBEngine="leveldb"', ['--db.engine']],
   ['geth', '--history.state=0', '', '', ['--history.state']],
   ['geth', '--history.state=1000', '', '', []],
   ['quorum', '', '--datadir.ancient=/old', '', ['--datadir.ancient']],

@@ -1,10 +1,14 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { EthereumNode } from '../../../../config/nodes.ts';
 import { tryRead } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
 import type { ClientContainer } from '../../../../core/restore/client-container.ts';
-import { getLowercasedGenesisConfig } from '../../../../protocols/ethereum/restore/rules.ts';
+import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
+import { compareBesuRules } from '../../../../protocols/ethereum/restore/besu-rules.ts';
+import { buildDockerRun } from '../../../../protocols/ethereum/restore/docker-run.ts';
+import { toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
 import {
+  getBesuDefaults,
+  isImportedFromConfigFile,
   listStorageDifferences,
   readImportSettings,
   readStorageSettings,
@@ -12,15 +16,15 @@ import {
 } from '../../../../protocols/ethereum/restore/storage-settings.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
-import { type Asker, DeploymentUnreadable } from '../../deployment/deployment.ts';
+import { type Asker, askShell, DeploymentUnreadable } from '../../deployment/deployment.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
 import { askClient } from './compatible-client.ts';
-import { readComposeModel, readServiceMounts } from './compose-service.ts';
+import { getServiceImage, readComposeModel, readServiceMounts } from './compose-service.ts';
 import { askContainerUser } from './container.ts';
 import { readImageDefaults } from './image-defaults.ts';
-import { tryReadConfigFile } from './import-options.ts';
 import { compareDatadirs } from './mounted-datadir.ts';
 import { type RunningClient, readRunningClient } from './running-service.ts';
+import { describeClient, type ServiceClient, tryReadHostFile } from './service-client.ts';
 import { locateServiceFiles, type ServiceFiles } from './service-files.ts';
 import { resolveProgram } from './settings.ts';
 
@@ -44,6 +48,8 @@ interface Compared extends Asker {
   readonly binary: string;
   readonly container: ClientContainer;
   readonly running: RunningClient;
+  /** The node's image, which an upgrade may have made another than that of `container`. */
+  readonly serviceImage: string;
 }
 
 /** Compares the config with the process of the node. Undefined if the client does not run in a container. */
@@ -62,8 +68,9 @@ export async function compareWithRunningNode(
     return { differences: [], unchecked: [{ text, remedy: seen.failure.remedy }], files: undefined };
   }
 
-  const { running, volumes } = seen.value;
-  const compared = { childEnv: asker.childEnv, signal: asker.signal, loaded, node, binary, container, running };
+  const { running, volumes, serviceImage } = seen.value;
+  const { childEnv, signal } = asker;
+  const compared = { childEnv, signal, loaded, node, binary, container, running, serviceImage };
   const compareDatadir = async (): Promise<NodeDifference[]> => {
     if (restore?.datadir === undefined) return [];
     if (running.datadir === undefined) throw createUnreadError(running);
@@ -114,38 +121,69 @@ async function readService(
   return {
     running: await readRunningClient(asker, client, project, name),
     volumes: await readServiceMounts(asker, model, service),
+    serviceImage: getServiceImage(model, name),
   };
 }
 
-const createUnreadError = ({ unread = 'its options name no data directory' }: RunningClient): Error =>
+const createUnreadError = ({ unread = 'its options name no data directory' }: Pick<ServiceClient, 'unread'>): Error =>
   new DeploymentUnreadable(unread, 'Compare `restore` in the config with the node’s options yourself.');
 
-async function compareStorage({
-  node,
-  binary,
-  container,
-  running,
-  childEnv,
-  signal,
-}: Compared): Promise<NodeDifference[]> {
-  const { client, restore } = node;
+async function compareStorage(compared: Compared): Promise<NodeDifference[]> {
+  const { node, binary, container, running, serviceImage, childEnv } = compared;
+  const { client } = node;
+  const askVersion = async (program: string, image: string) =>
+    (await askClient(client, { binary: program, container: { image } }, childEnv)).version;
 
-  // An import gets the variables of the image too.
-  const image = await readImageDefaults({ childEnv, signal }, container.image);
-  const options = { args: restore?.args ?? [], environment: { ...image.environment, ...childEnv } };
-  const configText = await tryReadConfigFile({ client, places: { ...options, container }, ...options });
+  const imported = await describeImport(compared);
+  let ofNode = readStorageSettings(client, running, running.configText);
+  let ofImport = readImportSettings(client, imported, imported.configText);
 
-  const ofNode = readStorageSettings(client, running, running.configText);
-  const ofImport = readImportSettings(client, options, configText);
+  // Besu's default depends on its version. To ask takes a start of Java, which equal sides do not need.
+  const isAlike = ofNode.size === ofImport.size && serviceImage === container.image;
+  if (client === 'besu' && !isAlike) {
+    if (ofNode.size === 0 && running.unread === undefined)
+      ofNode = getBesuDefaults(await askVersion(running.program ?? binary, serviceImage));
+    if (ofImport.size === 0 && imported.unread === undefined)
+      ofImport = getBesuDefaults(await askVersion(binary, container.image));
+  }
+
   const needsDefault = ofNode.has('--state.scheme') && !ofImport.has('--state.scheme');
-  const version = needsDefault ? (await askClient(client, { binary, container }, childEnv)).version : undefined;
+  const version = needsDefault ? await askVersion(binary, container.image) : undefined;
 
-  // A file that cannot be read may set what the node seems to lack.
-  const all = listStorageDifferences(ofNode, ofImport, version);
-  const certain = all.filter((each) => running.unread === undefined || each.ofNode !== undefined);
-  if (certain.length === 0 && running.unread !== undefined) throw createUnreadError(running);
+  // A file that cannot be read may set what its side seems to lack.
+  const certain = listStorageDifferences(ofNode, ofImport, version)
+    .filter((each) => running.unread === undefined || each.ofNode !== undefined)
+    .filter(
+      (each) => imported.unread === undefined || each.ofImport !== undefined || !isImportedFromConfigFile(each.flag),
+    );
+  if (certain.length > 0) return certain.map(describeStorageDifference);
 
-  return certain.map(describeStorageDifference);
+  if (running.unread !== undefined) throw createUnreadError(running);
+  if (imported.unread !== undefined) throw createUnreadError({ unread: `for an import, ${imported.unread}` });
+  return [];
+}
+
+/** The options of an import. It also gets the variables and the files of its image. */
+async function describeImport({ node, container, childEnv, signal }: Compared): Promise<ServiceClient> {
+  const { image, mounts = {} } = container;
+  const { environment, workingFolder } = await readImageDefaults({ childEnv, signal }, image);
+
+  const readFile = async (path: string) => {
+    const onHost = toHostPath(mounts, path);
+    if (onHost !== undefined) return tryReadHostFile(onHost);
+
+    const command = buildDockerRun({ image }, ['cat', path]).map((word) => quoteShellArg(word));
+    const { isOk, output } = await askShell({ childEnv, signal }, command.join(' '));
+    return isOk ? output : undefined;
+  };
+
+  return describeClient(node.client, {
+    args: node.restore?.args ?? [],
+    environment: { ...environment, ...childEnv },
+    workingFolder,
+    defaultDatadir: undefined,
+    readFile,
+  });
 }
 
 function describeStorageDifference({ flag, ofNode, ofImport }: StorageDifference): NodeDifference {
@@ -177,13 +215,19 @@ async function compareGenesis({ loaded, node, running }: Compared): Promise<Node
   if (ofNode === undefined)
     throw new DeploymentUnreadable(`${file} cannot be read as JSON`, `Compare that file with ${named} yourself.`);
 
-  const own = getLowercasedGenesisConfig(await readGenesisJson(loaded.path(named), named));
-  const theirs = getLowercasedGenesisConfig(ofNode);
-  // `discovery` only lists peers.
-  const rules = Object.keys({ ...own, ...theirs }).filter((rule) => rule !== 'discovery');
-  const differing = rules.filter((rule) => !isDeepStrictEqual(own[rule], theirs[rule]));
-  if (differing.length === 0) return [];
+  const own = await readGenesisJson(loaded.path(named), named);
+  const { differing, hasOtherTransitions } = compareBesuRules(own, ofNode);
+  const remedy = `Copy the node’s genesis to ${named}, and run \`ledgerhold backup\`.`;
 
-  const text = `the node runs with the genesis ${file}, which differs from ${named} in ${differing.join(', ')}`;
-  return [{ text, remedy: `Copy the node’s genesis to ${named}, and run \`ledgerhold backup\`.` }];
+  if (differing.length > 0) {
+    const text = `the node runs with the genesis ${file}, which differs from ${named} in ${differing.join(', ')}`;
+    return [{ text, remedy }];
+  }
+  if (!hasOtherTransitions) return [];
+
+  // A corrected genesis differs in this way until the node has switched to it.
+  throw new DeploymentUnreadable(
+    `${file} and ${named} end in the same rules, but by other transitions`,
+    `If ${named} is a corrected genesis, give it to the node. Otherwise: ${remedy}`,
+  );
 }
