@@ -131,3 +131,39 @@ export function toCanonicalConfigText(value: unknown): string {
   if (isAddress) return `0x${value.slice(-40).toLowerCase()}`;
   return /^(?:0x[0-9a-f]+|\d+)$/i.test(value) ? BigInt(value).toString() : value.toLowerCase();
 }
+
+export interface RuleComparison {
+  /** The keys of `config` that differ after the last transition. */
+  readonly differing: readonly string[];
+  readonly hasOtherTransitions: boolean;
+}
+
+/** Compares the `config` of two genesis files of Besu, in whatever notation they are. */
+export function compareBesuRules(genesis: unknown, other: unknown): RuleComparison {
+  const one = getLowercasedGenesisConfig(genesis);
+  const two = getLowercasedGenesisConfig(other);
+
+  return {
+    differing: listDifferingKeys(applyTransitions(one), applyTransitions(two)),
+    hasOtherTransitions: listDifferingKeys(one, two).length > 0,
+  };
+}
+
+/** These only help a node to find peers, and to begin its sync. */
+const NO_RULES = ['discovery', 'checkpoint'];
+
+const listDifferingKeys = (one: Rules, two: Rules): string[] =>
+  Object.keys({ ...one, ...two })
+    .filter((key) => !NO_RULES.includes(key))
+    .filter((key) => toCanonicalConfigText({ [key]: one[key] }) !== toCanonicalConfigText({ [key]: two[key] }));
+
+/** Each engine's section gets the settings of its transitions. */
+function applyTransitions({ transitions, ...sections }: Rules): Rules {
+  const rules: Record<string, unknown> = { ...sections };
+
+  for (const [engine, list] of Object.entries(normalizeRules(transitions))) {
+    const inOrder = readTransitions({ transitions: list }).toSorted((a, b) => Number(a['block']) - Number(b['block']));
+    for (const { block: _, ...settings } of inOrder) rules[engine] = { ...normalizeRules(rules[engine]), ...settings };
+  }
+  return rules;
+}

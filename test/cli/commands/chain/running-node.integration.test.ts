@@ -81,8 +81,12 @@ test('`init` takes the options, the user and the files from the process, and bac
   write('config/more', '--static-nodes-file config/peers.json # the others\n');
   startBesu(
     [
-      ...['--data-path=data', '@config/more', '--ethstats-contact', `-x${SECRET}`],
-      ...[`--plugin-db-login=${SECRET}`, `--privacy-url=http://me:${SECRET}@tessera`],
+      '--data-path=data',
+      '@config/more',
+      '--ethstats-contact',
+      `-x${SECRET}`,
+      `--plugin-db-login=${SECRET}`,
+      `--privacy-url=http://me:${SECRET}@tessera`,
     ],
     ['BESU_DATA_STORAGE_FORMAT=FOREST', `BESU_ETHSTATS=node:${SECRET}@stats`, `BESU_KEYSTORE_FILE=${SECRET}`],
   );

@@ -3,9 +3,9 @@ import { tryRead } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
 import type { ClientContainer } from '../../../../core/restore/client-container.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { compareBesuRules } from '../../../../protocols/ethereum/restore/besu-rules.ts';
 import { buildDockerRun } from '../../../../protocols/ethereum/restore/docker-run.ts';
 import { toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { compareBesuRules } from '../../../../protocols/ethereum/restore/rules.ts';
 import {
   getBesuDefaults,
   isImportedFromConfigFile,
