@@ -7,7 +7,7 @@ import {
   toUnreadFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
 import {
   type DetectedReplication,
   detectReplicationMode,
@@ -15,6 +15,7 @@ import {
   type Replicated,
 } from '../../../core/replication/posture.ts';
 import { detectRdsReplication, type RdsReplicationInfo } from '../../../core/replication/rds-replication.ts';
+import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
 import {
   type CommitCost,
@@ -96,12 +97,13 @@ async function queryRdsReplication(
   const findings: CheckFinding[] = [];
   const readTopology = sources.length === 0 ? undefined : await loadTopologyReader();
   for (const source of sources) {
-    const read = await tryRead(async () => readTopology?.(source));
+    const read = await tryRead(async () => readTopology?.(source).catch(ignoreError(SourceUnusable)));
     if (read.failure !== undefined) {
       findings.push(toUnreadFinding(`the replication of ${prepared.node.name}/${source.component}`, read.failure));
       continue;
     }
 
+    // `rdsCheck` reports a database that does not exist.
     const topology = read.value;
     if (topology === undefined) continue;
     const { replication } = getComponentConfig(prepared, source.component);
