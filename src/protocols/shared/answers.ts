@@ -9,7 +9,7 @@ export const ignoreNodeError = <T>(call: Promise<T>): Promise<T | undefined> =>
     () => undefined,
   );
 
-const FAILURE_CODES = /^(?:429|50[234]|ECONNRESET|EPIPE|Throttling\w*)$/;
+const FAILURE_CODES = /^(?:429|50[234]|ECONNRESET|EPIPE|RpcUnavailable|Throttling\w*)$/;
 
 /** Whether a server is there, but is overloaded or has dropped the connection. */
 export const isServerFailure = (error: unknown): boolean =>

@@ -1,7 +1,7 @@
-import { readOrElse } from '../../../core/errors.ts';
 import { markPushback } from '../../../io/async/pushback.ts';
 import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/http/json-rpc.ts';
 import { NotJsonRpc, RpcUnavailable } from '../../../io/http/json-rpc-errors.ts';
+import { ignoreNodeError } from '../../shared/answers.ts';
 import { type NodeRetry, withNetworkRetry } from '../../shared/retry.ts';
 import {
   isBlockNotFound,
@@ -75,15 +75,15 @@ export async function callOne(node: NodeConnection, call: RpcCall, signal: Abort
   return outcome;
 }
 
-/** The result of a call, or undefined if it fails. */
-export async function tryCallOne(node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<unknown> {
-  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- undefined is no answer, and callers treat it as unknown
-  const outcome = await readOrElse(
-    () => callOne(node, call, signal),
-    () => undefined,
-  );
-  return outcome === undefined || 'error' in outcome ? undefined : outcome.result;
+/** The result of a call, or undefined if the node answers with an error, as for a method that it does not offer. */
+export async function callIfOffered(node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<unknown> {
+  const outcome = await callOne(node, call, signal);
+  return 'error' in outcome ? undefined : outcome.result;
 }
+
+/** The result of a call, or undefined if it fails. */
+export const tryCallOne = (node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<unknown> =>
+  ignoreNodeError(callIfOffered(node, call, signal));
 
 export async function fetchHeadNumber(node: NodeConnection, signal: AbortSignal): Promise<number> {
   const method = 'eth_blockNumber';

@@ -3,8 +3,16 @@ import { createGuardedHttp } from '../../../io/http/http.ts';
 import { createOriginAllowlist } from '../../../io/http/http-guard.ts';
 import { createJsonRpcClient } from '../../../io/http/json-rpc.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
+import { ignoreAbsentNode } from '../../shared/answers.ts';
 import { IMMEDIATE_RETRIES, systemRetryTiming } from '../../shared/retry.ts';
-import { fetchBlockHashes, fetchHasState, fetchHeadNumber, type NodeConnection, tryCallOne } from '../nodes/calls.ts';
+import {
+  callIfOffered,
+  fetchBlockHashes,
+  fetchHasState,
+  fetchHeadNumber,
+  type NodeConnection,
+  tryCallOne,
+} from '../nodes/calls.ts';
 import { openChainNode, RPC_BODY_BYTES } from '../nodes/chain-node.ts';
 import { normalizeRules } from './rules.ts';
 
@@ -21,6 +29,8 @@ export interface LiveNode {
   hasState?(number: number): Promise<boolean | undefined>;
   /** The result of any call, or undefined if it fails. A file of blocks has no such method. */
   tryCall?(method: string, ...params: readonly unknown[]): Promise<unknown>;
+  /** Like `tryCall`, but rejects if the node is overloaded, or drops the connection. */
+  ask?(method: string): Promise<unknown>;
 }
 
 /** Short, because during a restore most nodes are unreachable. Three attempts take at most 9 s. */
@@ -37,6 +47,7 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
   const tryCall = (method: string, ...params: readonly unknown[]) => tryCallOne(node, { method, params }, signal);
   return {
     tryCall,
+    ask: (method) => ignoreAbsentNode(callIfOffered(node, { method, params: [] }, signal)),
     hasState: (number) => fetchHasState(node, number, signal),
     readHead: () => fetchHeadNumber(node, signal),
     readHash: async (number) => (await fetchBlockHashes(node, [number], signal))[0],

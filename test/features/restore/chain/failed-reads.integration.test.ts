@@ -5,6 +5,8 @@ import { json } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { checkNode } from '../../../../src/features/restore/ledgers/chain/check.ts';
 import { withDatadirLock } from '../../../../src/features/restore/ledgers/chain/datadir-lock.ts';
+import { checkOnlyCopy } from '../../../../src/features/restore/ledgers/chain/identity.ts';
+import type { Job } from '../../../../src/features/restore/ledgers/chain/job.ts';
 import { listSavedBlockFiles } from '../../../../src/features/restore/ledgers/chain/saved-blocks.ts';
 import { toNamedNode } from '../../../../src/features/restore/ledgers/chain/survey.ts';
 import { serve } from '../../../support/loopback.ts';
@@ -52,4 +54,22 @@ test.each<[object, string, string]>([
   const node = toNamedNode('--rpc', server.origin, AbortSignal.any([]));
 
   expect(await checkNode(node, 5, new Map([[5, HASH]]))).toMatchObject({ state, text: expect.stringContaining(text) });
+});
+
+test.each([
+  ['is overloaded', 200, 500, 'unknown'],
+  ['has a gateway that forbids it', 200, 403, 'done'],
+  ['is gone behind its proxy', 502, 502, 'done'],
+])('the search for a second copy asks for the id of a node that %s', async (_, ofHeight, ofOthers, state) => {
+  await using server = await serve(async (request, response) => {
+    const { id, method } = Object(await json(request));
+    const status = method === 'eth_blockNumber' ? ofHeight : ofOthers;
+    response.writeHead(status, { 'content-type': 'application/json', connection: 'close' });
+    response.end(status === 200 ? JSON.stringify({ jsonrpc: '2.0', id, result: '0x5' }) : '');
+  });
+
+  const node = toNamedNode('--rpc', server.origin, AbortSignal.any([]));
+  const job = { others: [node], identity: { id: 'ab'.repeat(64) } } as unknown as Job;
+
+  expect(await checkOnlyCopy(job)).toMatchObject({ state });
 });

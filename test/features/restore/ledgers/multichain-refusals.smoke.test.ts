@@ -3,7 +3,9 @@ import { dirname, join } from 'node:path';
 import { expect, jest, test } from '@jest/globals';
 import { NEW_WALLET } from '../../../../src/core/restore/notes/ledgers.ts';
 import { createNotes, openNotes, type RunNotes } from '../../../../src/core/restore/notes/notes.ts';
+import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
 import { serveTcp } from '../../../support/loopback.ts';
+import { interceptMethod } from '../../../support/restore/failed-calls/sweep.ts';
 import { after, listMissingGuards, readGuard } from '../../../support/restore/guards.ts';
 import {
   build,
@@ -132,6 +134,22 @@ test('an old master that only `replaces` shows is a second master', async () => 
       notes: createNotes(),
     }),
   ).toMatchObject({ state: 'not-done' });
+});
+
+test('an old master whose work queue is full does not count as gone', async () => {
+  await createWorld().commands.run({ timeoutSeconds: 0 });
+  const rpc = `http://127.0.0.1:${PORTS.old}`;
+  interceptMethod(world, 'answer', (url) => {
+    if (url === rpc) throw new RpcUnavailable(url, 'it answers 503');
+  });
+  const replaces = { rpc, auth: { password: { env: 'PASSWORD' } } };
+  const config = { ...ctx.config, nodes: ctx.config.nodes.map((node) => ({ ...node, replaces })) };
+
+  const run = { ctx: { ...ctx, config }, identity: undefined, notes: createNotes() };
+  expect(await readGuard(recovery.steps, 'only-master', run)).toMatchObject({
+    state: 'unknown',
+    detail: expect.stringContaining('it answers 503'),
+  });
 });
 
 test('each act on a MultiChain node is guarded', async () => {

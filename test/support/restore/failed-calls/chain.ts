@@ -19,6 +19,10 @@ function interceptNode(node: NamedNode, failIfDue: FailIfDue): NamedNode {
         failIfDue(node.name, BUSY);
         return live.readHash(number);
       },
+      ask: async (method) => {
+        failIfDue(`${node.name} ${method}`, BUSY);
+        return live.ask?.(method);
+      },
     };
   };
   return { ...node, open };

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { formatNodeId } from '../../../../core/chain/identity.ts';
+import { tryRead } from '../../../../core/errors.ts';
 import { SEEN_KEY_FILE } from '../../../../core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { fetchNodeId, fetchValidatorTest } from '../../../../protocols/ethereum/nodes/node-id.ts';
@@ -8,6 +9,7 @@ import type { RunState } from '../../contracts/recovery.ts';
 import type { Job } from './job.ts';
 import { readHeight, tryCall, tryOpen } from './network.ts';
 import { checkNodeFiles, readKeyFileId } from './node-files.ts';
+import type { NamedNode } from './survey.ts';
 
 const readNodeId = (node: Job['own']): Promise<string | undefined> => fetchNodeId((method) => tryCall(node, method));
 
@@ -52,14 +54,27 @@ export async function checkOnlyCopy({ own, others = [], identity }: Job): Promis
   const id = identity && (identity.id ?? (await readKeyFileId(identity)));
   if (id === undefined) return DONE;
   const isDown = (await readHeight(own)) < 0;
-  const signs = others.map(async (node) => {
-    // A monitor is often a validator under another address.
-    if (!isDown && (own?.isMonitor === true || node.isMonitor === true)) return [];
-    if ((await readNodeId(node)) === id) return [node.name];
-    return isDown && JSON.stringify((await tryCall(node, 'admin_peers')) ?? []).includes(id)
-      ? [`a peer of ${node.name}`]
-      : [];
+  // A monitor is often a validator under another address.
+  const asked = others.filter((node) => isDown || (own?.isMonitor !== true && node.isMonitor !== true));
+
+  const checks = asked.map(async (node): Promise<StepCheck> => {
+    const twin = await tryRead(() => findTwin(node, id, isDown));
+    if (twin.failure === undefined)
+      return twin.value === undefined ? DONE : notDone(`${twin.value} runs with the key of ${own?.name}`);
+
+    // A proxy fails in the same way if its node is gone.
+    const isUp = (await readHeight(node)) >= 0;
+    return isUp ? cannotTell(`${node.name} or a peer of it may have that key (${twin.failure.message})`) : DONE;
   });
-  const [twin] = (await Promise.all(signs)).flat();
-  return twin === undefined ? DONE : notDone(`${twin} runs with the key of ${own?.name}`);
+  const seen = await Promise.all(checks);
+  return seen.find(({ state }) => state === 'not-done') ?? seen.find(({ state }) => state === 'unknown') ?? DONE;
+}
+
+/** Names the node, or its peer, if that has the id. Rejects if the node is there and has failed. */
+async function findTwin(node: NamedNode, id: string, withPeers: boolean): Promise<string | undefined> {
+  const live = await tryOpen(node);
+  if ((await fetchNodeId((method) => live?.ask?.(method))) === id) return node.name;
+
+  const peers = withPeers ? await live?.ask?.('admin_peers') : undefined;
+  return JSON.stringify(peers ?? []).includes(id) ? `a peer of ${node.name}` : undefined;
 }

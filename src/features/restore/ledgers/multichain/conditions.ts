@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { getErrorMessage } from '../../../../core/errors.ts';
+import { getErrorMessage, tryRead } from '../../../../core/errors.ts';
 import { NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import type { OldNode } from '../../../../core/restore/takeover.ts';
@@ -134,14 +134,12 @@ export function requireOnlyMaster(node: NewNode, vault: Vault): RunCondition {
     if (evidence.state === 'active') return notDone(evidence.seen.join('; '));
     // The fence does not ask `replaces` if the new node has the old one's address, such as localhost.
     const addresses = new Set((await node.readKeys(run)).keys.map(({ address }) => address));
-    const twin = await findOwnAddressUsedByOtherActiveNode(
-      config,
-      { identity: '', peers: [] },
-      addresses,
-      ports,
-      ignoreAbsentNode,
+    const twin = await tryRead(() =>
+      findOwnAddressUsedByOtherActiveNode(config, { identity: '', peers: [] }, addresses, ports, ignoreAbsentNode),
     );
-    return twin === undefined ? DONE : notDone(`the old node runs at ${config.replaces?.rpc}, and is not paused`);
+    const at = config.replaces?.rpc;
+    if (twin.failure !== undefined) return cannotTell(`the old node may run at ${at} (${twin.failure.message})`);
+    return twin.value === undefined ? DONE : notDone(`the old node runs at ${at}, and is not paused`);
   };
   const contain = async (run: RunState) => {
     const message = await node
