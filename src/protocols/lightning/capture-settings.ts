@@ -1,6 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import * as z from 'zod';
+import { readOrElse } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import { buildCopyNotes, keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../core/sets/ledger-copies.ts';
@@ -18,11 +19,13 @@ import {
   UNREAD_REPLICA,
 } from './options.ts';
 import { identifyReplica, toReplicaNotes } from './replica-facts.ts';
-import type { LightningRpc } from './rpc.ts';
+import { type LightningRpc, MethodMissing } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { CERTIFICATES, parseSettingsReading, SETTINGS_CONTENT, SETTINGS_FILE, StoredSettings } from './settings.ts';
 
-/** Stores what it can learn: no failed call here may cost the backup of the secret. */
+const CHANNEL_RECORDS = 'the channels’ records';
+
+/** No failed call here may cost the backup of the secret, so the note `unanswered` names what it costs. */
 export async function captureSettings(
   { folder, acceptLoss }: LightningNode,
   rpc: LightningRpc,
@@ -30,8 +33,14 @@ export async function captureSettings(
 ): Promise<Omit<Captured, 'endedAt'>> {
   const startedAt = toInstant(ports.now());
   const { isEncrypted = false } = ports;
-  const all = (await ignoreNodeError(readOptions(rpc))) ?? [];
-  const plugins = (await ignoreNodeError(listNeededPlugins(rpc, all, folder))) ?? [];
+  const unread = new Map<string, string>();
+  const readOrNote = <T>(what: string, read: () => Promise<T>): Promise<T | undefined> =>
+    readOrElse(read, (failure): undefined => {
+      if (!(failure instanceof MethodMissing)) unread.set(what, `${what} (${failure.message})`);
+    });
+
+  const all = (await readOrNote('the node’s options', () => readOptions(rpc))) ?? [];
+  const plugins = (await readOrNote('the list of plugins', () => listNeededPlugins(rpc, all, folder))) ?? [];
   const options = isEncrypted ? all : [];
   const named = options
     .flatMap(({ name, value = '', source }) => /^\/.+?(?=(:\d+)?$)/.exec(name === 'conf' ? value : source)?.[0] ?? [])
@@ -43,7 +52,9 @@ export async function captureSettings(
   const { [SETTINGS_FILE]: text = '', ...files } = read.files;
   const plugin = StoredSettings.shape.plugin.safeParse(tryParseJson(text)).data;
   const tip = await ignoreNodeError(readTip(rpc));
-  const channels = await ignoreNodeError(readChannelBackups(rpc));
+  const channels = await readOrNote(CHANNEL_RECORDS, () => readChannelBackups(rpc));
+  // An empty list makes every channel count as not backed up, so that `serve` repeats the backup.
+  const fundings = unread.has(CHANNEL_RECORDS) ? [] : channels?.fundings;
   const settings: StoredSettings = {
     format: 'ledgerhold/lightning-settings/1',
     plugin: isEncrypted ? plugin : plugin && { ...plugin, key: undefined },
@@ -77,11 +88,15 @@ export async function captureSettings(
     ...(settings.args.length > 0 && { args: String(settings.args.length) }),
     ...(plugins.length > 0 && { plugins: plugins.join(', ') }),
     ...(tip !== undefined && { block: String(tip) }),
-    ...(channels !== undefined && { fundings: channels.fundings.join(' ') }),
+    ...(fundings !== undefined && { fundings: fundings.join(' ') }),
+    ...(unread.size > 0 && { unanswered: [...unread.values()].join(', ') }),
     ...read.notes,
   };
   return { startedAt, artifacts: [artifact], reading: parseSettingsReading(bytes), versions: {}, notes };
 }
+
+export const warnOfUnreadSettings = (unread: string | undefined): string[] =>
+  unread === undefined ? [] : [`the backup lacks ${unread}. Back the node up again.`];
 
 /** Without an answer from lightningd. A recovery protects an external database only if its backup calls it that. */
 async function inferChannelsCopy({ plugin, files }: StoredSettings, ports: LocalFetchPorts): Promise<LedgerCopy> {

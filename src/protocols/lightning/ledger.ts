@@ -1,6 +1,7 @@
 import { warnOfMissingCopies } from '../../core/sets/ledger-copies.ts';
 import type { SetLedger } from '../contracts/ledger.ts';
 import { warnOfUnreadFiles } from '../shared/node-files.ts';
+import { warnOfUnreadSettings } from './capture-settings.ts';
 import { listLightningComponents } from './captures.ts';
 import { describeNewFundings } from './channel-backups.ts';
 import { channelsCheck, databaseCheck, secretCheck, spoolCheck } from './checks.ts';
@@ -27,6 +28,7 @@ export const lightningLedger: SetLedger<LightningNode> = {
   listSetRisks: ({ name }, facts) => [
     ...warnOfMissingCopies(name, facts, lightning.outside ?? {}),
     ...warnOfUnreadFiles(facts['settings.unreadFiles']),
+    ...warnOfUnreadSettings(facts['settings.unanswered']),
   ],
   listKept: (_, isEncrypted) => [
     'the passphrase of hsm_secret, if it has one',

@@ -237,6 +237,12 @@ describe('a Core Lightning node', () => {
     setFundings('spliced');
     expect(await listSeverities()).toEqual([]);
     expect(await countBackupsAfterServe()).toBe(3);
+
+    own.answers['listpeerchannels'] = { error: { code: -1, message: 'busy' } };
+    expect((await run('backup')).stderr).toMatch(/lacks the channels’ records \(.*busy/);
+    setFundings('spliced');
+    expect(await listSeverities()).toEqual(['warn']);
+    expect(await countBackupsAfterServe()).toBe(5);
   });
 
   test('a Lightning backup names the plugins from a `plugin-dir` and from the default folder', async () => {
