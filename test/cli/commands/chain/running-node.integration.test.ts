@@ -221,3 +221,15 @@ test('a genesis suits the node unless it has other rules for new blocks', async 
   // As `restore plan` corrects a period that was raised in place.
   expect(await compareWith({ qbft: { blockperiodseconds: 2 }, transitions })).toEqual(isUnchecked('transitions'));
 });
+
+test('geth’s folder for old blocks must be the one that the node’s service mounts', async () => {
+  startBesu(['--data-path=data']);
+  await cli('init', url);
+  write('ledgerhold.yaml', read('ledgerhold.yaml').replace('client: besu', 'client: geth'));
+  const args = ['--datadir.ancient=/node/config/ancient'];
+  write('processes', formatProcessList([['geth', '--datadir=data', ...args]], 1000));
+
+  expect(await compare({ args })).toEqual(SUITS);
+  for (const mounts of [{}, { '/node/config': at('former') }])
+    expect(await compare({ args, 'container.mounts': mounts })).toEqual(differs(at('config/ancient')));
+});

@@ -19,10 +19,16 @@ import { readGenesisJson } from '../../../verify/genesis.ts';
 import { type Asker, askShell, DeploymentUnreadable } from '../../deployment/deployment.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
 import { askClient } from './compatible-client.ts';
-import { getServiceImage, readComposeModel, readServiceMounts } from './compose-service.ts';
+import {
+  getServiceImage,
+  locateServicePath,
+  readComposeModel,
+  readServiceMounts,
+  type ServiceMounts,
+} from './compose-service.ts';
 import { askContainerUser } from './container.ts';
 import { readImageDefaults } from './image-defaults.ts';
-import { compareDatadirs } from './mounted-datadir.ts';
+import { compareDatadirs, resolveLinks } from './mounted-datadir.ts';
 import { type RunningClient, readRunningClient } from './running-service.ts';
 import { describeClient, type ServiceClient, tryReadHostFile } from './service-client.ts';
 import { locateServiceFiles, type ServiceFiles } from './service-files.ts';
@@ -81,6 +87,7 @@ export async function compareWithRunningNode(
   const parts = {
     'data directory': compareDatadir,
     'storage options': () => compareStorage(compared),
+    'folder for old blocks': async () => compareAncientFolder(compared, volumes),
     user: () => compareUser(compared),
     genesis: () => compareGenesis(compared),
   };
@@ -192,6 +199,19 @@ function describeStorageDifference({ flag, ofNode, ofImport }: StorageDifference
 
   if (ofNode === undefined) return { text, remedy: `Remove ${flag} from \`restore.args\`.` };
   return { text, remedy: `Write ${flag}=${ofNode} in \`restore.args\`.` };
+}
+
+/** A restore test leaves this folder out, and a recovery finds it by the config's own list of mounts. */
+function compareAncientFolder({ node, container, running }: Compared, volumes: ServiceMounts): NodeDifference[] {
+  const folder = readStorageSettings(node.client, running, running.configText).get('--datadir.ancient');
+  const ofNode = folder?.startsWith('/') === true ? locateServicePath(volumes, folder) : undefined;
+  if (folder === undefined || ofNode === undefined) return [];
+
+  const ofImport = toHostPath(container.mounts ?? {}, folder);
+  if (ofImport !== undefined && resolveLinks(ofImport) === resolveLinks(ofNode)) return [];
+
+  const text = `the node keeps its old blocks in ${ofNode}, and a restore would not put them there`;
+  return [{ text, remedy: `Write \`${folder}: ${ofNode}\` in \`restore.container.mounts\`.` }];
 }
 
 async function compareUser({ container, running, childEnv }: Compared): Promise<NodeDifference[]> {

@@ -81,7 +81,7 @@ function findContainerPath(mounts: Mounts, folder: string): string | undefined {
 }
 
 /** Also for a path whose end does not exist yet. */
-const resolveLinks = (path: string): string =>
+export const resolveLinks = (path: string): string =>
   existsSync(path) ? realpathSync(path) : join(resolveLinks(dirname(path)), basename(path));
 
 /** Why a client that keeps its data in `inContainer` would not find it in the config's directory. */
