@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { evaluateMemberAlarms } from './alarms.ts';
 import { EMPTIED } from './check-reports.ts';
 import { isAwsBucketDestination } from './destination.ts';
-import { findPhase, listOpenFaults, type MemberFacts } from './phase.ts';
+import { findPhase, hasLostFile, listOpenFaults, type MemberFacts } from './phase.ts';
 
 /** `argv`: the command for it, without the options that name a config or the API. Null if there is none. */
 export const NextStep = z.object({ text: z.string(), argv: z.array(z.string()).nullable() });
@@ -64,6 +64,8 @@ export function adviseMember(facts: MemberFacts, now: Date): Advice {
   if (phase === 'suspended') return demand('Ask the operator: only they can end this suspension.');
   if (phase === 'unregistered') return ADVICE_BEFORE_REGISTRATION;
   if (isEmptied(facts)) return demand(`Find out who emptied the bucket, then ${registerAgain}.`, again);
+  if (hasLostFile(facts))
+    return demand(`Put the file back and ask the operator to resume deliveries, or ${registerAgain}.`, again);
   if (phase === 'invited') return suggest('Deploy your invitation. Deliveries begin when its bucket exists.');
   if (facts.checkWanted && facts.fault === null)
     return suggest('Your storage is being checked. See the status in a minute.');
@@ -93,6 +95,8 @@ export function adviseOperator(facts: MemberFacts, now: Date, isStranded: boolea
   if (phase === 'suspended') return suggest('To end the suspension, resume deliveries.', resume);
   if (phase === 'unregistered') return suggest('Register its destination.', ['members', 'add', id]);
   if (isEmptied(facts)) return demand('Find out who emptied it, then deliver all files again.', again);
+  if (hasLostFile(facts))
+    return demand('If the file is back, resume deliveries. If not, deliver all files again.', again);
   if (isTestFileGone(facts))
     return demand('If its disk was missing, check it again. If its files are lost, deliver them all again.', again);
   if (phase === 'check-failed') return demand('When that is fixed, check it again.', ['members', 'check', id]);

@@ -52,13 +52,16 @@ export type Copy = z.infer<typeof Copy>;
 /** A fault requests a check, so a passed check is newer than the fault only if none is pending. */
 const hasCurrentCheck = ({ check, checkWanted }: MemberFacts): boolean => !checkWanted && check?.faults.length === 0;
 
+/** A check writes a test file, which shows nothing about a delivered file that is gone. */
+export const hasLostFile = ({ fault }: MemberFacts): boolean => fault?.name === 'MISSING_AT_MEMBER';
+
 export function findPhase(facts: MemberFacts): Phase {
   const { state, destination, fault, checkWanted } = facts;
   if (state === 'left') return 'left';
   if (facts.isDisabled === true) return 'disabled';
   if (fault?.name === MANUAL_SUSPENSION_FAULT) return 'suspended';
   if (destination === null) return 'unregistered';
-  if (state === 'suspended') return hasCurrentCheck(facts) ? 'repaired' : 'stopped';
+  if (state === 'suspended') return hasCurrentCheck(facts) && !hasLostFile(facts) ? 'repaired' : 'stopped';
   if (state === 'degraded') return 'failing';
   if (state === 'active') return 'active';
 

@@ -93,7 +93,8 @@ async function deliverToAll(ctx: Context): Promise<OutcomeJson> {
   const judged = await judgeMembers(ctx, overview, ctx.clock.now());
 
   const current = judged.filter(({ standing }) => standing.phase !== 'left');
-  const isServed = ({ standing }: (typeof judged)[number]) => standing.phase === 'active' && standing.copy !== 'behind';
+  const isServed = ({ standing: { phase, copy } }: (typeof judged)[number]) =>
+    phase === 'active' && (copy === 'complete' || copy === 'nothing-due');
   const others = current
     .filter((each) => !isServed(each))
     .map(({ status, standing }) => describeStanding(status.member.member, standing));

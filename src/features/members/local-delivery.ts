@@ -58,7 +58,7 @@ export async function deliverLocally(
   const source = limit === undefined ? registry.vault : limitReadAhead(registry.vault, limit);
   await using shared = hasCommonDownloads ? await openSharedDownloads(source, report) : undefined;
   const onObject = createProgressReporter(report);
-  const ports = { ...registry, ...shared, signer, signal, onObject, confirmsIdleCopies: true, ...callbacks };
+  const ports = { ...registry, ...shared, signer, signal, onObject, findsLostFiles: true, ...callbacks };
   const limited = limit === undefined ? ports : { ...ports, readFile: limitDeliveredFiles(ports, limit) };
 
   const { results, failures } = await deliverToMembers(limited, selected, { now });

@@ -1,5 +1,11 @@
 import pLimit from 'p-limit';
-import { type Destination, MemberRefused, MemberUnavailable, toMemberFault } from '../../core/members/delivery.ts';
+import {
+  createMissingAtMemberFault,
+  type Destination,
+  MemberRefused,
+  MemberUnavailable,
+  toMemberFault,
+} from '../../core/members/delivery.ts';
 import {
   isAwaited,
   isDeliveryDue,
@@ -10,7 +16,6 @@ import {
   type MemberFault,
 } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
-import { FORMAT_KEY } from '../layout/layout.ts';
 import { type RegistryPorts, updateMember } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
@@ -83,21 +88,26 @@ export async function runRequestedCheck(ports: CheckPorts, member: Member): Prom
 }
 
 /**
- * A delivery with nothing to send shows nothing about the destination. This looks for a delivered file in a folder or
- * store, and checks the destination if the file is gone. Resolves to the member after that.
+ * A delivery shows nothing about the files that were sent before it. This looks for some of them in a folder or store.
+ * Resolves to the error that a write would have thrown, or to undefined if they are there.
  */
-export async function confirmIdleCopy(ports: CheckPorts, member: Member): Promise<Member> {
-  if (member.destination?.kind === 'bucket' || (await hasFormatFile(ports, member))) return member;
-  return (await checkMemberOrMarkDegraded(ports, member)).member;
-}
+export async function findLostFile(
+  { openDestination, signal }: CheckPorts,
+  member: Member,
+  deliveredKeys: readonly string[],
+): Promise<MemberRefused | MemberUnavailable | undefined> {
+  if (member.destination?.kind === 'bucket') return undefined;
 
-async function hasFormatFile({ openDestination, signal }: CheckPorts, member: Member): Promise<boolean> {
+  const destination = openDestination(member);
   try {
-    const bytes = await openDestination(member).read?.(FORMAT_KEY, signal ?? AbortSignal.any([]));
-    return bytes !== undefined && (await Array.fromAsync(bytes)).length > 0;
+    for (const key of deliveredKeys) {
+      // The bytes stay unread, because a member may archive its copy.
+      const bytes = await destination.read?.(key, signal ?? AbortSignal.any([]));
+      if (bytes === undefined) return new MemberRefused(createMissingAtMemberFault(destination.url, key));
+    }
+    return undefined;
   } catch (error) {
-    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check records the reason
-    if (error instanceof MemberRefused || error instanceof MemberUnavailable) return false;
+    if (error instanceof MemberRefused || error instanceof MemberUnavailable) return error;
     throw error;
   }
 }

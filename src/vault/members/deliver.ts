@@ -8,9 +8,9 @@ import {
 } from '../../core/members/members.ts';
 import { type DeliveryTotals } from '../../core/verify/delivery-totals.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { getChainManifestKey } from '../layout/layout.ts';
+import { FORMAT_KEY, getChainManifestKey } from '../layout/layout.ts';
 import { listVaultSubfolderNames } from '../logs/manifests.ts';
-import { checkMemberOrMarkDegraded, confirmIdleCopy } from './check.ts';
+import { checkMemberOrMarkDegraded, findLostFile } from './check.ts';
 import { VaultOutdated } from './compare-logs.ts';
 import { readDeliveredState } from './deliveries.ts';
 import { type DeliverySessionPorts, MemberDeliverySession } from './delivery-session.ts';
@@ -24,8 +24,8 @@ export type { DeliverBounds } from './delivery-walk.ts';
 export interface DeliverPorts extends DeliverySessionPorts, RegistryPorts {
   /** Returns the destination for a member's files. Makes no network call. */
   readonly openDestination: (member: Member) => Destination;
-  /** Whether to look at the copy of a member that lacks nothing. See `confirmIdleCopy`. */
-  readonly confirmsIdleCopies?: boolean;
+  /** Whether to look for files that a copy has lost. See `findLostFile`. */
+  readonly findsLostFiles?: boolean;
   /** Called when the delivery to one member has ended. */
   readonly onArrived?: (member: string, end: DeliveryResult | undefined) => void;
 }
@@ -145,16 +145,23 @@ async function sendMissingObjects(
 
 /** Records the result in the registry. */
 async function recordDeliveryOutcome(ports: DeliverPorts, session: MemberDeliverySession): Promise<DeliveryResult> {
-  const { count, refusal, totals } = session;
+  const { count, totals } = session;
   const { member, since, state } = session.member;
   const end = { member, objects: count, totals };
   if (session.isWithdrawn) return { ...end, outcome: 'off' };
   try {
+    const looks = ports.findsLostFiles === true && session.refusal === undefined;
+    const loss = looks ? await findLostFile(ports, session.member, listOldestDeliveredKeys(session)) : undefined;
+    const refusal = session.refusal ?? loss;
+
+    // A check may name the cause of a loss. And a delivery that has sent nothing is no evidence that a fault has ended.
+    if (loss?.kind === 'refused' || (refusal === undefined && count === 0 && state === 'degraded')) {
+      const { state: found, fault } = (await checkMemberOrMarkDegraded(ports, session.member)).member;
+      if (fault !== null) return { ...end, outcome: found === 'suspended' ? 'suspended' : 'failed', fault };
+    }
+
     if (refusal === undefined) {
-      if (count === 0 && (state === 'degraded' || ports.confirmsIdleCopies === true)) {
-        const { state: found, fault } = await checkWithoutDelivery(ports, session.member);
-        if (fault !== null) return { ...end, outcome: found === 'suspended' ? 'suspended' : 'failed', fault };
-      } else if (state === 'degraded') await updateMember(ports, member, { what: 'recover', since });
+      if (state === 'degraded') await updateMember(ports, member, { what: 'recover', since });
       return { ...end, outcome: (await isMemberUpToDate(ports, session)) ? 'whole' : 'more' };
     }
     const fault = toMemberFault(refusal);
@@ -168,10 +175,11 @@ async function recordDeliveryOutcome(ports: DeliverPorts, session: MemberDeliver
   }
 }
 
-/** A delivery that has sent nothing is no evidence that a fault has ended, or that the copy is still there. */
-async function checkWithoutDelivery(ports: DeliverPorts, member: Member): Promise<Member> {
-  if (member.state !== 'degraded') return confirmIdleCopy(ports, member);
-  return (await checkMemberOrMarkDegraded(ports, member)).member;
+/** The oldest files, which go first if a copy is emptied or its files expire. */
+function listOldestDeliveredKeys({ member, cursors, totals }: MemberDeliverySession): string[] {
+  if (totals.objects === 0) return [];
+  const chains = Object.keys(cursors).filter((node) => isSubscribedToChain(member, node));
+  return [FORMAT_KEY, ...chains.map((node) => getChainManifestKey(node, 1))];
 }
 
 /** Returns the member's newest version, or `member` unchanged if the member has registered again since. */
