@@ -11,6 +11,7 @@ import type {
   ViewName,
 } from '../../features/console/contract.ts';
 import { callApi, formatViewPath, type Query, readApi, signedOut, toProblem } from './api.ts';
+import { isSuperseded, type ShownJob } from './shown-jobs.ts';
 
 const RETRY_MS = 5000;
 /** Without an answer for this long, what the page shows counts as stale. */
@@ -21,8 +22,6 @@ export interface Resource<Data> {
   readonly value?: Data | undefined;
   readonly problem?: ProblemJson | undefined;
 }
-
-type ShownJob = Partial<JobJson> & Pick<JobJson, 'id' | 'title' | 'progress' | 'outcome'>;
 
 export const state = signal<Resource<ConsoleStateJson>>({});
 /** The server's time, so that a wrong clock in the browser does not change any age. */
@@ -183,8 +182,7 @@ export async function refresh(): Promise<void> {
 }
 
 function showJob(job: ShownJob): void {
-  // A success needs no attention once the user has moved on.
-  shownJobs.value = [...shownJobs.value.filter(({ id, outcome }) => id !== job.id && outcome?.severity !== 'ok'), job];
+  shownJobs.value = [...shownJobs.value.filter((shown) => !isSuperseded(shown, job)), job];
 }
 
 /** Shows a failed request among the results of actions. */
