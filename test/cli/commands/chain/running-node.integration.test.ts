@@ -233,3 +233,11 @@ test('geth’s folder for old blocks must be the one that the node’s service m
   for (const mounts of [{}, { '/node/config': at('former') }])
     expect(await compare({ args, 'container.mounts': mounts })).toEqual(differs(at('config/ancient')));
 });
+
+test('a node that runs as root can read the files of any user', async () => {
+  startBesu(['--data-path=data']);
+  await cli('init', url);
+  write('processes', formatProcessList([['besu', '--data-path=data']], 0));
+
+  expect(await compare({ 'container.user': '1000:1000' })).toEqual(SUITS);
+});
