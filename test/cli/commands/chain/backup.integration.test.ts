@@ -209,10 +209,10 @@ describe('the chain of a consortium', () => {
     expect((await cli('verify', '--deep', '--all')).exit).toBe(0);
     await rm(join(cwd, 'vault/chain/consortium/genesis'), { recursive: true });
     expect((await cli('verify', '--deep', '--all')).exit).toBe(1);
-    // Without the audit's records, the vault is one that has never had the genesis.
+    // The manifests show the loss even without the audit's records.
     await rm(join(cwd, 'vault/losses'), { recursive: true });
-    const missing = await cli('verify', '--deep', '--all');
-    expect([missing.exit, missing.stdout]).toEqual([3, expect.stringContaining('genesis.json is missing')]);
+    const lost = await cli('verify', '--deep', '--all');
+    expect([lost.exit, lost.stdout]).toEqual([1, expect.stringContaining('may not import without that genesis')]);
   });
 
   test('an auditor verifies the validators’ signatures with the vault, the public key and the genesis', async () => {
