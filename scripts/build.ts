@@ -19,6 +19,7 @@ const BUNDLED = new Set([
   '@scure/base',
   'fastest-levenshtein',
   'jsonc-parser',
+  '@bufbuild/protobuf',
 ]);
 
 /** The package's `main` is UMD, whose imports esbuild cannot follow. */
