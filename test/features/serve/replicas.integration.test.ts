@@ -75,7 +75,7 @@ notify: { command: [tee, -a, notices] }
       expect(await notices()).toHaveLength(1);
     }
     expect((await ports.assess()).findings.find(({ id }) => id === 'lightning-replica')?.message).toMatch(
-      /only .*alice has the newest changes of alice \(104 B\).* up to a limit of 5\.0 MB$/,
+      /only .*alice has the newest changes of alice \(104 B\).* waits for it once they reach 5\.0 MB$/,
     );
 
     await rm(getSpoolFolder(folder, 'alice'), { recursive: true });

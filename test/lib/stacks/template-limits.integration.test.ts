@@ -95,16 +95,20 @@ test.each([
   },
 );
 
-test('a stack that 0.8.0 filled to the last resource still fits', () => {
-  const resourcesOfRelease = 124;
+test.each([
+  { resources: 124, settings: { aws: { objectLock: { renew: false } } } },
+  // The changelog states these seven more.
+  { resources: 131, settings: {} },
+])('a stack with one node has room for all but $resources resources, with $settings', ({ resources, settings }) => {
   const app = new App({ outdir, context: { [UNBUNDLED]: true } });
   const stack = new Stack(app, 'Mine');
   const participant = DatabaseCluster.fromDatabaseClusterAttributes(stack, 'Db', { clusterIdentifier: 'db' });
   new Ledgerhold(stack, 'Backup', {
     network: 'acme',
     nodes: [{ name: 'bank', protocol: 'canton', components: { participant } }],
+    settings,
   });
-  for (let n = resourcesOfRelease; n < 500; n++) new CfnResource(stack, `Own${n}`, { type: 'Custom::Own' });
+  for (let n = resources; n < 500; n++) new CfnResource(stack, `Own${n}`, { type: 'Custom::Own' });
 
   expect(() => app.synth()).not.toThrow();
 });
