@@ -67,9 +67,18 @@ export async function readLog<T>(vault: Vault, prefix: string, schema: z.ZodType
 
 /** Like `readLog`, but lazily and newest first. */
 export async function* readLogNewestFirst<T>(vault: Vault, log: NumberedKeys, schema: z.ZodType<T>) {
-  for (let n = await findNewestNumber(vault, log); n > 0; n -= 1) {
-    const record = await readIfIntact(vault, log.keyOf(n), schema);
-    if (record !== undefined) yield record;
+  let listed: readonly number[] | undefined;
+  let unreadable = 0;
+  let next = await findNewestNumber(vault, log);
+  while (next > 0) {
+    const current = next;
+    const record = await readIfIntact(vault, log.keyOf(current), schema);
+    if (record === undefined) unreadable += 1;
+    else yield record;
+
+    // A stray object may have an arbitrarily high number, so a gap is crossed by a listing.
+    if (unreadable > 1) listed ??= await listDocumentNumbers(vault, log.prefix);
+    next = listed === undefined ? current - 1 : (listed.findLast((n) => n < current) ?? 0);
   }
 }
 

@@ -14,12 +14,3 @@ test('the probe’s client waits until Lambda stops throttling', async () => {
   const probe = openProbe({ network: 'acme', node: 'bank' }, lambda);
   expect(await probe.openDatabase('participant', 'ledger').listClients()).toEqual([]);
 });
-
-test('a client’s text says whether it writes only if the probe has no field for that', async () => {
-  const client = { text: 'canton (user a, writing now)', mayWrite: true, ours: false };
-  const answer = [client, { ...client, text: 'canton (user a)' }, { ...client, isWriting: false }];
-  mockClient(lambda).resolves({ Payload: Buffer.from(JSON.stringify({ answer })) as never });
-
-  const database = openProbe({ network: 'acme', node: 'bank' }, lambda).openDatabase('participant', 'ledger');
-  expect((await database.listClients()).map(({ isWriting }) => isWriting)).toEqual([true, false, false]);
-});

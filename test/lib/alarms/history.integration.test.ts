@@ -30,7 +30,7 @@ function synthesize(retention: object, objectLock?: object) {
 }
 
 test('only a policy with history gets the alarm for gaps, and only renewed locks let the report ask for them', () => {
-  expect(synthesize({ daily: 7 })).toEqual({
+  expect(synthesize({ daily: 7 }, { renew: false })).toEqual({
     alarms: [],
     reportPolicy: expect.not.stringContaining('GetObjectRetention'),
   });
