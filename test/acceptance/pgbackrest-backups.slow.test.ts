@@ -222,7 +222,7 @@ nodes:
       const { socketDir } = network.server(role);
       await runAsPostgres(`mkdir ${socketDir}; echo ${role} > ${socketDir}/stanza`);
     }
-    await succeed('restore', 'plan', '--set', 'latest', '--out', 'plan.json');
+    await succeed('restore', 'plan', '--to', '2100-01-01', '--out', 'plan.json');
     const plan = RestorePlan.parse(JSON.parse(await readFile(join(cwd, 'plan.json'), 'utf8')));
     expect(plan.set).toBe('bank/1');
     expect(plan.loses).toContainEqual(expect.stringContaining('--at latest'));
