@@ -11,14 +11,13 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { generateAgeIdentity } from '../../src/io/crypto/age.ts';
 import { deriveNodeId } from '../../src/protocols/lightning/secret.ts';
 import { ModelNode } from '../fakes/lightning/node.ts';
-import { MEMORY_FOLDER, OtherDisk } from '../fakes/lightning/other-disk.ts';
+import { DISK_FOLDER, MEMORY_FOLDER, OtherDisk } from '../fakes/lightning/other-disk.ts';
 import { readCodeBlocks, startGuide } from '../support/guide.ts';
 import { startLightningRpc } from '../support/lightning-rpc.ts';
 
@@ -169,7 +168,7 @@ test('the Lightning guide’s commands restore a node from changes queued while 
   await type('first', snapshot);
 
   const [makeFolder = '', link = '', goAlone = ''] = commandsOf('If the node must not wait for the replica');
-  using otherDisk = new OtherDisk(tmpdir());
+  using otherDisk = new OtherDisk(DISK_FOLDER);
   const usb = otherDisk.path;
   for (const line of [makeFolder, link]) await type('first', line.replace('/mnt/usb', usb).replace('~', '$HOME'));
   await type('first', goAlone.replace('60', '1'));

@@ -50,6 +50,12 @@ function listRegisterArgs({ destination }: MemberFacts, ...options: string[]): s
   return ['member', 'register', '--bucket', destination.bucket, '--region', destination.region, ...key, ...options];
 }
 
+function adviseAfterLeaving(facts: MemberFacts, canRegister: boolean): Advice {
+  if (facts.mayReturn === false || !canRegister)
+    return suggest('You keep your files. Only the operator can let you return.');
+  return suggest('You have left, and keep your files. To return, register again.', listRegisterArgs(facts));
+}
+
 /** What the member itself should do now. */
 export function adviseMember(facts: MemberFacts, now: Date): Advice {
   const phase = findPhase(facts);
@@ -57,10 +63,7 @@ export function adviseMember(facts: MemberFacts, now: Date): Advice {
   const again = listRegisterArgs(facts, '--again');
   const registerAgain = again === null ? 'ask the operator to deliver all files again' : 'register again';
 
-  if (phase === 'left' && (facts.mayReturn === false || again === null))
-    return suggest('You keep your files. Only the operator can let you return.');
-  if (phase === 'left')
-    return suggest('You have left, and keep your files. To return, register again.', listRegisterArgs(facts));
+  if (phase === 'left') return adviseAfterLeaving(facts, again !== null);
   if (phase === 'suspended') return demand('Ask the operator: only they can end this suspension.');
   if (phase === 'unregistered') return ADVICE_BEFORE_REGISTRATION;
   if (isEmptied(facts)) return demand(`Find out who emptied the bucket, then ${registerAgain}.`, again);

@@ -78,6 +78,7 @@ describe('a stack for a component with ledger-specific backup code', () => {
     };
     const counted = computeCaptureEnvironmentBytes('acme', captures);
     expect(counted).toBeGreaterThanOrEqual(JSON.stringify(real).length);
-    expect(counted).toBeLessThan(JSON.stringify(real).length + 20);
+    // The estimate still counts a former variable, because a smaller one would move nodes into another stack.
+    expect(counted).toBeLessThan(JSON.stringify({ ...real, COPIED_ELSEWHERE: 'no' }).length + 20);
   });
 });

@@ -10,11 +10,10 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { OtherDisk } from '../../fakes/lightning/other-disk.ts';
+import { DISK_FOLDER, OtherDisk } from '../../fakes/lightning/other-disk.ts';
 import { pollUntilDefined } from '../../support/processes.ts';
 import { recover, type Operator as Steps } from '../../support/restore/recover.ts';
 import { type Lightningd, type Network, PUSHED_SAT } from './driver.ts';
@@ -201,7 +200,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
       });
 
       test('repairing a Lightning node after a power cut is refused until its replica and queue disk are back', async () => {
-        using usb = new OtherDisk(tmpdir());
+        using usb = new OtherDisk(DISK_FOLDER);
         await addSpool(usb);
         await operator.killReplica();
         expect(await pay(old)).toBe(true);
@@ -342,7 +341,7 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     );
 
     test('a moved Lightning node refuses to queue unreplicated writes on the same disk as its database', async () => {
-      using usb = new OtherDisk(tmpdir());
+      using usb = new OtherDisk(DISK_FOLDER);
       await addSpool(usb);
       await old.stop();
       mkdirSync(getFolder('moved'), { recursive: true });
@@ -364,8 +363,8 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
     });
 
     test('a Lightning restore refuses an outdated disk of queued changes, and succeeds with the current disk', async () => {
-      using first = new OtherDisk(tmpdir());
-      using second = new OtherDisk(tmpdir());
+      using first = new OtherDisk(DISK_FOLDER);
+      using second = new OtherDisk(DISK_FOLDER);
       await addSpool(first);
       await old.stop();
       unlinkSync(join(getFolder('old'), 'ledgerhold-spool'));
@@ -498,6 +497,8 @@ export function defineStories(createNetwork: () => Promise<Network>, canCutPower
         expect(await pay(old)).toBe(true);
         if (witness === 'a backup') expect(await operator.backUp('old')).toMatchObject({ code: 'SEALED' });
         await old.stop();
+        // `ship` reads the log files, into which the replica moves its journal only after a moment, or at its stop.
+        await operator.restartReplica();
         if (witness !== 'a backup') await operator.ship(witness === 'ship' ? 'shipped' : 'vault');
         await setBack();
         await expectRefusalAndFunds(2);
