@@ -18,7 +18,6 @@ import {
   getSnapshotCopyPattern,
   getSnapshotPrefix,
 } from '../../src/core/aws/deployed-names.ts';
-import { RESTORED_NODE_TAG } from '../../src/core/restore/rds.ts';
 import { HOLD_STATEMENTS_PREFIX } from '../../src/core/sets/hold.ts';
 import { DEFAULT_LOCK } from '../../src/core/storage/object-lock.ts';
 import { acknowledgeWildcards } from '../permissions/acknowledge-wildcards.ts';
@@ -46,7 +45,6 @@ import {
 } from './fleet-grants.ts';
 import { listMonitoringPermissions } from './monitoring.ts';
 import {
-  buildStackTagPatterns,
   estimateCharacters,
   findMembers,
   type GrantedDatabase,
@@ -252,10 +250,9 @@ function buildLayout(
     ...(context.ecs ? [context.ecs.services] : []),
   ];
 
-  const [ofCreated, ofRestored] = listPermissionsByTags(storage, context);
+  const replaced = isFleet ? toArns(listSharedOldPatterns(context.databases)) : [];
   const shared: Permission[] = [
-    isFleet ? [SOURCE_ACTIONS, toArns(listSharedOldPatterns(context.databases))] : ofCreated,
-    ofRestored,
+    [SOURCE_ACTIONS, replaced],
     ...listMonitoringPermissions(storage, context.parts ?? []),
     ...listSecondVaultPermissions(storage, context.secondVault),
     ...(context.ecs?.shared ?? []),
@@ -271,21 +268,6 @@ const listSecretArns = ({ logins, secretArns = [] }: GrantContext): string[] => 
   ...[...logins].map(({ secretArn }) => secretArn),
   ...secretArns,
 ];
-
-/** A name that 0.3.0 has shortened does not say whose database it is. */
-function listPermissionsByTags(
-  storage: Storage,
-  { databases }: GrantContext,
-): [created: Permission, restored: Permission] {
-  const toArns = (...names: string[]) =>
-    ['db', 'cluster'].flatMap((kind) => names.map((name) => formatArn(storage, 'rds', `${kind}:${name}`)));
-  const created = buildStackTagPatterns(databases);
-  const restored = { [`aws:ResourceTag/${RESTORED_NODE_TAG}`]: `${storage.network}/*` };
-  return [
-    [SOURCE_ACTIONS, created ? toArns('*-old-??????') : [], { StringLike: { ...created } }],
-    [SOURCE_ACTIONS, databases.length > 0 ? toArns('*-old-??????', '*-new-??????*') : [], { StringLike: restored }],
-  ];
-}
 
 function warnOfUnknownMembers(storage: Storage, { databases }: GrantContext): void {
   for (const { id, construct } of databases.filter((each) => each.kind === 'cluster' && !findMembers(each))) {

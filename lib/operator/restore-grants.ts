@@ -1,5 +1,4 @@
-import { type CfnResource, Lazy, Resource, Token } from 'aws-cdk-lib';
-import { CfnDBCluster, CfnDBInstance } from 'aws-cdk-lib/aws-rds';
+import { Resource, Token } from 'aws-cdk-lib';
 import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
 import { buildRestoredInstanceName } from '../../src/core/restore/plan.ts';
 import { shortenToDigest } from '../../src/core/restore/rds-names.ts';
@@ -52,11 +51,11 @@ export function listNetworkPatterns(network: string): string[] {
 /** The ends of the ARNs that have the database's own name, or its digest. */
 export function listDatabasePatterns(database: GrantedDatabase): string[] {
   const { node, kind, id, construct } = database;
-  // A restore from a config file adds only node and backup. The plans of 0.3.0 lack the network's digest.
+  // A restore from a config file adds only node and backup. Other restored databases have the network's digest.
   const restored =
     construct === undefined && !Token.isUnresolved(id)
       ? [`${id}-${node}-*`, `*-${shortenToDigest(id, sha256)}-${node}-*`]
-      : [`${id}-${node}-*-new-??????`];
+      : [];
   const own = [...withOldName(id), ...restored];
   if (kind === 'instance') return own.map((name) => `db:${name}`);
   // Unknown instances may have any name, and a restore that is denied one stops halfway through the renames.
@@ -71,21 +70,6 @@ const withOldName = (source: string): string[] => [
     ? `${source}-old-??????`
     : buildRestoredInstanceName({ source, kind: 'instance', engine: '' }, 'old-??????', sha256),
 ];
-
-/** Matches the databases that the app has created, by tags that only CloudFormation can set. Undefined if it has none. */
-export function buildStackTagPatterns(databases: readonly GrantedDatabase[]): Record<string, string[]> | undefined {
-  const resources = [...new Set(databases.flatMap(({ construct }) => construct?.node.findAll() ?? []))].filter(
-    (each) => each instanceof CfnDBInstance || each instanceof CfnDBCluster,
-  );
-  if (resources.length === 0) return undefined;
-  // The digest at the end of a logical id is enough, and leaves room in the policy.
-  const shorten = ({ stack, logicalId }: CfnResource) =>
-    Lazy.uncachedString({ produce: () => String(stack.resolve(logicalId)).replace(/^.+(?=[0-9A-F]{8}$)/, '*') });
-  return {
-    'aws:ResourceTag/aws:cloudformation:stack-name': [...new Set(resources.map(({ stack }) => stack.stackName))],
-    'aws:ResourceTag/aws:cloudformation:logical-id': resources.map(shorten),
-  };
-}
 
 /** A managed policy has 6,144 characters. The rest is for the actions and conditions. */
 const POLICY_CHARACTERS = 5_500;

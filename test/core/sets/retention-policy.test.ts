@@ -1,8 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import type { BackupCopy } from '../../../src/core/copies/copy-retention.ts';
-import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
-import { selectCopiesByPolicy } from '../../../src/core/decision/periods.ts';
 import { countMaxSets, countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
 import { computeSnapshotBudgets, LIMITS, suggestRetention } from '../../../src/core/retention/snapshot-budget.ts';
 import {
@@ -14,7 +11,6 @@ import {
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { Retention } from '../../../src/protocols/schema/retention.ts';
 import { decideRetention, type RetainableSet, type RetentionGuards } from '../../support/decision/policy.ts';
-import * as released from '../../support/released-retention.ts';
 
 const HOUR = 3600;
 const DAY = 24 * HOUR;
@@ -40,7 +36,7 @@ const listKeptSeqs = (...args: Parameters<typeof listKept>) => listKept(...args)
 
 const optional = (max: number) => fc.option(fc.integer({ min: 1, max }), { nil: undefined, freq: 3 });
 const rarely = fc.nat(7).map((n) => n === 0);
-const releasedPolicies = fc.record({ keepLast: optional(8), daily: optional(8), weekly: optional(6) });
+const basicPolicies = fc.record({ keepLast: optional(8), daily: optional(8), weekly: optional(6) });
 const additions = fc.record({ within: optional(20 * DAY), monthly: optional(4), yearly: optional(2) });
 const histories = fc
   .record({
@@ -73,71 +69,23 @@ const histories = fc
     return { sets, now: atHour(hour + hoursSince), guards: { inUse, faulty, maxGapHours } };
   });
 
-describe('a policy that 0.6.0 accepts', () => {
-  test('keeps exactly the backups that 0.6.0 keeps, for the same reasons', () => {
-    const toOutcome = ({
-      set,
-      keep,
-      reasons,
-    }: ReturnType<typeof decideRetention | typeof released.decideRetention>[number]) => [
-      set.seq,
-      keep,
-      reasons.map((each) => (typeof each === 'string' ? each : describeKeepReason(each))).toSorted(),
-    ];
-    fc.assert(
-      fc.property(histories, releasedPolicies, ({ sets, now, guards }, rules) => {
-        const policy = { ...rules, ...UTC };
-        expect(decideRetention(sets, policy, now, guards).map(toOutcome)).toEqual(
-          released.decideRetention(sets, policy, now, guards).map(toOutcome),
-        );
-      }),
-      { numRuns: 400 },
-    );
-  });
-
-  test('keeps exactly the copies in the second account that 0.6.0 keeps', () => {
-    const sources = fc.array(fc.constantFrom('a', 'b', 'c'), { minLength: 70, maxLength: 70 });
-    fc.assert(
-      fc.property(histories, releasedPolicies, sources, ({ sets }, keep, databases) => {
-        fc.pre(!keepsAll(keep));
-        const copies = sets.map(({ seq, sealedAt }): BackupCopy => {
-          const takenAt = new Date(sealedAt);
-          const source = databases[seq - 1] ?? '';
-          return { kind: 'instance', source, copiedAt: takenAt, takenAt, node: 'n', seq, slot: '', isPinned: false };
-        });
-        const kept = new Set(released.selectKeptCopies(copies, keep, UTC));
-        const selected = selectCopiesByPolicy(copies, keep, UTC).map(([{ seq }]) => seq);
-        expect(new Set(selected)).toEqual(new Set([...kept].map(({ seq }) => seq)));
-      }),
-    );
-  });
-
-  test('the policy that is advised for snapshots is the default that 0.6.0 chooses, so following it deletes nothing', () => {
-    const defaults: released.RetentionCounts[] = [
-      { keepLast: 12, daily: 14, weekly: 4 },
-      { keepLast: 12, daily: 7, weekly: 2 },
-      { keepLast: 6, daily: 7 },
-      { keepLast: 6, daily: 3 },
-      { keepLast: 3, daily: 2 },
-      { keepLast: 2 },
-    ];
-    for (const hours of [0.25, 0.5, 1, 2, 3, 4, 6, 8, 12, 24, 7 * 24])
-      for (let instance = 1; instance <= 40; instance++) {
-        const everySeconds = hours * HOUR;
-        const fits = (keep: released.RetentionCounts) =>
-          instance * (released.countMaxSets(everySeconds, keep) + Math.ceil(1 / hours)) <= 70;
-        const advised = suggestRetention([{ name: 'bank', everySeconds, instance, cluster: 0 }], LIMITS);
-        const fitsAtAll = instance * (1 + Math.ceil(1 / hours)) <= 100;
-        const chosen = defaults.find(fits) ?? (fitsAtAll ? { keepLast: 1 } : undefined);
-        expect([hours, instance, advised]).toEqual([hours, instance, chosen]);
-      }
-  });
+// The advice for an upgrade relies on these being the defaults of 0.12.0.
+test.each([
+  [2, { keepLast: 12, daily: 14, weekly: 4 }],
+  [3, { keepLast: 12, daily: 7, weekly: 2 }],
+  [4, { keepLast: 6, daily: 7 }],
+  [7, { keepLast: 6, daily: 3 }],
+  [12, { keepLast: 3, daily: 2 }],
+  [20, { keepLast: 2 }],
+  [40, { keepLast: 1 }],
+])('the policy that is advised for %i instances is %j', (instance, policy) => {
+  expect(suggestRetention([{ name: 'bank', everySeconds: 4 * HOUR, instance, cluster: 0 }], LIMITS)).toEqual(policy);
 });
 
 describe('within, monthly, yearly and added backups', () => {
   test('adding any of them to a policy keeps all that it kept, and closes no further gap', () => {
     fc.assert(
-      fc.property(histories, releasedPolicies, additions, fc.nat(70), ({ sets, now, guards }, rules, more, held) => {
+      fc.property(histories, basicPolicies, additions, fc.nat(70), ({ sets, now, guards }, rules, more, held) => {
         fc.pre(!keepsAll(rules));
         const before = decideRetention(sets, { ...rules, ...UTC }, now, guards);
         const after = decideRetention(sets, { ...rules, ...more, ...UTC }, now, {

@@ -148,14 +148,6 @@ describe('the role of `grantRestore`', () => {
         expect([action, await listAllowed(action, names)]).toEqual([action, names]);
     });
 
-    const releasedNames = (name: string) => [append(name, 'old-0a1b2c'), append(append(name, 'bank-12'), 'new-0a1b2c')];
-
-    test('may rename the databases that 0.3.0 has restored or set aside', async () => {
-      const names = releasedNames(db);
-      expect(await listAllowed('ModifyDBInstance', names, { [RESTORED_NODE_TAG]: 'acme/bank' })).toEqual(names);
-      expect(await listAllowed('ModifyDBInstance', names, tagAsInStack(logicalId))).toContain(names[0]);
-    });
-
     test.each([
       ['ModifyDBInstance', { [RESTORED_NODE_TAG]: 'acme-test/bank' }],
       ['ModifyDBInstance', tagAsInStack('Billing0A1B2C3D')],
@@ -165,7 +157,7 @@ describe('the role of `grantRestore`', () => {
       ['CopyDBSnapshot', {}],
     ])('may not call %s on the databases of others with the tags %j', async (action, tags) => {
       const other = deployName('Other');
-      const ofOtherNetwork = [toNew(other, 'acme-test'), toOld(other, 'acme-test'), ...releasedNames(other)];
+      const ofOtherNetwork = [toNew(other, 'acme-test'), toOld(other, 'acme-test')];
       const neighbors = ['billing-postgres-old-backup', `${db}-2`, 'listed-listed-test'];
       expect(await listAllowed(action, [...ofOtherNetwork, ...neighbors], tags)).toEqual([]);
     });
@@ -312,7 +304,6 @@ describe('the recovery workflow', () => {
     expect(added.map(([, type]) => type.replace('AWS::', '')).toSorted()).toEqual([
       'Events::Rule',
       'Events::Rule',
-      'IAM::ManagedPolicy',
       ...Array.from({ length: 4 }, () => 'IAM::Policy'),
       ...Array.from({ length: 4 }, () => 'IAM::Role'),
       'Lambda::Function',

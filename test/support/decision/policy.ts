@@ -1,4 +1,4 @@
-/** Asks the decision about whole backups, in the terms of `../released-retention.ts`. */
+/** Asks the decision about backups that are all whole. */
 
 import { type BackupCopy, formatBackup } from '../../../src/core/copies/copy-retention.ts';
 import { decideBackups, type KeptSet } from '../../../src/core/decision/decide.ts';

@@ -1,15 +1,13 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import { getComponents, toRunComponent } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
-import { assertBackupAllowed } from '../../../core/restore/backup-guard.ts';
 import type { Run } from '../../../core/sets/run.ts';
-import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { Context } from '../../shared/context.ts';
 import { openVault } from '../../shared/vaults.ts';
 import { openExecutionsClientForNode } from '../open-executions.ts';
 import { type BackupRequest, type BackupResult, BackupWorkflowOutput, readSealedSetResult } from '../run-backup.ts';
 import { runExecution } from '../run-execution.ts';
-import { findSourceMismatchError, listDeployedSourceAddresses } from '../source-addresses.ts';
+import { findSourceMismatchError } from '../source-addresses.ts';
 import { queryOrWarn } from '../warn.ts';
 
 /** Seconds between polls of a capture. Equals the value that a deployed node's schedule passes to the workflow. */
@@ -26,12 +24,6 @@ export async function runBackupOnAws(
 ): Promise<BackupResult & { readonly execution: string }> {
   const executions = await openExecutionsClientForNode(ctx.config, node.name);
   const vault = await openVault(ctx.config.vault, ctx);
-  // The restore log is checked here too, because a stack deployed by an earlier release does not check it itself.
-  const addresses = listDeployedSourceAddresses(ctx.config, node);
-  // A failed read only warns, because the user who starts a run may be permitted to read only manifests.
-  const readGuard = () => buildBackupGuardFromRestoreLog(vault, node.name);
-  const guard = await queryOrWarn(ctx, 'could not check the log of restores', readGuard);
-  if (guard !== undefined) assertBackupAllowed(node.name, guard, (component) => addresses.get(component));
   const { execution, output } = await runExecution(
     ctx,
     buildAwsWorkflowRunInput(ctx.config, node, request),

@@ -94,13 +94,12 @@ function describeCopy(folder: string, { settings, status }: ReplicaReading, now:
   };
 }
 
-function locateReplica(host: string, { version, machine, waitsFor, inVault }: ReplicaStatus): LedgerCopy {
+function locateReplica(host: string, { version, machine, waitsFor }: ReplicaStatus): LedgerCopy {
   if (version === undefined) return toChannelsCopy('missing', 'its replica has no database yet');
   // A tunnel has a local address too.
   if (!isThisMachine(host) || (machine ?? hostname()) !== hostname() || waitsFor?.startsWith('file:') === false)
     return toChannelsCopy('elsewhere', 'its replica has each change of its database');
-  // A replica of an earlier release does not say whether it waits for its vault.
-  if (waitsFor !== undefined || (machine === undefined && inVault !== undefined))
+  if (waitsFor !== undefined)
     return toChannelsCopy('unconfirmed', 'its replica is on the same machine, and its vault may be too');
   return toChannelsCopy('missing', 'its replica is on the same machine, so both can be lost together');
 }

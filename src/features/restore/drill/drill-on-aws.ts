@@ -10,7 +10,6 @@ import { listData } from '../../../core/kinds/kinds.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { DrillRecord } from '../../../core/sets/drill.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
-import { ContractBroken } from '../../../core/step.ts';
 import { readDocument } from '../../../vault/logs/documents.ts';
 import { NoSuchSet, requireSetBySelector } from '../../../vault/logs/manifests.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
@@ -81,7 +80,7 @@ export async function drillOnAwsIfConfigured(
   return drillOnAws(ctx, asked, createDeploymentExecutionsClient(config.aws, machine), isTask);
 }
 
-/** The stack of an earlier release refuses `seq`, so the newest backup is requested without it. */
+/** The request has a `seq` only for an older backup, whose test has a log of its own. */
 async function buildRequest(ctx: VaultContext, node: string, named: Manifest | undefined): Promise<TestRequest> {
   const isOlder = named !== undefined && (await isOlderBackup(await ctx.openVault(), node, named.seq));
   return { node, by: 'person', ...(isOlder && { seq: named.seq }) };
@@ -133,14 +132,7 @@ async function drillOnAws(
   const { node, seq } = asked;
   const name = buildExecutionName(node, 'drill', ctx.clock.now());
   const execution = await executions.start(name, { asked });
-  const output = await waitForExecutionOutput(ctx, execution, executions, UNFINISHED_TEXTS).catch((error: unknown) => {
-    const isRefused = seq !== undefined && error instanceof Error && error.name === ContractBroken.name;
-    if (!isRefused) throw error;
-    throw new UsageError(
-      'the deployed release can test only the newest backup',
-      'Deploy this release, and run this again.',
-    );
-  });
+  const output = await waitForExecutionOutput(ctx, execution, executions, UNFINISHED_TEXTS);
   const vault = await ctx.openVault();
   // A task has no output. It succeeds only if it has added a record.
   const newest = isTask && (await readNewestDrill(vault, node, await resolveTrustedKeys(vault, [])));
