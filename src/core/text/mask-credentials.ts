@@ -1,7 +1,7 @@
 const MASK = '***';
 
 /** The names of variables, options and parameters whose value is a secret, such as PGPASSWORD or --api-key. */
-const SECRET_NAME = String.raw`[\w.-]*?(?:pass(?:word|wd|phrase)?|pwd|secret|token|auth|credentials?|signature|(?:api|access|secret|private|account|routing)[_-]?key|keyhex)`;
+const SECRET_NAME = String.raw`[\w.-]*?(?:pass(?:word|wd|phrase)?|pwd|secret|token|auth|credentials?|signature|macaroon|(?<![a-z])rune|(?:api|access|secret|private|account|routing)[_-]?key|keyhex)`;
 
 /** What stands before a secret. */
 const LEADS = [
@@ -13,6 +13,9 @@ const LEADS = [
   String.raw`[?&](?:key|sig|code)=`,
   String.raw`\bsshpass +-p *`,
   String.raw`\b(?:redis-cli|docker login)\b[^;|&]*? -[ap] +`,
+  String.raw`\b(?:mysql|mariadb)[\w-]*(?= )[^;|&]*? -p`,
+  String.raw`\b(?:alter|create) +(?:role|user)\b[^;|&]*? password +(?=')`,
+  String.raw`\becho +(?=\S+ *\| *sudo +-[a-z]*S)`,
   String.raw`\bcurl\b[^;|&]*? (?:-[a-z]*u *|--user[ =])['"]?[\w.@-]*:`,
 ];
 
@@ -23,6 +26,7 @@ const SECRET = new RegExp(`(${LEADS.join('|')})(${VALUE})`, 'gi');
 /** In a web address, a slash ends the host, so what follows it is no password. */
 const URL_PASSWORD =
   /(\bhttps?:\/\/[^\s/:@]*:)([^\s/?#'"]+)(?=@)|(\b(?!https?:)[a-z][\w+]*:\/\/[^\s/:@]*:)([^\s'"]+)(?=@)/gi;
+const URL_TOKEN = /(?<=\bhttps?:\/\/)[\w-]{20,}(?=@)/gi;
 const WEB_PATH = /(\bhttps?:\/\/[^\s/?#'"]+)([^\s?#'";|&]*)/gi;
 const KEY_IN_PATH = /(?<=[/:])(?=[\w-]*[\dA-Z])[\w-]{16,}([\w-]{4})(?![\w.-])/g;
 
@@ -36,6 +40,7 @@ export function maskCredentials(command: string): string {
       URL_PASSWORD,
       (_, web, webPassword, other, password) => (web ?? other) + maskValue(webPassword ?? password),
     )
+    .replace(URL_TOKEN, MASK)
     .replace(SECRET, (_, lead: string, value: string) => lead + maskValue(value))
     .replace(WEB_PATH, (_, server: string, path: string) => server + path.replace(KEY_IN_PATH, '…$1'));
 }
