@@ -1,0 +1,82 @@
+import * as z from 'zod';
+import type { Digest } from '../canonical.ts';
+import { Instant, MULTI_AZ_CLUSTER_LENGTH, NetworkName, NodeName, Sha256 } from '../names.ts';
+import { SnapshotKind } from '../snapshots/snapshots.ts';
+import { RESTORED_NODE_TAG, STACK_TAG } from './rds.ts';
+import { shortenToDigest } from './rds-names.ts';
+
+// A database copy is what `restore copy` creates: temporary databases in RDS, beside those that the node uses.
+
+/** Below `ledgers/`, where every release copies and accepts records that it does not know. */
+export const DATABASE_COPIES_PREFIX = 'ledgers/all/database-copies/';
+
+/** The tag of a copy's databases. Its value is the copy's name. */
+export const COPY_TAG = 'ledgerhold:copy';
+
+export const DEFAULT_COPY_SECONDS = 8 * 3600;
+export const MAX_COPY_SECONDS = 30 * 86_400;
+
+const NAME_PREFIX = 'ledgerhold-copy-';
+const NAME_PATTERN = `${NAME_PREFIX}[0-9a-f]{8}-[0-9a-f]{6}`;
+
+/** The start of the names of a network's copies, their databases and their secrets. Permissions are limited to it. */
+export const getCopyPrefix = (network: string, digest: Digest): string =>
+  `${NAME_PREFIX}${shortenToDigest(network, digest)}-`;
+
+/** The name of the copy to which a name of a copy, or of one of its databases, belongs. */
+export const findCopyName = (name: string): string | undefined => new RegExp(`^${NAME_PATTERN}(?=-|$)`).exec(name)?.[0];
+
+/** The number keeps two names apart if their components must be cut. */
+export const getCopyDatabaseName = (copy: string, index: number, component: string): string =>
+  `${copy}-${index + 1}-${component}`.slice(0, MULTI_AZ_CLUSTER_LENGTH).replace(/-$/, '');
+
+/**
+ * Whether a database with the name of this copy is one that it has created. A database of a stack or of a recovery is
+ * not, even if somebody has renamed and tagged it.
+ */
+export const isDatabaseOfCopy = (copy: string, tags: Readonly<Record<string, string>>): boolean =>
+  tags[COPY_TAG] === copy && tags[STACK_TAG] === undefined && tags[RESTORED_NODE_TAG] === undefined;
+
+const commonFields = {
+  network: NetworkName,
+  node: NodeName,
+  /** Also the name of the secret with its master password. */
+  name: z.string().regex(new RegExp(`^${NAME_PATTERN}$`)),
+  by: z.string(),
+  at: Instant,
+  signer: Sha256,
+};
+
+/** `<node>/<name>.created.json`. It is stored before anything is created, so that the stack finds all of it. */
+export const DatabaseCopy = z.strictObject({
+  format: z.literal('ledgerhold/database-copy/1'),
+  ...commonFields,
+  /** The restored backup. For a point in time, it supplies only the databases' settings. */
+  set: z.string(),
+  pointInTime: Instant.optional(),
+  /** When the copy expires. */
+  until: Instant,
+  securityGroups: z.array(z.string()),
+  databases: z.array(z.strictObject({ id: z.string(), kind: SnapshotKind, components: z.array(z.string()) })),
+});
+export type DatabaseCopy = z.infer<typeof DatabaseCopy>;
+
+/** `<node>/<name>.removed.json`: RDS has accepted the deletion of all its databases, and its secret is deleted. */
+export const CopyRemoval = z.strictObject({ format: z.literal('ledgerhold/database-copy-removal/1'), ...commonFields });
+export type CopyRemoval = z.infer<typeof CopyRemoval>;
+
+/** The fields from which the key of either record follows. */
+export const CopyRecord = z.looseObject({ format: z.string(), ...commonFields });
+export type CopyRecord = z.infer<typeof CopyRecord>;
+
+/** The `by` of a removal after the expiry. */
+export const REMOVED_BY_STACK = 'the stack';
+
+export const hasCopyExpired = ({ until }: Pick<DatabaseCopy, 'until'>, now: Date): boolean =>
+  Date.parse(until) <= now.getTime();
+
+/** Deletes copies. Rejects with `RdsUnavailable`, `RdsRefused`, or an error of Secrets Manager. */
+export interface CopyJanitor {
+  /** Deletes a copy's secret, and starts deleting its databases. Resolves to those that RDS cannot delete yet. */
+  remove(name: string): Promise<readonly string[]>;
+}
