@@ -25,10 +25,6 @@ export const getDeploymentIfChainRunsOnAws = ({ aws }: Config, node: EthereumNod
 export const canLambdaReadRpcSettings = ({ monitor, validators }: EthereumNode): boolean =>
   [monitor, ...validators].flatMap(listRpcSettings).every(isReadableByLambda);
 
-/** Whether the deployed schedules run this node. */
-export const isBackedUpOnAws = (config: Config, node: AnyNode): boolean =>
-  isChainNode(node) ? getDeploymentIfChainRunsOnAws(config, node) !== undefined : runsOnAws(config, node);
-
 const listRpcSettings = ({ rpc, auth }: RpcNode): (string | Secret)[] => [rpc, ...Object.values(auth ?? {})];
 
 const isReadableByLambda = (value: string | Secret): boolean =>

@@ -3,8 +3,9 @@ import { type DumpLogin, DumpSource } from '../../core/aws/dump-task.ts';
 import type { ComponentName } from '../../core/names.ts';
 import { splitPostgresHosts } from '../../core/parsing/normalize-url.ts';
 import { getSetLedger, listNonDatabaseComponents } from '../../protocols/registry.ts';
+import { getDeploymentIfChainRunsOnAws, runsOnAws } from '../from-aws.ts';
 import type { AnyNode, ComponentConfig, PostgresConfig, SetNode } from '../nodes.ts';
-import { isSetNode } from '../order.ts';
+import { isChainNode, isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { findArchiveSource } from '../sets/archives.ts';
 import { countConcurrentDumps } from '../sets/concurrent-dumps.ts';
@@ -44,6 +45,12 @@ export function getFargateNodes({ nodes }: Config): Readonly<Record<string, Farg
 export function isDumpedInFargate(config: Config, node: AnyNode): boolean {
   if (config.aws === undefined || !isSetNode(node) || node.fargate === undefined) return false;
   return Object.values(getNodeCaptureSources(config, node)).every((source) => !('elsewhere' in source));
+}
+
+/** Whether the deployed schedules run this node. */
+export function isBackedUpOnAws(config: Config, node: AnyNode): boolean {
+  if (isChainNode(node)) return getDeploymentIfChainRunsOnAws(config, node) !== undefined;
+  return runsOnAws(config, node) || isDumpedInFargate(config, node);
 }
 
 function getNodeCaptureSources(config: Config, node: SetNode): CaptureSources[string] {

@@ -19,6 +19,12 @@ export function explainUntestable(config: Config, node: AnyNode): string | undef
   return isDumped ? undefined : 'its databases are backed up as snapshots';
 }
 
+/** `serve` leaves a node that Fargate dumps to its stack, although a command can test it here. */
+export function canServeTest(config: Config, node: AnyNode): boolean {
+  const usesFargate = config.aws !== undefined && !isChainNode(node) && node.fargate !== undefined;
+  return !usesFargate && explainUntestable(config, node) === undefined;
+}
+
 /** The seconds between the restore tests that `serve` runs for the node. Undefined if it runs none. */
 export const getRestoreTestSeconds = (config: Config, node: AnyNode): number | undefined =>
-  explainUntestable(config, node) === undefined ? config.restoreTests?.every : undefined;
+  canServeTest(config, node) ? config.restoreTests?.every : undefined;

@@ -1,12 +1,12 @@
 import { stat } from 'node:fs/promises';
-import { getCaptureSources } from '../../config/aws/capture-sources.ts';
+import { getCaptureSources, isBackedUpOnAws } from '../../config/aws/capture-sources.ts';
 import { toEnabledWatchedNodes } from '../../config/aws/watched-nodes.ts';
 import { listChainCompanionNodes } from '../../config/chain/payloads.ts';
-import { isBackedUpOnAws, runsOnAws } from '../../config/from-aws.ts';
+import { runsOnAws } from '../../config/from-aws.ts';
 import type { AnyNode } from '../../config/nodes.ts';
 import { isChainNode } from '../../config/order.ts';
 import { getRestoreAgeLimit } from '../../config/restore/restore-policy.ts';
-import { explainUntestable, getRestoreTestSeconds, WEEKLY_TESTS } from '../../config/restore/restore-tests.ts';
+import { canServeTest, getRestoreTestSeconds, WEEKLY_TESTS } from '../../config/restore/restore-tests.ts';
 import { getBackupNodes } from '../../config/sets/backup-nodes.ts';
 import { getConfiguredSchedule, getTimeOfDay } from '../../config/sets/every.ts';
 import { setting } from '../../core/checks/remedy.ts';
@@ -61,7 +61,7 @@ export async function listConfiguredCheckedNodes(
       isReadBackOff: config.readBack?.perDay === 0,
       testEverySeconds: getRestoreTestSeconds(config, node),
       testsSetting:
-        config.restoreTests === undefined && !explainUntestable(config, node)
+        config.restoreTests === undefined && canServeTest(config, node)
           ? setting('restoreTests', WEEKLY_TESTS)
           : undefined,
     };

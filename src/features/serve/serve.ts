@@ -1,6 +1,6 @@
-import { isBackedUpOnAws } from '../../config/from-aws.ts';
+import { isBackedUpOnAws } from '../../config/aws/capture-sources.ts';
 import { isChainNode } from '../../config/order.ts';
-import { explainUntestable, RESTORE_TESTS_LINE } from '../../config/restore/restore-tests.ts';
+import { canServeTest, RESTORE_TESTS_LINE } from '../../config/restore/restore-tests.ts';
 import type { Assessment } from '../../core/checks/findings.ts';
 import { getErrorMessage } from '../../core/errors.ts';
 import { toSlot } from '../../core/time/schedule.ts';
@@ -121,7 +121,7 @@ async function runSchedules(ctx: Context, metrics?: ServeMetrics): Promise<never
     logProgress(ctx, `${name}: last due ${toSlot(schedule.last(now))}, next ${toSlot(schedule.next(now))}`);
   }
   const { config } = ctx;
-  if (config.restoreTests === undefined && config.nodes.some((node) => explainUntestable(config, node) === undefined))
+  if (config.restoreTests === undefined && config.nodes.some((node) => canServeTest(config, node)))
     logWarning(ctx, `no restore test is scheduled. Add \`${RESTORE_TESTS_LINE}\` to the config.`);
   const names = nodes.map(({ name }) => name);
   const observed = metrics?.observe(names, ports) ?? ports;

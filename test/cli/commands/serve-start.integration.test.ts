@@ -105,6 +105,18 @@ describe('a chain that is deployed', () => {
     expect(status).toBe(200);
   });
 
+  test('`serve` does not schedule a node that Fargate dumps', async () => {
+    const { exit, stderr } = await start(`  - name: bank
+    protocol: canton
+    vpc: { id: vpc-0a1b2c3d, subnets: [subnet-0a1b2c3d], securityGroups: [sg-0a1b2c3d] }
+    fargate: { verifyTls: true }
+    components:
+      participant:
+        postgres: { url: { secretsManager: 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:url-AbCdEf' } }
+`);
+    expect([exit, stderr]).toEqual([2, expect.stringContaining('all nodes of the config are backed up on AWS')]);
+  });
+
   test('`serve` exits with 2 if all configured nodes are backed up on AWS', async () => {
     const { exit, stderr } = await start(DEPLOYED);
     expect([exit, stderr]).toEqual([2, expect.stringContaining('all nodes of the config are backed up on AWS')]);

@@ -1,8 +1,7 @@
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { isDumpedInFargate } from '../../../config/aws/capture-sources.ts';
-import { isBackedUpOnAws } from '../../../config/from-aws.ts';
+import { isBackedUpOnAws } from '../../../config/aws/capture-sources.ts';
 import type { Config } from '../../../config/schema.ts';
 import { findSecretReferences, readSecret } from '../../../config/secrets.ts';
 import {
@@ -46,8 +45,7 @@ export const notificationsCheck: Check = {
 const listReceivers = (notify: object): string[] =>
   Object.keys(notify).filter((key) => key !== 'repeatEvery' && key !== 'smtp');
 
-const isServedHere = (config: Config): boolean =>
-  config.nodes.some((node) => !isBackedUpOnAws(config, node) && !isDumpedInFargate(config, node));
+const isServedHere = (config: Config): boolean => config.nodes.some((node) => !isBackedUpOnAws(config, node));
 
 /** On AWS, CloudWatch notices a silent watchdog. */
 function recommendDeadMansSwitch(config: Config): CheckFinding[] {

@@ -1,4 +1,5 @@
-import { isBackedUpOnAws, isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
+import { isBackedUpOnAws } from '../../../config/aws/capture-sources.ts';
+import { isSecondVaultCopiedOnAws } from '../../../config/from-aws.ts';
 import type { Config } from '../../../config/schema.ts';
 import { advise, setting } from '../../../core/checks/remedy.ts';
 import { type CheckFinding, toOkFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';

@@ -1,4 +1,4 @@
-import { isBackedUpOnAws } from '../../../config/from-aws.ts';
+import { isBackedUpOnAws } from '../../../config/aws/capture-sources.ts';
 import type { AnyNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { type CheckFinding, toOkFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';

@@ -1,4 +1,4 @@
-import { isBackedUpOnAws } from '../../../config/from-aws.ts';
+import { isBackedUpOnAws } from '../../../config/aws/capture-sources.ts';
 import type { AnyNode, EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode, isSetNode } from '../../../config/order.ts';
 import { SecretMissing } from '../../../config/secrets.ts';
