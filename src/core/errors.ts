@@ -111,6 +111,18 @@ export async function readOrElse<T, Unchecked>(
   }
 }
 
+/** Reads all items at once. Has the values of those that could be read, and the failures of the others, both in order. */
+export async function readEach<Item, T>(
+  items: readonly Item[],
+  read: (item: Item) => Promise<T>,
+): Promise<{ readonly values: T[]; readonly failures: LedgerholdError[] }> {
+  const results = await Promise.all(items.map((item) => tryRead(() => read(item))));
+  return {
+    values: results.flatMap((result) => (result.failure === undefined ? [result.value] : [])),
+    failures: results.flatMap(({ failure }) => failure ?? []),
+  };
+}
+
 /** Runs work on which no result depends, such as cleaning up, and ignores a `LedgerholdError`. */
 export async function runBestEffort(work: () => Promise<unknown>): Promise<void> {
   try {

@@ -131,6 +131,14 @@ export function describeAnswer(server: string, response: JsonApiResponse): strin
   return diagnosis === undefined ? `${server} answered ${response.status}` : `in front of ${server}, ${diagnosis.text}`;
 }
 
+/** What proxies answer if no server is behind them. Without a route, some answer 404 in no form of their own. */
+const NO_SERVER_STATUSES = [502, 503, 521, 522, 523];
+
+const withoutServer = new WeakSet<object>();
+
+/** Whether the answer behind an error of `attributeToGateway` says that the server is not at this address. */
+export const isGoneBehindGateway = (error: unknown): boolean => withoutServer.has(Object(error));
+
 /**
  * If a proxy has answered in the place of `server`, replaces the error's message and remedy. The error keeps its class,
  * because programs and retry rules depend on its name.
@@ -141,6 +149,8 @@ export function attributeToGateway<Failure extends LedgerholdError>(
   response: JsonApiResponse,
 ): Failure {
   const diagnosis = diagnoseGatewayAnswer(response);
+  const isWithoutServer = diagnosis !== undefined && NO_SERVER_STATUSES.includes(response.status);
+  if (isWithoutServer || response.status === 404) withoutServer.add(error);
   if (diagnosis === undefined) return error;
 
   // A wrong address leads to such pages too, and only the client's own remedy names the right one.

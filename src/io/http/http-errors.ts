@@ -37,14 +37,15 @@ export const ProxyRefused = defineError(
   ],
 );
 
-export const RequestTimedOut = defineError(
-  'RequestTimedOut',
-  'external',
-  (where: string, what: 'connect' | 'answer', milliseconds: number) => [
-    `${where} did not ${what} within ${milliseconds / 1000} s`,
-    'Check the load of that host, then try again.',
-  ],
-);
+export class RequestTimedOut extends defineError('RequestTimedOut', 'external') {
+  /** `answer`: something has accepted the connection. */
+  readonly phase: 'connect' | 'answer';
+
+  constructor(where: string, phase: 'connect' | 'answer', milliseconds: number) {
+    super(`${where} did not ${phase} within ${milliseconds / 1000} s`, 'Check the load of that host, then try again.');
+    this.phase = phase;
+  }
+}
 
 export const TlsFailed = defineError('TlsFailed', 'external', (where: string, code: string, options?: ErrorOptions) => [
   `the certificate of ${where} was not accepted: ${code}`,

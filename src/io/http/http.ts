@@ -100,7 +100,7 @@ export function createGuardedHttp(outbound: OutboundAllowlist, settings: HttpSet
     } as const;
     let response: IncomingMessage | undefined;
     try {
-      response = await sendRequest(url, options, body, endpointLabel, connectMs);
+      response = await sendRequest(url, options, body, endpointLabel, connectMs, deadline.noteConnected);
       return await readResponse(response, url, endpointLabel, { maxBytes, ...(consumeBody && { consumeBody }) });
     } catch (error) {
       throw deadline.signal.aborted
@@ -124,6 +124,7 @@ async function sendRequest(
   body: string | undefined,
   endpointLabel: string,
   connectMs: number,
+  onConnected: () => void,
 ): Promise<IncomingMessage> {
   const secure = url.protocol === 'https:';
   const { request } = loadHttpModule(url.protocol);
@@ -131,10 +132,14 @@ async function sendRequest(
   const call = request(url, options);
   const timer = setTimeout(() => call.destroy(new RequestTimedOut(endpointLabel, 'connect', connectMs)), connectMs);
   const clearConnectTimer = () => clearTimeout(timer);
+  const noteConnected = () => {
+    clearConnectTimer();
+    onConnected();
+  };
   call.once('socket', (socket) => {
     // A reused socket is connected already. It would collect one listener for each call.
-    if (socket.connecting) socket.once(secure ? 'secureConnect' : 'connect', clearConnectTimer);
-    else clearConnectTimer();
+    if (socket.connecting) socket.once(secure ? 'secureConnect' : 'connect', noteConnected);
+    else noteConnected();
   });
   call.once('close', clearConnectTimer);
   call.once('response', responded.resolve);
@@ -199,8 +204,9 @@ async function readBoundedBody(response: IncomingMessage, maxBytes: number, endp
 /** Avoids `AbortSignal.any` with a timeout signal, because a garbage-collected timeout signal never fires. */
 function createTimeoutAbortSignal(endpointLabel: string, totalMs: number, signal: AbortSignal | undefined) {
   const controller = new AbortController();
+  let phase: RequestTimedOut['phase'] = 'connect';
   // Errors are created lazily: capturing a stack trace takes longer than the rest of a small call.
-  const timer = setTimeout(() => controller.abort(new RequestTimedOut(endpointLabel, 'answer', totalMs)), totalMs);
+  const timer = setTimeout(() => controller.abort(new RequestTimedOut(endpointLabel, phase, totalMs)), totalMs);
   const forwardAbort = () => controller.abort(signal?.reason);
   if (signal?.aborted === true) forwardAbort();
   signal?.addEventListener('abort', forwardAbort, { once: true });
@@ -208,7 +214,10 @@ function createTimeoutAbortSignal(endpointLabel: string, totalMs: number, signal
     clearTimeout(timer);
     signal?.removeEventListener('abort', forwardAbort);
   };
-  return { signal: controller.signal, clear: cleanUp };
+  const noteConnected = () => {
+    phase = 'answer';
+  };
+  return { signal: controller.signal, clear: cleanUp, noteConnected };
 }
 
 const TLS_CODES = /^(?:ERR_TLS|ERR_SSL|EPROTO|CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|INVALID_CA)/;

@@ -7,7 +7,6 @@ import { tryParseJson } from '../../core/parsing/json.ts';
 import { buildCopyNotes, keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../core/sets/ledger-copies.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { LocalFetchPorts } from '../contracts/fetched.ts';
-import { ignoreNodeError } from '../shared/answers.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { readChannelBackups } from './channel-backups.ts';
 import {
@@ -51,7 +50,7 @@ export async function captureSettings(
   const read = await readWithIncludes(folder, [SETTINGS_FILE, ...configs]);
   const { [SETTINGS_FILE]: text = '', ...files } = read.files;
   const plugin = StoredSettings.shape.plugin.safeParse(tryParseJson(text)).data;
-  const tip = await ignoreNodeError(readTip(rpc));
+  const tip = await readOrNote('the node’s block height', () => readTip(rpc));
   const channels = await readOrNote(CHANNEL_RECORDS, () => readChannelBackups(rpc));
   // An empty list makes every channel count as not backed up, so that `serve` repeats the backup.
   const fundings = unread.has(CHANNEL_RECORDS) ? [] : channels?.fundings;
@@ -61,10 +60,15 @@ export async function captureSettings(
     spools: await realpath(join(folder, 'ledgerhold-spool')).catch(() => undefined),
     files,
     args: toCommandLine(options),
-    firstBlock: tip === undefined ? undefined : await ignoreNodeError(readFirstBlock(rpc, tip)),
+    firstBlock:
+      tip === undefined ? undefined : await readOrNote('the node’s first block', () => readFirstBlock(rpc, tip)),
     scb: channels?.records,
   };
-  const answer = await ignoreNodeError(readChannelsCopy(rpc));
+  const answer = await readOrElse(
+    () => readChannelsCopy(rpc),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the copy is then unconfirmed, and one that was missing stays so
+    () => undefined,
+  );
   const seen = answer ?? (await inferChannelsCopy(settings, ports));
   const wallet = seen.isExternal && (await ports.readWallet?.(folder));
   // Also without the plugin: that is when the replica must learn that it is behind.

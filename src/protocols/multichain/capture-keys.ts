@@ -1,9 +1,9 @@
 import * as z from 'zod';
+import { readOrElse } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import { buildCopyNotes } from '../../core/sets/ledger-copies.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import type { FetchPorts, LocalFetchPorts } from '../contracts/fetched.ts';
-import { ignoreNodeError } from '../shared/answers.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { readSettledBlock, readTip, selectMiners } from './chain.ts';
 import { CONF_FILES } from './conf.ts';
@@ -38,8 +38,11 @@ export async function captureKeys(
   const rpc = await createWalletRpc(node, ports);
   const document = await withUnlockedWallet(node, rpc, ports, () => fetchKeysDocument(node, rpc, copiedAddresses));
   const network = await fetchPeerNotes(node, rpc, document, ports);
-  // A damaged earlier backup must not cost this one.
-  const previous = ports.readPreviousFacts && (await ignoreNodeError(ports.readPreviousFacts()));
+  const previous = await readOrElse(
+    async () => ports.readPreviousFacts?.(),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a damaged earlier backup must not cost this one, and only peers in an outage lose their credit
+    () => undefined,
+  );
   const found = await readAllCopies(node, rpc, ports, previous);
   const copies = { ...buildCopyNotes(found, node.acceptLoss), ...buildKnownPeersNote(found) };
   const conf = folder === undefined ? undefined : await readNodeFiles(folder, CONF_FILES);
@@ -129,11 +132,11 @@ async function fetchPeerNotes(
 ): Promise<Record<string, string>> {
   const handshakes = await ignoreRefusedCall(readHandshakeAddresses(rpc));
   if (handshakes === undefined) return {};
-  const twin = await findOwnAddressUsedByOtherActiveNode(
-    node,
-    handshakes,
-    new Set(keys.map(({ address }) => address)),
-    ports,
+  const owned = new Set(keys.map(({ address }) => address));
+  const twin = await readOrElse(
+    () => findOwnAddressUsedByOtherActiveNode(node, handshakes, owned, ports),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it must not cost the backup, and the check of the running node shows it
+    () => undefined,
   );
   return { peers: String(handshakes.peers.length), ...(twin !== undefined && { twin }) };
 }

@@ -5,7 +5,6 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getPacer } from '../../io/async/pacer.ts';
 import { createJsonRpcClient, type RpcFailure, type RpcOutcome } from '../../io/http/json-rpc.ts';
 import type { NodePorts } from '../contracts/fetched.ts';
-import { ignoreNodeError } from '../shared/answers.ts';
 import { readNodeFiles } from '../shared/node-files.ts';
 import { systemRetryTiming, withNetworkRetry, withRateLimitWaits } from '../shared/retry.ts';
 import { CONF_FILES, readOption } from './conf.ts';
@@ -35,10 +34,6 @@ export interface WalletRpc {
 export async function ignoreRefusedCall<T>(call: Promise<T>): Promise<T | undefined> {
   return call.catch(ignoreError(WalletCallFailed));
 }
-
-/** Calls a node once, without retries. */
-export const isNodeReachable = async (rpc: WalletRpc): Promise<boolean> =>
-  (await ignoreNodeError(rpc.callOnce('getblockcount', []).then(() => true))) ?? false;
 
 /** The part of a node's config that RPC calls need. */
 export type MultiChainRpcNode = Pick<MultiChainNode, 'blockchain' | 'rpc' | 'auth' | 'folder' | 'state'> & {

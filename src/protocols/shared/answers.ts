@@ -1,13 +1,7 @@
-import { readOrElse } from '../../core/errors.ts';
+import { NodeUnavailable } from '../../core/chain/chain.ts';
 import { listErrorCodes } from '../../io/async/outages.ts';
-
-/** Resolves to undefined if the node does not answer, or answers with an error. */
-export const ignoreNodeError = <T>(call: Promise<T>): Promise<T | undefined> =>
-  readOrElse(
-    () => call,
-    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- each caller shows a node without an answer as unconfirmed, or leaves out optional detail
-    () => undefined,
-  );
+import { isGoneBehindGateway } from '../../io/http/gateway.ts';
+import { HostUnreachable, ProxyRefused, RequestTimedOut } from '../../io/http/http-errors.ts';
 
 const FAILURE_CODES = /^(?:429|50[234]|ECONNRESET|EPIPE|RpcUnavailable|Throttling\w*)$/;
 
@@ -15,11 +9,19 @@ const FAILURE_CODES = /^(?:429|50[234]|ECONNRESET|EPIPE|RpcUnavailable|Throttlin
 export const isServerFailure = (error: unknown): boolean =>
   listErrorCodes(error).some((code) => FAILURE_CODES.test(code));
 
-/** Like `ignoreNodeError`, but rejects if the node is there and has failed. For a caller to whom a running node matters. */
+/**
+ * Whether nothing accepts a connection at a node's address, or a proxy says that nothing is behind it. A node that
+ * hangs, drops the connection, refuses the login or answers with an error may be running.
+ */
+export function isNodeAbsent(error: unknown): boolean {
+  if (error instanceof NodeUnavailable) return error.cause === undefined || isNodeAbsent(error.cause);
+  if (error instanceof RequestTimedOut) return error.phase === 'connect';
+  if (error instanceof HostUnreachable) return !isServerFailure(error);
+  return error instanceof ProxyRefused || isGoneBehindGateway(error);
+}
+
+/** Resolves to undefined if the node is absent, and rejects with any other failure. */
 export const ignoreAbsentNode = <T>(call: Promise<T>): Promise<T | undefined> =>
-  readOrElse(
-    () => call,
-    (failure): undefined => {
-      if (isServerFailure(failure)) throw failure;
-    },
-  );
+  call.catch((error: unknown): undefined => {
+    if (!isNodeAbsent(error)) throw error;
+  });

@@ -1,12 +1,11 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { tryParseJson } from '../../core/parsing/json.ts';
 import type { Captured } from '../../core/sets/receipts.ts';
 import { describeAnswer } from '../../io/http/gateway.ts';
 import type { Http } from '../../io/http/http.ts';
 import { withRateLimitRetry } from '../../io/http/paced-http.ts';
 import type { Calls } from '../contracts/fetched.ts';
-import { ignoreNodeError } from '../shared/answers.ts';
 
 /** What a validator app or an SV app reports without credentials. */
 export const AppStatus = z.object({
@@ -107,8 +106,10 @@ const Version = z.object({ version: z.string().regex(/^\d+\.\d+\.\d+[\w.+-]{0,90
 
 /** Returns undefined if the app is unreachable or reports no valid version. */
 export async function fetchAppVersion(url: string, http: Http, signal?: AbortSignal): Promise<string | undefined> {
-  const response = await ignoreNodeError(
-    withRateLimitRetry(http)(`${url.replace(/\/+$/, '')}/version`, signal && { signal }),
+  const response = await readOrElse(
+    () => withRateLimitRetry(http)(`${url.replace(/\/+$/, '')}/version`, signal && { signal }),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the version only adds to a message, or refuses earlier than the app would
+    () => undefined,
   );
   return response?.status === 200 ? Version.safeParse(tryParseJson(response.body.toString())).data?.version : undefined;
 }

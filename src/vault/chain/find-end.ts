@@ -76,7 +76,10 @@ async function findSplitOfDissenters(
 ): Promise<Split | undefined> {
   const names = answers.flatMap(({ outcome, validator }) => (['differs', 'behind'].includes(outcome) ? validator : []));
   if (names.length === 0) return undefined;
-  return findSplit([{ node: source.monitor, head: end.number }, ...(await source.readHeads(names, signal))], signal);
+
+  // A failure must not cost the backup. The run warns of each dissenter, and the check of the validators compares again.
+  const heads = [{ node: source.monitor, head: end.number }, ...(await source.readHeads(names, signal))];
+  return (await findSplit(heads, signal)).split;
 }
 
 export const RECONNECT_REMEDY =

@@ -135,7 +135,9 @@ export async function recordNodeIds(
       ['agrees', 'behind'].includes(outcome) ? validator : [],
     );
     const validators = (await source.readHeads(names, signal)).map((each) => each.node);
-    const seen = await fetchNodeIds([source.monitor, ...validators], signal);
+    const seen = await fetchNodeIds([source.monitor, ...validators], signal, (failure): undefined => {
+      warn?.(`the id of a node was not recorded: ${failure.message}`);
+    });
     if (seen.size === 0) return;
     const keys = [await signer.fingerprint(), ...((await ports.readPublicKeys?.()) ?? [])];
     const log = await readIdentityLog(vault, NODE_IDS, node, keys);

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { runBestEffort } from '../../../src/core/errors.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
 import { connectReplica } from '../../../src/features/lightning/connect.ts';
@@ -10,7 +11,6 @@ import type { Write } from '../../../src/features/lightning/ports.ts';
 import { readReplicaCopy, testReplica } from '../../../src/features/lightning/use-cases/replica-copy.ts';
 import { readSoundHistory } from '../../../src/features/restore/ledgers/chain/valid-history.ts';
 import { lightning } from '../../../src/protocols/lightning/lightning.ts';
-import { ignoreNodeError } from '../../../src/protocols/shared/answers.ts';
 import { createInspector } from '../../../src/vault/checks/inspect.ts';
 import type { CheckedNode } from '../../../src/vault/checks/ports.ts';
 import { resolveTrustedKeys } from '../../../src/vault/logs/trust.ts';
@@ -76,7 +76,7 @@ behavesLikeAHistory('a chain', async () => {
     },
     backUpEmptySource: async () => {
       node.chain = await buildToyChain(buildBranch(1, 1));
-      await ignoreNodeError(run('empty'));
+      await runBestEffort(() => run('empty'));
     },
     [Symbol.asyncDispose]: async () => {},
   };
@@ -117,7 +117,7 @@ behavesLikeAHistory('Lightning’s replica', async () => {
   const log = join(options.folder, 'alice/1.log');
   return {
     restore,
-    readBack: () => ignoreNodeError(restore()),
+    readBack: () => runBestEffort(restore),
     readRecovery: () =>
       readRecovery(
         { name: 'toy-1', kind: 'sets', outside: { protocol: 'lightning', acceptLoss: [], readCopies } },
@@ -128,7 +128,7 @@ behavesLikeAHistory('Lightning’s replica', async () => {
       await server.close();
       return async () => void (server = await startReplica({ ...options, port: replica.port }));
     },
-    backUpEmptySource: () => ignoreNodeError(append(toyWrites(1))),
+    backUpEmptySource: () => runBestEffort(() => append(toyWrites(1))),
     [Symbol.asyncDispose]: () => server.close().then(() => rm(root, { recursive: true })),
   };
 });

@@ -232,8 +232,7 @@ export class ChainWorld implements World {
       async *streamBlocks(first) {
         yield node.blocks.get(first)?.bytes ?? new Uint8Array();
       },
-      ask: async (method) => live.tryCall?.(method),
-      tryCall: async (method) => {
+      ask: async (method) => {
         const answers: Record<string, unknown> = {
           eth_blockNumber: node.height,
           eth_getBlockByNumber: { number: node.height, timestamp: this.isProducing ? NOW.getTime() / 1000 : 0 },

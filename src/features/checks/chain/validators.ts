@@ -6,6 +6,7 @@ import {
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
+  toUnreadFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
 import { fetchHeadsOfRespondingNodes } from '../../../protocols/ethereum/nodes/agreement.ts';
@@ -40,7 +41,7 @@ const PATIENCE_MS = 5000;
 async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<CheckFinding[]> {
   const { monitor, validators } = await openChainClients(ctx, chain, () => {});
   const heads = await fetchHeadsOfRespondingNodes([monitor, ...validators], { ...ctx, patienceMs: PATIENCE_MS });
-  const split = await findSplit(heads, ctx.signal);
+  const { split, failures } = await findSplit(heads, ctx.signal);
   const ofOwnNode = await catchErrorAsFinding(async () => {
     const own = await readOwnNode(ctx.vault, chain, await ctx.readTrustedKeys());
     return [
@@ -52,7 +53,7 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
   });
   const ofNetwork: CheckFinding[] = split
     ? [{ ...toFailFinding('SPLIT', describeSplit(split), SPLIT_REMEDY), alarm: 'BLOCKS_REPLACED', occurrence: 'SPLIT' }]
-    : [];
+    : failures.map((failure) => toUnreadFinding('the branch of a node', failure));
   return [...ofNetwork, ...ofOwnNode].map((finding) => ({ ...finding, text: `${chain.name}: ${finding.text}` }));
 }
 

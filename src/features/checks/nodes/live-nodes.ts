@@ -1,6 +1,6 @@
 import { isSetNode } from '../../../config/order.ts';
 import { type CheckFinding, toUnreadDatabaseFinding, toUnreadFinding } from '../../../core/checks/results.ts';
-import { LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
+import { ignoreError, LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
 import type { Commitments } from '../../../core/sets/commitments.ts';
 import { type LedgerCopy } from '../../../core/sets/ledger-copies.ts';
 import { createCache } from '../../../io/async/cache.ts';
@@ -8,6 +8,7 @@ import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { SCHEMA_ROLES } from '../../../protocols/canton/schema-reads.ts';
+import { LightningSilent } from '../../../protocols/lightning/errors.ts';
 import { getSetLedger } from '../../../protocols/registry.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
 import { ignoreAbsentNode } from '../../../protocols/shared/answers.ts';
@@ -129,7 +130,7 @@ async function readLiveCopies(ctx: Context, node: SetNode, timeoutSeconds: numbe
   const askNode = async (signal: AbortSignal) => ledger.readCopies?.(node, createNodePorts(ctx, now, signal), others);
   const folder = ledger.getReplicationFolder?.(node);
   const [read, replica] = await Promise.all([
-    tryRead(() => ignoreAbsentNode(withTimeLimit(seconds, ctx.signal, askNode))),
+    tryRead(() => ignoreAbsentNode(withTimeLimit(seconds, ctx.signal, askNode)).catch(ignoreError(LightningSilent))),
     folder === undefined ? undefined : readReplicaCopy(folder, now(), seconds),
   ]);
   const { failure } = read;

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { appendFile, readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { getErrorMessage } from '../../../core/errors.ts';
+import { getErrorMessage, ignoreError } from '../../../core/errors.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { rewriteFile, writeFileAtomically } from '../../../io/system/replace-file.ts';
 import {
@@ -12,9 +12,8 @@ import {
   type LightningdOption,
 } from '../../../protocols/lightning/lightningd-config.ts';
 import { PLUGIN_FILE, readOptions } from '../../../protocols/lightning/options.ts';
-import { createLightningRpc } from '../../../protocols/lightning/rpc.ts';
+import { createLightningRpc, MethodMissing } from '../../../protocols/lightning/rpc.ts';
 import { findSocket } from '../../../protocols/lightning/socket.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { FileNotWritten } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
@@ -39,7 +38,9 @@ export async function installPlugin(ctx: BaseContext, request: PluginSetupReques
   const config = await loadLightningdConfig(ctx, request.args);
   const isRunning = (await findSocket(config)).state === 'answers';
   // Only the running node knows its whole command line.
-  const running = isRunning ? await ignoreNodeError(readOptions(createLightningRpc(config, ctx.signal))) : undefined;
+  const running = isRunning
+    ? await readOptions(createLightningRpc(config, ctx.signal)).catch(ignoreError(MethodMissing))
+    : undefined;
   assertReplicable(
     running?.find(({ name }) => name === 'wallet')?.value ?? getLastOptionValue(config.options, 'wallet'),
   );

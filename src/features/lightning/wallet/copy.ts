@@ -1,4 +1,4 @@
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import { countNeededStandbys, detectReplicationMode, type Primary } from '../../../core/replication/posture.ts';
 import type { LedgerCopy } from '../../../core/sets/ledger-copies.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
@@ -8,7 +8,6 @@ import type { Session } from '../../../io/postgres/sessions/session-port.ts';
 import { isThisMachine } from '../../../io/system/local-host.ts';
 import { readOptions, toChannelsCopy } from '../../../protocols/lightning/options.ts';
 import { createLightningRpc } from '../../../protocols/lightning/rpc.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import type { Environment } from '../../shared/context.ts';
 import { parseWallet, type Wallet } from './address.ts';
 import { readPostgresState, readSqliteState, withWalletSession } from './read.ts';
@@ -27,7 +26,11 @@ export async function readWitnessNotes(
   environment: Environment,
   signal: AbortSignal,
 ): Promise<Record<string, string>> {
-  const wallet = await ignoreNodeError(readRunningWallet(folder, signal));
+  const wallet = await readOrElse(
+    () => readRunningWallet(folder, signal),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a restore compares with the newest backup that has these notes
+    () => undefined,
+  );
   const state =
     wallet?.kind === 'postgres' ? await readPostgresState(wallet, environment) : wallet && readSqliteState(wallet.main);
   return state?.kind === 'read' ? { [WITNESS_NOTE]: formatChannelStates(state.channels) } : {};
@@ -39,9 +42,10 @@ export async function readStandbyCopy(
   environment: Environment,
   signal: AbortSignal,
 ): Promise<LedgerCopy | undefined> {
-  const wallet = await ignoreNodeError(readRunningWallet(folder, signal));
-  if (wallet?.kind !== 'postgres') return undefined;
   try {
+    const wallet = await readRunningWallet(folder, signal);
+    if (wallet.kind !== 'postgres') return undefined;
+
     const found = await withTimeLimit(TIMEOUT_SECONDS, signal, () =>
       withWalletSession(wallet, environment, queryStandbys),
     );

@@ -27,7 +27,8 @@ export interface Waiter extends WaitOptions {
 /** `isOutage`: what the check asks has not answered. */
 export async function readCheck(check: Step['check'], run: RunState): Promise<[StepCheck, isOutage: boolean]> {
   try {
-    return [(await check?.(run)) ?? cannotTell(), false];
+    const seen = (await check?.(run)) ?? cannotTell();
+    return [seen, seen.unread !== undefined];
   } catch (error) {
     if (!(error instanceof LedgerholdError)) throw error;
     if (isUnread(error)) return [{ ...notDone(error.message), unread: error }, true];

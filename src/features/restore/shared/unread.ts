@@ -1,5 +1,5 @@
 import { LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
-import { type StepCheck } from '../../../core/restore/steps.ts';
+import { DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { withRetry } from '../../../io/async/retry.ts';
 import { isDatabaseGone, isServerFullError } from '../../../io/postgres/failures.ts';
@@ -33,6 +33,18 @@ export function isUnread(error: unknown): boolean {
   // A person answers for a database in RDS that this runner has never read, unless it is only full.
   if (error instanceof DatabaseUnseen) return isServerFullError(error);
   return error instanceof LedgerholdError && UNREAD_ERRORS.has(error.name) && !isDatabaseGone(error);
+}
+
+/**
+ * The result of a check that has found nothing wrong with the nodes that it could read. It names every other node, because
+ * a person's confirmation counts for as long as the text stays the same.
+ */
+export function passUnlessUnread(failures: readonly LedgerholdError[]): StepCheck {
+  const [unread] = failures;
+  if (unread === undefined) return DONE;
+
+  const messages = new Set(failures.map(({ message }) => message).sort());
+  return { ...notDone([...messages].join('; ')), unread };
 }
 
 /** Whether a check has failed for a cause that no wait ends, such as a wrong password. */

@@ -2,6 +2,7 @@ import { existsSync, globSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import * as z from 'zod';
+import { readOrElse } from '../../../core/errors.ts';
 import { formatCopyRemedy } from '../../../core/sets/ledger-copies.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
@@ -13,7 +14,6 @@ import { readChainCopy } from '../../../protocols/multichain/health/copies.ts';
 import { OUTSIDE_PARTS } from '../../../protocols/multichain/multichain.ts';
 import { createWalletRpc } from '../../../protocols/multichain/rpc.ts';
 import { listWalletAddresses } from '../../../protocols/multichain/wallet.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { type NodeFiles, readNodeFiles } from '../../../protocols/shared/node-files.ts';
 import { readSettingsIfPresent } from '../../lightning/plugin/settings.ts';
 import { formatLightningdArgsSuffix, listFolderArgs } from '../../lightning/use-cases/local-node.ts';
@@ -115,7 +115,10 @@ async function discoverMultiChain(ctx: DiscoveryContext, folder: string, url: st
     throw new NodeNotFound(`the node of ${folder} does not answer: ${cause.message}`, advice, { cause });
   });
   const parts = [formatCount((await listWalletAddresses(rpc)).size, 'address', 'addresses')];
-  const copy = await ignoreNodeError(readChainCopy(node, rpc, ports));
+  const copy = await readOrElse(
+    () => readChainCopy(node, rpc, ports),
+    ({ message }) => void ctx.report({ type: 'warning', message: `not checked: who else has the chain (${message})` }),
+  );
   if (copy?.state === 'missing')
     ctx.report({ type: 'warning', message: `${copy.text}. ${formatCopyRemedy('chain', OUTSIDE_PARTS.chain)}` });
   const found = [{ node: name, title: 'MultiChain node', parts }];

@@ -1,7 +1,7 @@
 import type { DatabaseReader } from '../../../core/aws/probe.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { CredentialsRefused, UnsafeAuthRefused } from '../../../io/http/oauth.ts';
 import { ServiceUrl } from '../../../protocols/schema/values.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { fetchIdentities } from '../../../protocols/splice/identities.ts';
 import { KeysNotGivenOut, NotAnAdministrator } from '../../../protocols/splice/identities-errors.ts';
 import { createHttpCalls } from '../../shared/ledgers/ledger-ports.ts';
@@ -19,7 +19,12 @@ export const IN_DATABASE = { keptElsewhere: 'in the participant’s database, or
 export async function preferDump(identities: FoundIdentities, participant: DatabaseReader): Promise<FoundIdentities> {
   const { keptElsewhere, ...login } = identities;
   if (keptElsewhere === undefined) return identities;
-  const { keys = [], kmsKeys = [] } = (await ignoreNodeError(participant.readInventory())) ?? {};
+  const { keys = [], kmsKeys = [] } =
+    (await readOrElse(
+      () => participant.readInventory(),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the config then claims nothing about the dump’s keys
+      () => undefined,
+    )) ?? {};
   return keys.length > 0 && kmsKeys.length === 0 ? { fromDump: true, ...login } : identities;
 }
 

@@ -1,6 +1,7 @@
 import { isSetNode } from '../../../config/order.ts';
 import type { Config } from '../../../config/schema.ts';
 import { omitSecretVariables } from '../../../config/secrets.ts';
+import { readOrElse, runBestEffort } from '../../../core/errors.ts';
 import { DEFAULT_READ_BACK_BYTES_PER_DAY, getBytesReadToday } from '../../../core/evidence/due.ts';
 import type { Evidence, Result } from '../../../core/evidence/record.ts';
 import { isInRepository, listData } from '../../../core/kinds/kinds.ts';
@@ -15,7 +16,6 @@ import {
   type RepositoryOptions,
 } from '../../../io/postgres/wal/repository.ts';
 import { type BackupVerdict, measureLog, verifyRepository } from '../../../io/postgres/wal/verify.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import type { RepositoryRead, RepositoryReader } from '../../../vault/read-back/read-back.ts';
 import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
 import { readKeptSetsNewestFirst } from '../../../vault/sets/kept.ts';
@@ -27,7 +27,11 @@ type ReadContext = Pick<BaseContext, 'childEnv' | 'signal' | 'report'>;
 export const loadEvidence = async (ctx: VaultContext, node: string): Promise<Evidence> =>
   readEvidenceWithKeys(
     await ctx.openVault(),
-    (await ignoreNodeError(ctx.readTrustedKeys())) ?? [],
+    await readOrElse(
+      () => ctx.readTrustedKeys(),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without a key, no evidence counts as verified
+      () => [],
+    ),
     node,
     ctx.clock.now(),
   );
@@ -67,7 +71,8 @@ export function openRepositoryReader(
       };
       const kept = await listKeptBackups(vault, name);
       // The checks report an archive that does not answer. It must not keep our own backups from being read.
-      for (const each of select(kept)) await (archives.includes(each) ? ignoreNodeError(measure(each)) : measure(each));
+      for (const each of select(kept))
+        await (archives.includes(each) ? runBestEffort(() => measure(each)) : measure(each));
       const present = kept.filter(({ ids }) => ids.every((id) => sizes.has(id)));
       return {
         seqs: present.map(({ seq }) => seq),

@@ -1,7 +1,6 @@
 import type { CheckFinding } from '../../../core/checks/results.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { NodeCheck } from '../../contracts/ledger.ts';
-import { ignoreAbsentNode } from '../../shared/answers.ts';
 import { compareChainsWaitingForCatchUp, describeChainComparison } from '../chain.ts';
 import { isUnencryptedRemoteUrl } from '../endpoint.ts';
 import { describeSharedKeyRisk, type Risk } from '../health/risks.ts';
@@ -67,7 +66,6 @@ export const twinCheck: NodeCheck<MultiChainNode> = {
       await readHandshakeAddresses(rpc),
       new Set(owned),
       ports,
-      ignoreAbsentNode,
     );
     return twin === undefined
       ? []

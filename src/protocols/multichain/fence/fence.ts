@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { catchLedgerholdError, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
 import type { FenceEvidence, OldNode } from '../../../core/restore/takeover.ts';
 import { HostUnreachable, RequestTimedOut } from '../../../io/http/http-errors.ts';
 import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
 import type { NodeFence } from '../../contracts/fence.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
-import { ignoreNodeError } from '../../shared/answers.ts';
+import { isNodeAbsent } from '../../shared/answers.ts';
 import { WrongChainName } from '../errors.ts';
 import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
@@ -183,7 +183,7 @@ async function checkNodeRunsWithOldKey(
   ports: NodePorts,
 ): Promise<FenceObservation> {
   const { rpc: at } = holder;
-  if ((await ignoreNodeError(ports.secret(holder.auth.password))) === undefined)
+  if ((await catchLedgerholdError(ports.secret(holder.auth.password))) !== undefined)
     return probeUnconfiguredNode(at, `the password for ${at} is missing, and no node asks for one there`, ports);
   const otherRpc = await openOtherNode(node, `the node at ${at}`, holder, ports);
   const observation = await observeIfReachable(otherRpc, at, ports, async () => {
@@ -208,7 +208,10 @@ async function observeIfReachable(
     await rpc.callOnce('getinfo', []);
     return await observe();
   } catch (error) {
-    if (isUnreachableError(error)) return undefined;
+    if (isUnreachableError(error))
+      return isNodeAbsent(error)
+        ? undefined
+        : { state: 'unknown', text: `a node may run at ${rpcUrl}: ${getErrorMessage(error)}` };
     // For example, a node of another chain has taken over the old node's port.
     if (error instanceof WrongChainName) return { state: 'gone', text: `the node at ${rpcUrl} runs another chain` };
     if (!(error instanceof RpcRefused)) throw error;

@@ -1,6 +1,6 @@
+import { readOrElse } from '../../../core/errors.ts';
 import type { Holder } from '../../contracts/fence.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
-import { ignoreNodeError } from '../../shared/answers.ts';
 import { createWalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { copyNodeConfigWithEndpoint, readNodeState } from './other-nodes.ts';
@@ -19,6 +19,13 @@ export async function readPauseStates(node: MultiChainNode, ports: NodePorts): P
   };
   const holders = [node, copyNodeConfigWithEndpoint(node, node.name, node.standby)];
   return Promise.all(
-    holders.map(async (each) => ({ at: each.rpc, state: (await ignoreNodeError(readState(each))) ?? 'unknown' })),
+    holders.map(async (each) => ({
+      at: each.rpc,
+      state: await readOrElse(
+        () => readState(each),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the state says that it is not known
+        () => 'unknown' as const,
+      ),
+    })),
   );
 }

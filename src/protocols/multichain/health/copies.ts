@@ -1,12 +1,11 @@
 import * as z from 'zod';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import { isLoopbackHost } from '../../../core/parsing/loopback.ts';
 import { keepIfMissing, type LedgerCopy, parseCopyNotes } from '../../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import { isThisMachine } from '../../../io/system/local-host.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
-import { ignoreNodeError } from '../../shared/answers.ts';
 import { checkBlockOnActiveChain, readTip } from '../chain.ts';
 import { readHandshakeAddresses } from '../fence/other-nodes.ts';
 import type { OtherNodeConfig } from '../fence/schema.ts';
@@ -90,7 +89,15 @@ async function surveyPeers(node: CopiedNode, rpc: WalletRpc, ports: NodePorts) {
     const isElsewhere = own.length > 0 ? own.some((each) => isRemote(node, each)) : !isOnNodesMachine(node, host);
     return isElsewhere ? [{ peer, own, address: getPeerAddress(other) }] : [];
   };
-  const answers = await Promise.all(others.map((other) => ignoreNodeError(ask(other))));
+  const answers = await Promise.all(
+    others.map((other) =>
+      readOrElse(
+        () => ask(other),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result lists it as silent, and it counts as no copy
+        () => undefined,
+      ),
+    ),
+  );
   const silent = others.filter((_, index) => answers[index] === undefined).map(getPeerAddress);
   return { connections, named: answers.flatMap((each) => each ?? []), silent };
 }
@@ -104,7 +111,14 @@ export async function readChainCopy(node: CopiedNode, rpc: WalletRpc, ports: Nod
   let level = unnamed.filter((each) => Math.max(each.startingheight, each.synced_headers) >= height).length;
   for (const { peer } of named) {
     const hash = await rpc.call('getblockhash', [height], z.string());
-    if ((await ignoreNodeError(checkBlockOnActiveChain(peer, { height, hash }))) === 'present') level += 1;
+    if (
+      (await readOrElse(
+        () => checkBlockOnActiveChain(peer, { height, hash }),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a peer that fails counts as no copy
+        () => undefined,
+      )) === 'present'
+    )
+      level += 1;
   }
   if (level > 0) return answer('elsewhere', `${formatCount(level, 'peer')} can supply the chain after a restore`);
   // A peer does not announce a block to the node that it came from, so a miner sees even a sound peer as behind.
@@ -132,7 +146,15 @@ export function buildKnownPeersNote(copies: readonly PeerCopy[]): Record<string,
 /** The streams whose items the config's nodes on other machines retrieve, and which of those nodes have answered. */
 async function surveySubscriptions(node: CopiedNode, rpc: WalletRpc, ports: NodePorts) {
   const { named, silent } = await surveyPeers(node, rpc, ports);
-  const lists = await Promise.all(named.map(({ peer }) => ignoreNodeError(listSubscribedStreamsAndAssets(peer))));
+  const lists = await Promise.all(
+    named.map(({ peer }) =>
+      readOrElse(
+        () => listSubscribedStreamsAndAssets(peer),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the result lists it as silent, and it counts as no copy
+        () => undefined,
+      ),
+    ),
+  );
 
   const streams = lists.flatMap((list) => list?.streams ?? []).filter((stream) => stream['retrieve'] !== false);
   const addresses = named.map(({ address }) => address);
@@ -183,17 +205,20 @@ export async function readAllCopies(
 ): Promise<PeerCopy[]> {
   if (node.state !== undefined) return [];
 
-  const toUnchecked = (part: string): LedgerCopy =>
+  const toUnchecked = (part: string, failure: LedgerholdError): LedgerCopy =>
     keepIfMissing(
-      { part, state: 'unconfirmed', text: `a copy of its ${part} could not be looked for` },
+      { part, state: 'unconfirmed', text: `a copy of its ${part} could not be looked for: ${failure.message}` },
       parseCopyNotes(previous).copies,
     );
-  const chain = await ignoreNodeError(readChainCopy(node, rpc, ports));
-  const items = await ignoreNodeError(readOffChainCopy(node, rpc, ports, previous));
-  return [
-    chain ?? toUnchecked('chain'),
-    items ?? { ...toUnchecked('off-chain-items'), knownPeers: parseKnownPeers(previous) },
-  ];
+  const chain = await readOrElse(
+    () => readChainCopy(node, rpc, ports),
+    (failure) => toUnchecked('chain', failure),
+  );
+  const items = await readOrElse(
+    () => readOffChainCopy(node, rpc, ports, previous),
+    (failure) => ({ ...toUnchecked('off-chain-items', failure), knownPeers: parseKnownPeers(previous) }),
+  );
+  return [chain, items];
 }
 
 /** For `status`, which has no time to search the streams. */
@@ -211,7 +236,11 @@ export async function readCopies(
   const stored = others.find(({ state, blockchain }) => state !== undefined && blockchain === node.blockchain);
   if (stored === undefined) return [await read()];
   // Also while the node restarts: its own backup does not know of the other node's.
-  const copy = await ignoreNodeError(read());
+  const copy = await readOrElse(
+    read,
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the copy is then shown as unconfirmed
+    () => undefined,
+  );
   if (copy !== undefined && copy.state !== 'missing') return [copy];
   return [
     {

@@ -1,5 +1,5 @@
+import { readOrElse } from '../../../core/errors.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
-import { ignoreNodeError } from '../../shared/answers.ts';
 import { checkBlockOnActiveChain, pollBriefly, readBlock, readTip, type Tip } from '../chain.ts';
 import type { KeysDocument } from '../document.ts';
 import { readHandshakeAddresses } from '../fence/other-nodes.ts';
@@ -51,7 +51,14 @@ export async function confirmReplacedBlocks(
   const { identity } = await readHandshakeAddresses(rpc);
 
   for (const peer of peers) {
-    if ((await ignoreNodeError(isConfirmedBy(peer.rpc, replacement, identity))) !== true) continue;
+    if (
+      (await readOrElse(
+        () => isConfirmedBy(peer.rpc, replacement, identity),
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without a peer’s confirmation, the restore is refused
+        () => undefined,
+      )) !== true
+    )
+      continue;
     return {
       text: `the newest blocks of the backup, up to block ${lastBlock.height}, were replaced, and ${peer.name} confirms the chain of ${node.name}`,
       remedy:

@@ -1,5 +1,7 @@
 import * as z from 'zod';
+import { catchLedgerholdError } from '../../../core/errors.ts';
 import type { NodePorts } from '../../contracts/fetched.ts';
+import { isNodeAbsent } from '../../shared/answers.ts';
 import {
   compareChainsWaitingForCatchUp,
   describeChainComparison,
@@ -9,7 +11,7 @@ import {
   selectMiners,
 } from '../chain.ts';
 import { ChainParameters, type KeysDocument } from '../document.ts';
-import { KeysOfOtherNode, OtherChain, WalletLocked } from '../errors.ts';
+import { KeysOfOtherNode, OtherChain, WalletLocked, WrongChainName } from '../errors.ts';
 import { copyNodeConfigWithEndpoint, formatStandbyName, readNodeState } from '../fence/other-nodes.ts';
 import {
   describeBackupStopsMinerRisk,
@@ -17,7 +19,7 @@ import {
   formatRisk,
   type Risk,
 } from '../health/risks.ts';
-import { createWalletRpc, isNodeReachable, type WalletRpc } from '../rpc.ts';
+import { createWalletRpc, type WalletRpc } from '../rpc.ts';
 import type { MultiChainNode } from '../schema.ts';
 import { isEncrypted, isWalletLocked, readWalletInfoUnlessDamaged } from '../wallet-lock.ts';
 import { confirmReplacedBlocks, locateBackupBlock, type Witness } from './backup-block.ts';
@@ -124,8 +126,11 @@ async function compareWithOtherNodes(
   const silent: string[] = [];
   for (const other of others) {
     const otherRpc = await createWalletRpc(other, ports, RPC_TIMEOUT_MS);
-    if (!(await isNodeReachable(otherRpc))) {
-      if (other !== old) silent.push(other.name);
+    const failure = await catchLedgerholdError(otherRpc.callOnce('getblockcount', []));
+    if (failure !== undefined) {
+      // The old node is expected to be gone. One that is there and fails may have the longer chain.
+      const isGone = isNodeAbsent(failure) || failure instanceof WrongChainName;
+      if (other !== old || !isGone) silent.push(other.name);
       continue;
     }
     if (other !== old) witnesses.push({ name: other.name, rpc: otherRpc });

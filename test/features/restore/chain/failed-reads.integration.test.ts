@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { checkNode } from '../../../../src/features/restore/ledgers/chain/check.ts';
+import { checkNodeDown } from '../../../../src/features/restore/ledgers/chain/conditions.ts';
 import { withDatadirLock } from '../../../../src/features/restore/ledgers/chain/datadir-lock.ts';
 import { checkOnlyCopy } from '../../../../src/features/restore/ledgers/chain/identity.ts';
 import type { Job } from '../../../../src/features/restore/ledgers/chain/job.ts';
+import { checkOneBranch, checkSurvivingBlocks } from '../../../../src/features/restore/ledgers/chain/late-blocks.ts';
 import { listSavedBlockFiles } from '../../../../src/features/restore/ledgers/chain/saved-blocks.ts';
 import { toNamedNode } from '../../../../src/features/restore/ledgers/chain/survey.ts';
 import { serve } from '../../../support/loopback.ts';
@@ -56,20 +58,78 @@ test.each<[object, string, string]>([
   expect(await checkNode(node, 5, new Map([[5, HASH]]))).toMatchObject({ state, text: expect.stringContaining(text) });
 });
 
-test.each([
-  ['is overloaded', 200, 500, 'unknown'],
-  ['has a gateway that forbids it', 200, 403, 'done'],
-  ['is gone behind its proxy', 502, 502, 'done'],
-])('the search for a second copy asks for the id of a node that %s', async (_, ofHeight, ofOthers, state) => {
-  await using server = await serve(async (request, response) => {
+type Handler = Parameters<typeof serve>[0];
+
+const answerWith =
+  (status: number, body = ''): Handler =>
+  (_, response) =>
+    response.writeHead(status, { connection: 'close' }).end(body);
+
+/** Only the height gets through. */
+const filterMethods =
+  (status: number): Handler =>
+  async (request, response) => {
     const { id, method } = Object(await json(request));
-    const status = method === 'eth_blockNumber' ? ofHeight : ofOthers;
-    response.writeHead(status, { 'content-type': 'application/json', connection: 'close' });
-    response.end(status === 200 ? JSON.stringify({ jsonrpc: '2.0', id, result: '0x5' }) : '');
-  });
+    response.writeHead(method === 'eth_blockNumber' ? 200 : status, { connection: 'close' });
+    response.end(method === 'eth_blockNumber' ? JSON.stringify({ jsonrpc: '2.0', id, result: '0x5' }) : '');
+  };
 
-  const node = toNamedNode('--rpc', server.origin, AbortSignal.any([]));
-  const job = { others: [node], identity: { id: 'ab'.repeat(64) } } as unknown as Job;
+const toNode = (origin: string) => toNamedNode('--rpc', origin, AbortSignal.any([]));
 
-  expect(await checkOnlyCopy(job)).toMatchObject({ state });
+/** The other node for the checks of the blocks and the key, and the own one for the check of the stop. */
+async function checkBeforeStart(origin: string) {
+  const plan = { node: 'chain', head: { number: 5 }, createdAt: '2026-11-01T00:00:00Z' };
+  const ctx = {
+    resolvePath: (path: string) => join(dir, path),
+    clock: { now: () => new Date() },
+    config: { nodes: [] },
+  };
+  const job = {
+    ctx,
+    plan,
+    file: 'plan.json',
+    others: [toNode(origin)],
+    identity: { id: 'ab'.repeat(64) },
+  } as never as Job;
+  const last = { number: 5, hash: HASH };
+
+  const seen = await Promise.all([
+    checkOneBranch(job, last),
+    checkSurvivingBlocks(job, last),
+    checkOnlyCopy(job),
+    checkNodeDown({ ...job, own: toNode(origin) }, { ctx } as never),
+  ]);
+  return seen.map(({ state, unread }) => unread?.name ?? state);
+}
+
+test.each<[string, Handler, string]>([
+  ['fails with 500', answerWith(500), 'RpcUnavailable'],
+  ['is too busy', answerWith(503), 'RpcUnavailable'],
+  ['refuses the login', answerWith(401), 'RpcRefused'],
+  ['drops the connection', (request) => request.socket.destroy(), 'HostUnreachable'],
+  ['hangs', () => {}, 'RequestTimedOut'],
+  ['is gone behind its proxy', answerWith(502), 'done'],
+  ['is gone behind its load balancer', answerWith(503, 'no healthy upstream'), 'done'],
+  ['has lost its route', answerWith(404), 'done'],
+])('the checks before a start tell whether a node is absent if it %s', async (_, handler, expected) => {
+  await using server = await serve(handler);
+
+  expect(await checkBeforeStart(server.origin)).toEqual(Array(4).fill(expected));
+});
+
+test('a node whose port is closed needs no confirmation', async () => {
+  const server = await serve(() => {});
+  await server[Symbol.asyncDispose]();
+
+  expect(await checkBeforeStart(server.origin)).toEqual(Array(4).fill('done'));
+});
+
+test.each([
+  ['is overloaded', 500, 'RpcUnavailable'],
+  ['has a gateway that forbids it', 403, undefined],
+])('the search for a second copy asks for the id of a node that %s', async (_, status, failure) => {
+  await using server = await serve(filterMethods(status));
+  const job = { others: [toNode(server.origin)], identity: { id: 'ab'.repeat(64) } } as unknown as Job;
+
+  expect((await checkOnlyCopy(job)).unread?.name).toBe(failure);
 });

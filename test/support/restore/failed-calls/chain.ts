@@ -1,27 +1,26 @@
-import { NodeUnavailable } from '../../../../src/core/chain/chain.ts';
 import type { NamedNode } from '../../../../src/features/restore/ledgers/chain/survey.ts';
+import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
 import { KEYS } from '../../chain/validators.ts';
 import { ChainWorld, FORK } from '../chain-world.ts';
 import type { FailIfDue, SweptRecovery } from './sweep.ts';
 
-const BUSY = new NodeUnavailable('the node answers with 503', 'Run this again.');
-
 function interceptNode(node: NamedNode, failIfDue: FailIfDue): NamedNode {
-  const open: NamedNode['open'] = async (...args) => {
-    const live = await node.open(...args);
+  const busy = new RpcUnavailable(node.name, 'it answers 500');
+  const open: NamedNode['open'] = async () => {
+    const live = await node.open();
     return {
       ...live,
       readHead: async () => {
-        failIfDue(node.name, BUSY);
+        failIfDue(node.name, busy);
         return live.readHead();
       },
       readHash: async (number) => {
-        failIfDue(node.name, BUSY);
+        failIfDue(node.name, busy);
         return live.readHash(number);
       },
-      ask: async (method) => {
-        failIfDue(`${node.name} ${method}`, BUSY);
-        return live.ask?.(method);
+      ask: async (method, ...params) => {
+        failIfDue(node.name, busy);
+        return live.ask?.(method, ...params);
       },
     };
   };
@@ -45,6 +44,9 @@ export const CHAIN_RECOVERIES = (['halted', 'running'] as const).map(
     hasStarted: ({ own }) => own.isUp,
     dangers: {
       'the old copy runs': { happen: ({ spare }) => Object.assign(spare, { isUp: true, id: KEYS.own.id }) },
+      'one node is on another branch': {
+        happen: ({ spare }) => Object.assign(spare, { isUp: true, blocks: FORK }),
+      },
       'its peers are on another branch': {
         happen: ({ peers }) => peers.map((peer) => Object.assign(peer, { blocks: FORK })),
       },

@@ -1,10 +1,12 @@
+import { tryRead } from '../../../../core/errors.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { checkDeploymentDown, checkDeploymentUp } from '../../deployment/control.ts';
+import { passUnlessUnread } from '../../shared/unread.ts';
 import { checkIdentity, checkKeyKept, checkOnlyCopy } from './identity.ts';
 import type { Job } from './job.ts';
 import { checkBackedUpBlocks, checkOneBranch, checkSavedBlocks, checkSurvivingBlocks } from './late-blocks.ts';
-import { checkAllHaveLastBlock, checkOwnNode, readHeight, withLastBlock } from './network.ts';
+import { askHeight, checkAllHaveLastBlock, checkOwnNode, withLastBlock } from './network.ts';
 import { isStartedByHand } from './restart-steps.ts';
 import { requireRestoredStart } from './started-node.ts';
 
@@ -40,9 +42,13 @@ export function listChainConditions(job: Job): Readonly<Record<string, readonly 
 }
 
 export async function checkNodeDown({ own, plan }: Job, { ctx }: RunState): Promise<StepCheck> {
-  if ((await readHeight(own)) >= 0)
+  const height = await tryRead(() => askHeight(own));
+  if (height.failure === undefined && height.value !== undefined)
     return notDone(`${own?.name} answers. If another node is to be restored, name it as \`restore.validator\``);
-  return (await checkDeploymentDown(ctx, plan.node)) ?? DONE;
+
+  // The deployment knows better than an address that fails, as a tunnel to a lost machine does.
+  const deployed = await checkDeploymentDown(ctx, plan.node);
+  return deployed ?? passUnlessUnread(height.failure === undefined ? [] : [height.failure]);
 }
 
 function describeNodeConditions(job: Job): Record<'down' | 'key' | 'onlyCopy' | 'alive' | 'identity', RunCondition> {

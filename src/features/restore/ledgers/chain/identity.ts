@@ -1,17 +1,20 @@
 import { existsSync } from 'node:fs';
 import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { formatNodeId } from '../../../../core/chain/identity.ts';
-import { tryRead } from '../../../../core/errors.ts';
+import { readEach, tryRead } from '../../../../core/errors.ts';
 import { SEEN_KEY_FILE } from '../../../../core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { fetchNodeId, fetchValidatorTest } from '../../../../protocols/ethereum/nodes/node-id.ts';
 import type { RunState } from '../../contracts/recovery.ts';
+import { passUnlessUnread } from '../../shared/unread.ts';
 import type { Job } from './job.ts';
-import { readHeight, tryCall, tryOpen } from './network.ts';
+import { askNode, readHeight, tryCall } from './network.ts';
 import { checkNodeFiles, readKeyFileId } from './node-files.ts';
 import type { NamedNode } from './survey.ts';
 
 const readNodeId = (node: Job['own']): Promise<string | undefined> => fetchNodeId((method) => tryCall(node, method));
+
+const askNodeId = (node: NamedNode): Promise<string | undefined> => fetchNodeId((method) => askNode(node, method));
 
 /** A node that runs under its own id shows that a key which is kept elsewhere is in place. */
 export async function checkKeyInPlace({ own, identity }: Job): Promise<StepCheck> {
@@ -34,17 +37,26 @@ export async function checkKeyKept(job: Job, { notes }: RunState): Promise<StepC
 
 /** Whether the running node is the one that was lost. Without a recorded id, the validators of `last` must list it. */
 export async function checkIdentity({ own, identity }: Job, last: BlockRef): Promise<StepCheck> {
-  const node = await tryOpen(own);
-  if (identity === undefined || node === undefined) return cannotTell();
+  if (identity === undefined || own === undefined) return cannotTell();
+
+  const read = await tryRead(() => compareIdentity(own, identity, last));
+  return read.failure === undefined ? read.value : passUnlessUnread([read.failure]);
+}
+
+async function compareIdentity(
+  own: NamedNode,
+  identity: NonNullable<Job['identity']>,
+  last: BlockRef,
+): Promise<StepCheck> {
   const { id, isListed } = identity;
-  const seen = (await readNodeId(own)) ?? (await readKeyFileId(identity));
+  const seen = (await askNodeId(own)) ?? (await readKeyFileId(identity));
   // If nothing tells an id, a person has answered for the key in the step `node-files`.
   if (seen === id) return DONE;
-  if (seen === undefined) return cannotTell(`${own?.name} does not tell its id, which must be ${id}`);
-  if (id !== undefined) return notDone(`${own?.name} has the id ${seen} instead of ${formatNodeId(id)}`);
-  return isListed && (await fetchValidatorTest(node, last.number))(seen) === false
+  if (seen === undefined) return cannotTell(`${own.name} does not tell its id, which must be ${id}`);
+  if (id !== undefined) return notDone(`${own.name} has the id ${seen} instead of ${formatNodeId(id)}`);
+  return isListed && (await fetchValidatorTest(await own.open(), last.number))(seen) === false
     ? cannotTell(
-        `${own?.name} has the id ${formatNodeId(seen)}, which is no validator’s. If it was a validator, restart it with its own key`,
+        `${own.name} has the id ${formatNodeId(seen)}, which is no validator’s. If it was a validator, restart it with its own key`,
       )
     : DONE;
 }
@@ -57,24 +69,15 @@ export async function checkOnlyCopy({ own, others = [], identity }: Job): Promis
   // A monitor is often a validator under another address.
   const asked = others.filter((node) => isDown || (own?.isMonitor !== true && node.isMonitor !== true));
 
-  const checks = asked.map(async (node): Promise<StepCheck> => {
-    const twin = await tryRead(() => findTwin(node, id, isDown));
-    if (twin.failure === undefined)
-      return twin.value === undefined ? DONE : notDone(`${twin.value} runs with the key of ${own?.name}`);
-
-    // A proxy fails in the same way if its node is gone.
-    const isUp = (await readHeight(node)) >= 0;
-    return isUp ? cannotTell(`${node.name} or a peer of it may have that key (${twin.failure.message})`) : DONE;
-  });
-  const seen = await Promise.all(checks);
-  return seen.find(({ state }) => state === 'not-done') ?? seen.find(({ state }) => state === 'unknown') ?? DONE;
+  const { values, failures } = await readEach(asked, (node) => findTwin(node, id, isDown));
+  const twin = values.find((name) => name !== undefined);
+  return twin === undefined ? passUnlessUnread(failures) : notDone(`${twin} runs with the key of ${own?.name}`);
 }
 
 /** Names the node, or its peer, if that has the id. Rejects if the node is there and has failed. */
 async function findTwin(node: NamedNode, id: string, withPeers: boolean): Promise<string | undefined> {
-  const live = await tryOpen(node);
-  if ((await fetchNodeId((method) => live?.ask?.(method))) === id) return node.name;
+  if ((await askNodeId(node)) === id) return node.name;
 
-  const peers = withPeers ? await live?.ask?.('admin_peers') : undefined;
+  const peers = withPeers ? await askNode(node, 'admin_peers') : undefined;
   return JSON.stringify(peers ?? []).includes(id) ? `a peer of ${node.name}` : undefined;
 }

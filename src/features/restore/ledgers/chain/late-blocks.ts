@@ -1,12 +1,13 @@
 import { dirname } from 'node:path';
 import type { BlockRef } from '../../../../core/chain/chain.ts';
 import { describeSplit } from '../../../../core/chain/observations.ts';
+import { type LedgerholdError, readEach } from '../../../../core/errors.ts';
 import { DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { findSplit } from '../../../../protocols/ethereum/nodes/split.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { findNewestChainManifest } from '../../../../vault/chain/newest-history.ts';
+import { passUnlessUnread } from '../../shared/unread.ts';
 import type { Job } from './job.ts';
-import { isRunning, readHeight, readTopHeight, tryOpen } from './network.ts';
+import { askHash, askHeight, isRunning, readHeight } from './network.ts';
 import { listSavedBlockFiles } from './saved-blocks.ts';
 import type { NamedNode } from './survey.ts';
 
@@ -26,31 +27,34 @@ async function listSavedEnds({ ctx, plan, file: planFile }: Job): Promise<SavedE
 
 const listNodes = ({ own, others = [] }: Job): NamedNode[] => [own ?? [], others].flat();
 
-/** For each node, whether its block of that number is this one. Undefined if it has none, or does not answer. */
-const compareBlock = (nodes: readonly Job['own'][], { number, hash }: BlockRef): Promise<(boolean | undefined)[]> =>
-  Promise.all(
-    nodes.map(async (node) => {
-      const live = await tryOpen(node);
-      return live && (await ignoreNodeError(live.readHash(number)))?.startsWith(hash);
-    }),
-  );
+/** The nodes that have this block, those that have another of that number, and the failures of those that may. */
+async function compareBlock(nodes: readonly NamedNode[], { number, hash }: BlockRef) {
+  const { values, failures } = await readEach(nodes, async (node) => ({ node, shown: await askHash(node, number) }));
+  const select = (isSame: boolean): NamedNode[] =>
+    values.filter(({ shown }) => shown?.startsWith(hash) === isSame).map(({ node }) => node);
+  return { holders: select(true), rivals: select(false), failures };
+}
 
 /** Whether the own node has every saved block, or gets it from a network that has gone on from there. */
 export async function checkSavedBlocks(job: Job, last: BlockRef): Promise<StepCheck> {
   for (const end of (await listSavedEnds(job)).filter(({ number }) => number > last.number)) {
-    const [hasOwn, ...ofOthers] = await compareBlock([job.own, ...(job.others ?? [])], end);
-    if (hasOwn === true || (ofOthers.includes(true) && (await isRunning(job, last)))) continue;
+    const { holders } = await compareBlock(listNodes(job), end);
+    if (holders.some((node) => node === job.own) || (holders.length > 0 && (await isRunning(job, last)))) continue;
     return notDone(`${end.file} has blocks after ${last.number}`);
   }
   return DONE;
 }
 
-/** Like `checkSavedBlocks`, and also for the blocks of the nodes that answer in a halted network. */
+/** Like `checkSavedBlocks`, and also for the blocks of the other nodes in a halted network. */
 export async function checkSurvivingBlocks(job: Job, last: BlockRef): Promise<StepCheck> {
-  const top = await readTopHeight(job.others ?? []);
-  if (top > Math.max(last.number, await readHeight(job.own)) && !(await isRunning(job, last)))
-    return notDone(`a survivor has block ${top}, and the restored node only ${last.number}`);
-  return checkSavedBlocks(job, last);
+  const { values: heights, failures } = await readEach(job.others ?? [], askHeight);
+  const top = Math.max(-1, ...heights.map((height) => height ?? -1));
+  const isBehind = top > Math.max(last.number, await readHeight(job.own));
+  const isHalted = (isBehind || failures.length > 0) && !(await isRunning(job, last));
+  if (isBehind && isHalted) return notDone(`a survivor has block ${top}, and the restored node only ${last.number}`);
+
+  const saved = await checkSavedBlocks(job, last);
+  return saved.state === 'done' && isHalted ? passUnlessUnread(failures) : saved;
 }
 
 /** Backups go on during a recovery, so the vault may have got blocks from a node that is down again. */
@@ -60,25 +64,32 @@ export async function checkBackedUpBlocks(job: Job, last: BlockRef): Promise<Ste
     return DONE;
   const { head, seq = 0 } = (await findNewestChainManifest(vault, plan.node)) ?? {};
   if (!head || seq <= plan.seq || head.number <= last.number) return DONE;
-  return (await compareBlock(listNodes(job), head)).includes(true)
+  return (await compareBlock(listNodes(job), head)).holders.length > 0
     ? DONE
     : notDone(`the vault has block ${head.number} by now, and no node that answers has it`);
 }
 
-/** Compares the nodes that answer with the saved blocks, and with each other. */
+/** Compares the nodes with the saved blocks, and with each other. Only a node that is absent is left out. */
 export async function checkOneBranch(job: Job, last: BlockRef): Promise<StepCheck> {
   const nodes = listNodes(job);
+  const unread: LedgerholdError[] = [];
   for (const end of await listSavedEnds(job)) {
     const isOther = end.number === last.number && !last.hash.startsWith(end.hash);
-    const rival = isOther ? job.paths.datadir : nodes[(await compareBlock(nodes, end)).indexOf(false)]?.name;
+    const { rivals, failures } = await compareBlock(nodes, end);
+    const rival = isOther ? job.paths.datadir : rivals[0]?.name;
     if (rival !== undefined) return notDone(`${rival} has another block ${end.number} than ${end.file}`);
+    unread.push(...failures);
   }
-  const heads = nodes.map(async (named) => {
-    const [live, head] = await Promise.all([tryOpen(named), readHeight(named)]);
-    if (live === undefined || head < 0) return [];
-    const fetchHashes = (numbers: readonly number[]) => Promise.all(numbers.map((number) => live.readHash(number)));
-    return [{ head, node: { ...live, name: named.name, fetchHashes, fetchFinalized: async () => undefined } }];
+
+  const heads = await readEach(nodes, async (named) => {
+    const head = await askHeight(named);
+    if (head === undefined) return [];
+
+    const fetchHashes = (numbers: readonly number[]) => Promise.all(numbers.map((number) => askHash(named, number)));
+    const node = { ...(await named.open()), name: named.name, fetchHashes, fetchFinalized: async () => undefined };
+    return [{ head, node }];
   });
-  const split = await findSplit((await Promise.all(heads)).flat());
-  return split === undefined ? DONE : notDone(describeSplit(split));
+  const { split, failures } = await findSplit(heads.values.flat());
+  if (split !== undefined) return notDone(describeSplit(split));
+  return passUnlessUnread([...unread, ...heads.failures, ...failures]);
 }

@@ -1,11 +1,11 @@
 import type { BlockRef } from '../../../../core/chain/chain.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { pause } from '../../../../local/timers.ts';
 import { toMilliseconds } from '../../../../protocols/ethereum/blocks/timestamp.ts';
 import { isQuorumWithoutConsensusEngine } from '../../../../protocols/ethereum/restore/import-method.ts';
-import type { LiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { getLowercasedGenesisConfig, normalizeRules } from '../../../../protocols/ethereum/restore/rules.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
+import { ignoreAbsentNode } from '../../../../protocols/shared/answers.ts';
 import { checkNode } from './check.ts';
 import { readRestoredHead } from './datadir.ts';
 import { type Job, NO_DATADIR } from './job.ts';
@@ -19,14 +19,27 @@ export const withLastBlock = (job: Job, check: (job: Job, last: BlockRef) => Pro
   return last === undefined ? notDone(`${paths.datadir} is not restored`) : check(job, last);
 };
 
-/** On a new machine, the secret in another member's address may be missing. */
-export const tryOpen = async (named: Job['own']): Promise<LiveNode | undefined> =>
-  named && ignoreNodeError(named.open());
+/** Undefined if the node is absent, or does not offer the method. Rejects if it fails, or if its secret is missing. */
+export const askNode = async (named: Job['own'], method: string, ...params: readonly unknown[]): Promise<unknown> =>
+  (await named?.open())?.ask?.(method, ...params);
 
-export const tryCall = async (named: Job['own'], method: string, ...params: readonly unknown[]): Promise<unknown> =>
-  (await tryOpen(named))?.tryCall?.(method, ...params);
+/** Like `askNode`, for a caller that passes nothing without an answer: it looks for progress, or for a sign of life. */
+export const tryCall = (named: Job['own'], method: string, ...params: readonly unknown[]): Promise<unknown> =>
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- no check passes because of a missing answer
+  readOrElse(
+    () => askNode(named, method, ...params),
+    () => undefined,
+  );
 
-/** -1 if the node does not answer. */
+/** Undefined if the node is absent. Rejects like `askNode`. */
+export const askHeight = async (named: Job['own']): Promise<number | undefined> =>
+  named && ignoreAbsentNode((await named.open()).readHead());
+
+/** Undefined if the node is absent, or lacks the block. Rejects like `askNode`. */
+export const askHash = async (named: Job['own'], number: number): Promise<string | undefined> =>
+  named && ignoreAbsentNode((await named.open()).readHash(number));
+
+/** -1 without an answer. For the same callers as `tryCall`. */
 export const readHeight = async (node: Job['own']): Promise<number> =>
   Number((await tryCall(node, 'eth_blockNumber')) ?? -1);
 

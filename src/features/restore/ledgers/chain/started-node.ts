@@ -1,16 +1,15 @@
 import { createReadStream, existsSync } from 'node:fs';
 import type { BlockRef } from '../../../../core/chain/chain.ts';
-import { getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
+import { getErrorMessage, LedgerholdError, readOrElse } from '../../../../core/errors.ts';
 import { DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { pause } from '../../../../local/timers.ts';
 import { toMilliseconds } from '../../../../protocols/ethereum/blocks/timestamp.ts';
 import { fetchNodeId } from '../../../../protocols/ethereum/nodes/node-id.ts';
 import { normalizeRules } from '../../../../protocols/ethereum/restore/rules.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { findBlockHash, findBlockHashInFile } from '../../../../vault/chain/replaced-blocks.ts';
 import type { Run, RunCondition } from '../../contracts/recovery.ts';
 import { type Job, locateSavedBlocks } from './job.ts';
-import { readHeight, tryCall, tryOpen, withLastBlock } from './network.ts';
+import { askHash, askHeight, readHeight, tryCall, withLastBlock } from './network.ts';
 import type { NamedNode } from './survey.ts';
 
 // A node that does not find the restored directory starts from the genesis, and signs another chain with its real key.
@@ -79,10 +78,12 @@ function updateLag(lag: Lag | undefined, height: number, now: number): Lag {
   return { height: lag.height, stalledMs: lag.stalledMs + answeredMs, answeredAt: now };
 }
 
-const readHash = async (node: Job['own'], number: number): Promise<string | undefined> => {
-  const live = await tryOpen(node);
-  return live && ignoreNodeError(live.readHash(number));
-};
+const readHash = (node: Job['own'], number: number): Promise<string | undefined> =>
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the recovery ends only when the own node has shown the restored block
+  readOrElse(
+    () => askHash(node, number),
+    () => undefined,
+  );
 
 /** Compares the highest block up to `height` that the restored data has too. Undefined unless it is seen to differ. */
 async function findDifferingBlock(
@@ -124,7 +125,9 @@ async function readBackedUpHash({ vault, plan }: Job, number: number): Promise<s
   const planned = plan.files.find(({ end }) => end > number);
   if (vault === undefined || planned === undefined) return undefined;
 
-  return ignoreNodeError(findBlockHashInFile(vault, { node: plan.node, file: planned.file }, number));
+  const find = () => findBlockHashInFile(vault, { node: plan.node, file: planned.file }, number);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller then judges the block by its time
+  return readOrElse(find, () => undefined);
 }
 
 /** Whether another node has left the backup for the own node's branch, and none that answers is on a different one. */
@@ -166,7 +169,9 @@ async function stopNode({ own, control, ctx }: Job, run: Run, name: string): Pro
   }
 
   for (let waited = 0; waited < STOP_SECONDS; waited += 1) {
-    if ((await readHeight(own)) < 0) return `${name} was stopped.`;
+    const isGone = async () => (await askHeight(own)) === undefined;
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a node that fails counts as running
+    if (await readOrElse(isGone, () => false)) return `${name} was stopped.`;
     await pause(1, ctx.signal);
   }
   return `It still answers after its stop command. ${stopByHand}`;

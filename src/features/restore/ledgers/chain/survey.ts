@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { EthereumNode } from '../../../../config/nodes.ts';
 import type { BlockFile } from '../../../../core/chain/chain.ts';
-import { readOrElse } from '../../../../core/errors.ts';
+import { type LedgerholdError, readEach, readOrElse } from '../../../../core/errors.ts';
 import { isSubscribedToChain, wantsChainFiles } from '../../../../core/members/delivery.ts';
 import type { Conflict, SavedBlocks, Survivor } from '../../../../core/restore/chain-plan.ts';
 import { isSameVault, type Vault } from '../../../../core/vault.ts';
@@ -11,7 +11,7 @@ import { createFolderVault } from '../../../../local/folder/folder-vault.ts';
 import { type LiveNode, openLiveNode } from '../../../../protocols/ethereum/restore/live-node.ts';
 import { findLiveRulesDifferingFromGenesis } from '../../../../protocols/ethereum/restore/rules.ts';
 import { toRpcEndpoint } from '../../../../protocols/schema/rpc-address.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
+import { ignoreAbsentNode } from '../../../../protocols/shared/answers.ts';
 import { FIRST_SUMMARIZED_RUN } from '../../../../vault/chain/listings.ts';
 import { HISTORY, readHeadManifest } from '../../../../vault/logs/manifest-log.ts';
 import { readMembers } from '../../../../vault/members/members.ts';
@@ -128,6 +128,9 @@ export async function compareLiveNodesWithBackup(
       : await saveSurvivorBlocks(compared, nodes, saving);
   const ours = nodes.filter((_, n) => !['unknown', 'other-chain'].includes(survivors[n]?.state ?? 'unknown'));
   const rules = genesis === undefined ? undefined : await compareGenesisWithNodeRules(ours, genesis);
+  for (const { message } of rules?.failures ?? [])
+    report({ type: 'warning', message: `not checked: whether the genesis has the rules of a node (${message})` });
+
   const conflicts = survivors.flatMap(listSurvivorConflicts);
   if (rules?.problem !== undefined) {
     conflicts.push({
@@ -147,26 +150,34 @@ function toNamedFile(path: string, backup: BlockHashSource): Candidate {
 export const USE_CURRENT_GENESIS =
   'Use the genesis file that the nodes run with now, with every transition and fork that the members have added.';
 
-/**
- * Compares a genesis with the rules that nodes run with. `problem` completes the sentence "the genesis …". `compared`
- * counts the nodes that report their rules.
- */
+interface RuleComparison {
+  /** The number of nodes that report their rules. */
+  readonly compared: number;
+  /** Completes the sentence "the genesis …". */
+  readonly problem: string | undefined;
+  /** Of the nodes that are there, and could not be asked. */
+  readonly failures: readonly LedgerholdError[];
+}
+
+/** Compares a genesis with the rules that nodes run with. */
 export async function compareGenesisWithNodeRules(
   nodes: readonly NamedNode[],
   genesis: unknown,
-): Promise<{ readonly compared: number; readonly problem: string | undefined }> {
-  const reports = await mapConcurrent(nodes, async ({ name, open }) => {
-    const node = await ignoreNodeError(open());
-    const config = await node?.readConfig();
+): Promise<RuleComparison> {
+  const readRules = async ({ name, open }: NamedNode) => {
+    const node = await open();
+    const config = await node.readConfig();
     const hasDifferences = findLiveRulesDifferingFromGenesis(genesis, config).length > 0;
-    return { name, config, head: node && hasDifferences ? await ignoreNodeError(node.readHead()) : undefined };
-  });
+    return { name, config, head: hasDifferences ? await ignoreAbsentNode(node.readHead()) : undefined };
+  };
+  const { values: reports, failures } = await readEach(nodes, readRules);
+
   const shown = reports.filter(({ config }) => config !== undefined);
   const problems = shown.flatMap(({ name, config, head }) => {
     const missing = findLiveRulesDifferingFromGenesis(genesis, config, head);
     return missing.length === 0 ? [] : [`lacks rules that ${name} runs with: ${missing.join(', ')}`];
   });
-  return { compared: shown.length, problem: problems[0] };
+  return { compared: shown.length, problem: problems[0], failures };
 }
 
 /**

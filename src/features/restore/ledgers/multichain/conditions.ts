@@ -9,7 +9,6 @@ import { multichainFence } from '../../../../protocols/multichain/fence/fence.ts
 import { readNodeState } from '../../../../protocols/multichain/fence/other-nodes.ts';
 import { findOwnAddressUsedByOtherActiveNode } from '../../../../protocols/multichain/fence/twin.ts';
 import { listWalletAddresses } from '../../../../protocols/multichain/wallet.ts';
-import { ignoreAbsentNode } from '../../../../protocols/shared/answers.ts';
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { RunCondition, RunState } from '../../contracts/recovery.ts';
 import { checkDeploymentDown } from '../../deployment/control.ts';
@@ -135,7 +134,7 @@ export function requireOnlyMaster(node: NewNode, vault: Vault): RunCondition {
     // The fence does not ask `replaces` if the new node has the old one's address, such as localhost.
     const addresses = new Set((await node.readKeys(run)).keys.map(({ address }) => address));
     const twin = await tryRead(() =>
-      findOwnAddressUsedByOtherActiveNode(config, { identity: '', peers: [] }, addresses, ports, ignoreAbsentNode),
+      findOwnAddressUsedByOtherActiveNode(config, { identity: '', peers: [] }, addresses, ports),
     );
     const at = config.replaces?.rpc;
     if (twin.failure !== undefined) return cannotTell(`the old node may run at ${at} (${twin.failure.message})`);

@@ -2,6 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { SecretMissing } from '../../../../config/secrets.ts';
+import { ignoreError } from '../../../../core/errors.ts';
 import { NEW_WALLET } from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { isListening } from '../../../../io/http/is-listening.ts';
@@ -19,7 +21,6 @@ import {
 } from '../../../../protocols/multichain/conf.ts';
 import type { KeysDocument } from '../../../../protocols/multichain/document.ts';
 import type { MultiChainNode } from '../../../../protocols/multichain/schema.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { type NodeFiles, readNodeFiles } from '../../../../protocols/shared/node-files.ts';
 import type { PlannedSet, RunState, Step } from '../../contracts/recovery.ts';
 import { unpackSecretFolder } from '../../shared/secret-files.ts';
@@ -113,7 +114,7 @@ interface RpcSettings {
 }
 
 async function resolveRpcSettings(live: FolderJob['live']): Promise<RpcSettings> {
-  const password = live && (await ignoreNodeError(live.ports.secret(live.node.auth.password)));
+  const password = live && (await live.ports.secret(live.node.auth.password).catch(ignoreError(SecretMissing)));
   const user = live?.node.auth.user ?? 'test';
   const login = [`rpcuser=${user}`, `rpcpassword=${password ?? randomUUID()}`];
   return { login, user, password, port: live === undefined ? '' : new URL(live.node.rpc).port };

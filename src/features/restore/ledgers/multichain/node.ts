@@ -1,13 +1,13 @@
 import * as z from 'zod';
+import { readOrElse } from '../../../../core/errors.ts';
 import { MINING_RESUMED_AT, MINING_RESUMED_HEIGHT } from '../../../../core/restore/notes/ledgers.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { readTip } from '../../../../protocols/multichain/chain.ts';
 import { type KeysDocument, parseKeysDocument } from '../../../../protocols/multichain/document.ts';
 import { SetBlockMissing, SurvivorAhead } from '../../../../protocols/multichain/restore/errors.ts';
 import { preflightRestore } from '../../../../protocols/multichain/restore/preflight.ts';
-import { createWalletRpc, isNodeReachable } from '../../../../protocols/multichain/rpc.ts';
+import { createWalletRpc } from '../../../../protocols/multichain/rpc.ts';
 import { type MultiChainNode } from '../../../../protocols/multichain/schema.ts';
-import { ignoreNodeError } from '../../../../protocols/shared/answers.ts';
 import { requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import { createNodePorts } from '../../../shared/ledgers/ledger-ports.ts';
 import type { PlannedSet, RunState } from '../../contracts/recovery.ts';
@@ -28,7 +28,12 @@ export function openNode(set: PlannedSet, folder: string | undefined) {
     ports: createNodePorts(ctx, () => ctx.clock.now(), ctx.signal),
   });
   const openRpc = (run: RunState) => createWalletRpc(connect(run).node, connect(run).ports);
-  const isRunning = async (run: RunState) => (await ignoreNodeError(openRpc(run).then(isNodeReachable))) === true;
+  const isRunning = (run: RunState): Promise<boolean> =>
+    readOrElse(
+      async () => (await openRpc(run)).callOnce('getblockcount', []).then(() => true),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- silence alone never counts as down: the folder’s lock and the deployment are asked too
+      () => false,
+    );
   const describeFresh = async (run: RunState) =>
     folder === undefined ? undefined : describeFreshFolder(folder, await readKeys(run));
   const checkAlive = async (run: RunState): Promise<StepCheck> => {
