@@ -13,7 +13,7 @@ export interface StepCheck {
   readonly isPassing?: boolean | undefined;
   /** For a condition that lets the run continue although it could not be read: a dry run does not list it as passed. */
   readonly isUnchecked?: boolean | undefined;
-  /** Set by the loop: the check has failed in a way that says nothing about its subject, as with a refused login. */
+  /** The check has failed in a way that says nothing about its subject, as with a refused login. */
   readonly unread?: LedgerholdError | undefined;
 }
 

@@ -6,6 +6,7 @@ import {
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
+  toUnreadFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
 import { isObject } from '../../../core/parsing/json.ts';
@@ -79,15 +80,17 @@ export async function checkGenesis(
       if (differing.length > 0)
         return [toGenesisFileFailure(`belongs to another network: ${differing.join(', ')} differ from block 0`)];
     }
-    const { compared: comparedNodeCount, problem } = await compareGenesisWithNodeRules(
-      listNamedNodes(ctx, node, signal),
-      genesis,
-    );
+    const {
+      compared: comparedNodeCount,
+      problem,
+      failures,
+    } = await compareGenesisWithNodeRules(listNamedNodes(ctx, node, signal), genesis);
     if (problem !== undefined) return [{ ...toGenesisFileFailure(problem), remedy: USE_CURRENT_GENESIS }];
     return [
       toOkFinding(
         `${name}: the genesis ${file} gives the chain’s block 0${describeRuleComparisonSuffix(client, comparedNodeCount)}`,
       ),
+      ...failures.map((failure) => toUnreadFinding(`${name}: the rules of a node`, failure)),
       ...(stored !== undefined && named !== undefined
         ? [
             toWarnFinding(

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { defineError } from '../../../core/errors.ts';
+import { defineError, readOrElse } from '../../../core/errors.ts';
 import type { LedgerCopy } from '../../../core/sets/ledger-copies.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
@@ -10,7 +10,6 @@ import { withTimeLimit } from '../../../io/async/time-limit.ts';
 import { isThisMachine } from '../../../io/system/local-host.ts';
 import { toChannelsCopy, UNREAD_REPLICA } from '../../../protocols/lightning/options.ts';
 import { identifyReplica, parseReplicaFacts, toReplicaNotes } from '../../../protocols/lightning/replica-facts.ts';
-import { ignoreNodeError } from '../../../protocols/shared/answers.ts';
 import { connectReplica, type Replica, type ReplicaOptions } from '../connect.ts';
 import { type DatabaseVars, tryReadDatabaseVars } from '../database-vars.ts';
 import { getVersionDelta } from '../log/decide.ts';
@@ -39,13 +38,21 @@ interface ReplicaReading {
 
 async function readDatabaseAndReplica(folder: string, seconds: number): Promise<ReplicaReading> {
   const local = await readLocalVersion(folder);
-  const settings = await ignoreNodeError(readSettingsIfPresent(folder));
+  const settings = await readOrElse(
+    () => readSettingsIfPresent(folder),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the node’s own answer stands in, which never confirms a replica
+    () => undefined,
+  );
   if (settings?.replica === undefined) return { local };
 
   const { replica, node, key } = settings;
   const read = async () =>
     reportVersionAndReadStatus(await connectReplica({ ...replica, node, key }), { folder, settings }, local);
-  const status = await ignoreNodeError(withTimeLimit(seconds, undefined, read));
+  const status = await readOrElse(
+    () => withTimeLimit(seconds, undefined, read),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the copy then says that its replica was not read
+    () => undefined,
+  );
   return { local, settings, status };
 }
 

@@ -10,7 +10,7 @@ import { createKeccak256 } from '../../../protocols/ethereum/blocks/keccak.ts';
 import { CLIENTS, type Client, detectClientFromVersionText } from '../../../protocols/ethereum/clients.ts';
 import { callOne } from '../../../protocols/ethereum/nodes/calls.ts';
 import { type ChainNode, openChainNode, RPC_BODY_BYTES } from '../../../protocols/ethereum/nodes/chain-node.ts';
-import { fetchNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
+import { fetchNodeIds } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
 import { findGenesisDifferences } from '../../../protocols/ethereum/restore/genesis-check.ts';
 import { LAST_PRE_POS_GETH } from '../../../protocols/ethereum/restore/geth-versions.ts';
@@ -56,7 +56,10 @@ export async function discoverChain(
     // A login, a path or a query may have a key.
     return { name, rpc: /^https?:\/\/[^/?#@]*\/?$/i.test(url) ? url : addSecret(files, `chain-${name}`, url) };
   });
-  const id = await fetchNodeId((method) => node.tryCall?.(method, ctx.signal));
+  const ids = await fetchNodeIds([node], ctx.signal, ({ message }): undefined => {
+    ctx.report({ type: 'warning', message: `not checked: the id of the node (${message})` });
+  });
+  const id = ids.get(node.name);
   const service = await discoverChainService(ctx, { client, url: new URL(first), id }, compose);
   const genesis = await chooseGenesis(ctx, request.genesis, service);
   if (genesis !== undefined) {

@@ -1,7 +1,7 @@
 import { describeValidatorAnswer, type EndEvidence } from '../../../core/chain/chain.ts';
 import type { Backlog } from '../../../core/chain/observations.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import { type Instant, toInstant } from '../../../core/names.ts';
-import { ignoreNodeError } from '../../shared/answers.ts';
 import { systemRetryTiming } from '../../shared/retry.ts';
 import { parseBlockLayout } from '../blocks/layout.ts';
 import { readTimestamp, toMilliseconds } from '../blocks/timestamp.ts';
@@ -71,8 +71,9 @@ async function fetchTimeOfBlockAfterAgreedEnd(
   { end }: EndEvidence,
   signal: AbortSignal,
 ): Promise<Instant> {
-  const next = await (nodeWithNextBlock &&
-    ignoreNodeError(readBlockTimestamp(nodeWithNextBlock, end.number + 1, signal)));
+  const readNext = async () => nodeWithNextBlock && readBlockTimestamp(nodeWithNextBlock, end.number + 1, signal);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the earlier time only makes the backlog look older
+  const next = await readOrElse(readNext, () => undefined);
   const timestamp = next ?? (await readBlockTimestamp(monitor, end.number, signal));
   return toInstant(new Date(Math.min(toMilliseconds(timestamp), LATEST_MS)));
 }

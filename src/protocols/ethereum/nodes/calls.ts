@@ -1,7 +1,6 @@
 import { markPushback } from '../../../io/async/pushback.ts';
 import type { JsonRpc, RpcBatch, RpcCall, RpcFailure, RpcOutcome } from '../../../io/http/json-rpc.ts';
-import { NotJsonRpc, RpcUnavailable } from '../../../io/http/json-rpc-errors.ts';
-import { ignoreNodeError } from '../../shared/answers.ts';
+import { NotJsonRpc, RpcRefused, RpcUnavailable } from '../../../io/http/json-rpc-errors.ts';
 import { type NodeRetry, withNetworkRetry } from '../../shared/retry.ts';
 import {
   isBlockNotFound,
@@ -75,15 +74,18 @@ export async function callOne(node: NodeConnection, call: RpcCall, signal: Abort
   return outcome;
 }
 
-/** The result of a call, or undefined if the node answers with an error, as for a method that it does not offer. */
+/** The result of a call, or undefined if the node or its proxy does not offer the method. Rejects if the node fails. */
 export async function callIfOffered(node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<unknown> {
-  const outcome = await callOne(node, call, signal);
-  return 'error' in outcome ? undefined : outcome.result;
+  try {
+    const outcome = await callOne(node, call, signal);
+    return 'error' in outcome ? undefined : outcome.result;
+  } catch (error) {
+    if (!(error instanceof RpcRefused || error instanceof NotJsonRpc)) throw error;
+    // A refused login looks the same, but also fails for a method that every node offers.
+    await fetchHeadNumber(node, signal);
+    return undefined;
+  }
 }
-
-/** The result of a call, or undefined if it fails. */
-export const tryCallOne = (node: NodeConnection, call: RpcCall, signal: AbortSignal): Promise<unknown> =>
-  ignoreNodeError(callIfOffered(node, call, signal));
 
 export async function fetchHeadNumber(node: NodeConnection, signal: AbortSignal): Promise<number> {
   const method = 'eth_blockNumber';

@@ -15,12 +15,12 @@ import {
 } from '../clients.ts';
 import { createBlockResponseDecoder } from './block-response.ts';
 import {
+  callIfOffered,
   callOne,
   fetchBlockHashes,
   fetchFinalizedNumber,
   fetchHeadNumber,
   type NodeConnection,
-  tryCallOne,
 } from './calls.ts';
 import { type BlockSource, streamBlocksInOrder } from './raw-blocks.ts';
 
@@ -45,7 +45,7 @@ export interface ChainNode {
    * with the requested number. The caller must verify that each block follows the one before it.
    */
   streamBlocks(first: number, last: number, signal?: AbortSignal): AsyncIterable<Uint8Array>;
-  /** The result of a method that a node need not offer; undefined if the call fails. */
+  /** The result of a method that a node need not offer; undefined if it does not. Rejects if the node fails. */
   tryCall?(method: string, signal?: AbortSignal): Promise<unknown>;
 }
 
@@ -76,7 +76,7 @@ export function openChainNode(settings: ChainNodeSettings): ChainNode {
     fetchHashes: async (numbers, signal = AbortSignal.any([])) => await fetchBlockHashes(node, numbers, signal),
     // A proxy may refuse the method with any status, so a retry is not worth a pause.
     tryCall: (method, signal = AbortSignal.any([])) =>
-      tryCallOne({ ...node, retry: { ...retry, delays: IMMEDIATE_RETRIES } }, { method, params: [] }, signal),
+      callIfOffered({ ...node, retry: { ...retry, delays: IMMEDIATE_RETRIES } }, { method, params: [] }, signal),
     async *streamBlocks(first, last, signal = AbortSignal.any([])) {
       source ??= await openBlockSource(node, settings, first, signal);
       yield* streamBlocksInOrder(source, first, last, signal);

@@ -1,5 +1,5 @@
 import { createECDH } from 'node:crypto';
-import { ignoreNodeError } from '../../shared/answers.ts';
+import { type LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import { createKeccak256, toHex } from '../blocks/keccak.ts';
 import type { ChainNode } from './chain-node.ts';
 import { fetchConsensusHeader } from './consensus-header.ts';
@@ -12,10 +12,16 @@ export async function fetchNodeId(
   return /^enode:\/\/([0-9a-f]{128})\b/.exec(String(enode))?.[1];
 }
 
-/** The ids of those nodes that tell theirs, by name. */
-export async function fetchNodeIds(nodes: readonly ChainNode[], signal?: AbortSignal): Promise<Map<string, string>> {
+/** The ids of those nodes that tell theirs, by name. Rejects if a node fails, unless `showFailure` takes that. */
+export async function fetchNodeIds(
+  nodes: readonly ChainNode[],
+  signal?: AbortSignal,
+  showFailure = (failure: LedgerholdError): undefined => {
+    throw failure;
+  },
+): Promise<Map<string, string>> {
   const entries = nodes.map(async (node) => {
-    const id = await fetchNodeId((method) => node.tryCall?.(method, signal));
+    const id = await readOrElse(() => fetchNodeId((method) => node.tryCall?.(method, signal)), showFailure);
     return id === undefined ? [] : [[node.name, id] as const];
   });
   return new Map((await Promise.all(entries)).flat());
@@ -44,7 +50,7 @@ export async function fetchValidatorTest(
   number: number,
   signal?: AbortSignal,
 ): Promise<(id: string) => boolean | undefined> {
-  const { validators = [] } = (await ignoreNodeError(fetchConsensusHeader(node, number, signal))) ?? {};
+  const { validators = [] } = await fetchConsensusHeader(node, number, signal);
   const keccak = await createKeccak256();
   return (id) =>
     validators.length === 0 ? undefined : validators.includes(toHex(keccak(Buffer.from(id, 'hex')).slice(12)));

@@ -7,7 +7,7 @@ import { getPushback } from '../../../io/async/pushback.ts';
 import { HostUnreachable } from '../../../io/http/http-errors.ts';
 import { createOriginAllowlist, type Resolve, resolveWithSystemDns } from '../../../io/http/http-guard.ts';
 import { type RpcAddress, toRpcEndpoint } from '../../schema/rpc-address.ts';
-import { isServerFailure } from '../../shared/answers.ts';
+import { isNodeAbsent } from '../../shared/answers.ts';
 import { systemRetryTiming } from '../../shared/retry.ts';
 import type { Client } from '../clients.ts';
 import {
@@ -177,6 +177,6 @@ function toNodeUnavailable(error: unknown, { name, url, isHostShown }: RpcAddres
   const ownRemedy = error instanceof HostUnreachable ? START_NODE_REMEDY : error.remedy;
   const remedy = rateLimitRemedy && getPushback(error) ? `${ownRemedy} ${rateLimitRemedy}` : ownRemedy;
   // The checks tell a node that fails from one that is stopped by the cause.
-  const keepsCause = !isHostShown || isServerFailure(error);
+  const keepsCause = !isHostShown || !isNodeAbsent(error);
   return new NodeUnavailable(message, remedy, keepsCause ? { cause: error } : {});
 }

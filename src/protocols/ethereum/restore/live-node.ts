@@ -11,7 +11,6 @@ import {
   fetchHasState,
   fetchHeadNumber,
   type NodeConnection,
-  tryCallOne,
 } from '../nodes/calls.ts';
 import { openChainNode, RPC_BODY_BYTES } from '../nodes/chain-node.ts';
 import { normalizeRules } from './rules.ts';
@@ -27,10 +26,8 @@ export interface LiveNode {
   readConfig(): Promise<unknown>;
   /** Whether the node has the state of a block. Undefined if it has no method that tells. A file has no such method. */
   hasState?(number: number): Promise<boolean | undefined>;
-  /** The result of any call, or undefined if it fails. A file of blocks has no such method. */
-  tryCall?(method: string, ...params: readonly unknown[]): Promise<unknown>;
-  /** Like `tryCall`, but rejects if the node is overloaded, or drops the connection. */
-  ask?(method: string): Promise<unknown>;
+  /** The result of any call. Undefined if the node is absent, or does not offer the method. A file has no such method. */
+  ask?(method: string, ...params: readonly unknown[]): Promise<unknown>;
 }
 
 /** Short, because during a restore most nodes are unreachable. Three attempts take at most 9 s. */
@@ -44,10 +41,10 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
   const rpc = createJsonRpcClient({ ...endpoint, http });
   const retry = { timing: systemRetryTiming, pacer: getPacer(endpoint.url, endpoint.name), delays: IMMEDIATE_RETRIES };
   const node: NodeConnection = { name: endpoint.name, rpc, retry };
-  const tryCall = (method: string, ...params: readonly unknown[]) => tryCallOne(node, { method, params }, signal);
+  const ask = (method: string, ...params: readonly unknown[]) =>
+    ignoreAbsentNode(callIfOffered(node, { method, params }, signal));
   return {
-    tryCall,
-    ask: (method) => ignoreAbsentNode(callIfOffered(node, { method, params: [] }, signal)),
+    ask,
     hasState: (number) => fetchHasState(node, number, signal),
     readHead: () => fetchHeadNumber(node, signal),
     readHash: async (number) => (await fetchBlockHashes(node, [number], signal))[0],
@@ -59,7 +56,7 @@ export function openLiveNode(address: RpcAddress, signal: AbortSignal): LiveNode
     },
     async readConfig() {
       // With IBFT and QBFT, GoQuorum may report the config under `istanbul` instead of `eth`.
-      const protocols = Object.values(normalizeRules(normalizeRules(await tryCall('admin_nodeInfo'))['protocols']));
+      const protocols = Object.values(normalizeRules(normalizeRules(await ask('admin_nodeInfo'))['protocols']));
       return protocols.map((each) => normalizeRules(each)['config']).find((config) => config !== undefined);
     },
   };
