@@ -1,14 +1,13 @@
 import { tryRead } from '../../../../core/errors.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import type { RestorePlan, TieTask } from '../../../../core/restore/plan.ts';
 import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import {
-  buildTieNotes,
   type DatabaseTies,
   describeTie,
   explainFixedName,
-  listTasks,
   OLD_RESOURCE_ID,
-  type TaskTime,
+  type PlannedTies,
+  planTies,
   type Tie,
   type TieScope,
 } from '../../../../core/restore/rds-ties.ts';
@@ -44,20 +43,21 @@ export async function queryTies(
   return { ...answer, ties: [...recorded, ...answer.ties], unasked: undefined };
 }
 
-/** The plan's notes about the ties of `old`. */
-export function describeTies(
+/** What the plan says about the ties of `old`. */
+export function planTiesOfTarget(
   found: QueriedTies,
   old: string,
   { snapshot: { kind }, beside, replaces }: Pick<RdsTarget, 'snapshot' | 'beside' | 'replaces'>,
-): string[] {
-  if (found.unasked !== undefined) return [`not checked: what is tied to ${old} (${found.unasked})`];
-  return buildTieNotes(found, { kind, old, restored: replaces?.id ?? beside, keptAs: replaces?.keptAs });
+): PlannedTies {
+  if (found.unasked !== undefined)
+    return { tasks: [], notes: [`not checked: what is tied to ${old} (${found.unasked})`] };
+  return planTies(found, { kind, old, restored: replaces?.id ?? beside, keptAs: replaces?.keptAs });
 }
 
 /** The tasks that the plan has for one of its databases. */
-function listOwnTasks({ plan, component }: Copy, time: TaskTime): string[] {
-  const { notes = [] } = plan.components.find((each) => each.component === component) ?? {};
-  return listTasks(notes, time);
+function listOwnTasks({ plan, component }: Copy, time: TieTask['when']): string[] {
+  const { tasks = [] } = plan.components.find((each) => each.component === component) ?? {};
+  return tasks.filter(({ when }) => when === time).map(({ text }) => text);
 }
 
 /** Components that share a database have the same tasks. */
@@ -73,7 +73,7 @@ export const listClosingTasks = (plan: RestorePlan): string[] =>
 export function buildAttachSteps(node: string, copies: readonly Copy[]): Step[] {
   const directions = selectDistinct(copies).flatMap((copy) => {
     const { replaces, beside } = copy.target;
-    const tasks = new Set([...(replaces?.attached ?? []), ...listOwnTasks(copy, 'start')]);
+    const tasks = new Set([...listOwnTasks(copy, 'start'), ...(replaces?.attached ?? [])]);
     return [...tasks].map((what) =>
       byHand(`give ${replaces?.id ?? beside} ${what}`, 'a restore does not bring this with it'),
     );
@@ -139,7 +139,7 @@ export async function findFixedName(copies: readonly Copy[]): Promise<Record<'id
   return found.find((each) => each !== undefined);
 }
 
-/** A saved plan may be older than a tie, or of a release that did not look for it. */
+/** A saved plan may be older than a tie. */
 export function listRenameConditions(node: string, copies: readonly Copy[]): RunCondition[] {
   if (selectAurora(copies).length === 0) return [];
 

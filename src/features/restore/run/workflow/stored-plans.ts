@@ -2,15 +2,16 @@ import * as z from 'zod';
 import { toCanonicalBytes } from '../../../../core/canonical.ts';
 import type { Sha256 } from '../../../../core/names.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
-import { RestorePlan } from '../../../../core/restore/plan.ts';
+import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { RecoveryOptions, type RunRecord } from '../../../../core/restore/run-record.ts';
+import { StoredRestorePlan, toCurrentPlan } from '../../../../core/restore/stored-plan.ts';
 import { RecoveryInputInvalid } from '../../../../core/restore/workflow.ts';
 import { sha256 } from '../../../../io/crypto/digest.ts';
 import { putDocumentIfAbsent } from '../../../../vault/logs/documents.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openWritableVault } from '../../../shared/vaults.ts';
-import { CheckablePlan } from '../../shared/plan-file.ts';
-import { type LoadedPlan, listPlans } from '../plans.ts';
+import { StoredCheckablePlan } from '../../shared/plan-file.ts';
+import { type LoadedPlan, listStoredPlans } from '../plans.ts';
 
 /** What a dry run of the workflow has planned. */
 const StoredPlan = z.object({
@@ -23,7 +24,7 @@ const StoredPlan = z.object({
   /** What the dry run was asked for. Earlier releases have not stored it. */
   choice: z.record(z.string(), z.unknown()).optional(),
   /** A node's plan, or a network's and those of its nodes. */
-  plans: z.tuple([CheckablePlan], RestorePlan),
+  plans: z.tuple([StoredCheckablePlan], StoredRestorePlan),
 });
 export type StoredPlan = z.infer<typeof StoredPlan>;
 
@@ -41,7 +42,7 @@ export async function storePlan(
     turn,
     options,
     choice,
-    plans: listPlans(loaded),
+    plans: listStoredPlans(loaded),
   };
   await putDocumentIfAbsent(await openWritableVault(ctx.config.vault, ctx), getKey(loaded.digest), stored);
 }
@@ -56,4 +57,6 @@ export async function readStoredPlan(ctx: Context, digest: Sha256): Promise<Stor
 
 /** The plans that a person approves: one for each node. */
 export const readStoredNodePlans = async (ctx: Context, digest: Sha256): Promise<RestorePlan[]> =>
-  (await readStoredPlan(ctx, digest)).plans.filter((plan) => plan.format === 'ledgerhold/restore-plan/1');
+  (await readStoredPlan(ctx, digest)).plans
+    .filter((plan) => plan.format === 'ledgerhold/restore-plan/1')
+    .map(toCurrentPlan);
