@@ -98,9 +98,9 @@ export interface Protocol extends ProtocolOrdering {
     readonly identityNote?: (identity: string) => string;
     /** Why a node does not work although its health check has answered with 2xx and this body. */
     readonly findHealthProblem?: (body: string, request: HealthRequest) => string | undefined;
-    /** Manual steps for the operator after a restore. */
-    readonly after: readonly string[];
-    /** By item of `after`: the role that it concerns, and the step that makes it needless in a run. */
+    /** Manual steps for the operator after a restore, in order, by their codes. Stored plans have the codes. */
+    readonly after: Readonly<Record<string, string>>;
+    /** By code of `after`: the role that it concerns, and the step that makes it needless in a run. */
     readonly scopes?: Readonly<
       Record<string, { readonly role?: string; readonly settledBy?: 'catch-up' | 'moving' | 'reads' }>
     >;

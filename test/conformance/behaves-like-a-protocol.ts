@@ -45,9 +45,9 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       const { maxAgeDays, maxAgeReason, loses, after } = protocol.restore;
       expect(maxAgeDays).toBeGreaterThan(0);
       expect(protocol.everyHours).toBeGreaterThan(0);
-      for (const text of [maxAgeReason, protocol.orderReason, ...loses, ...after])
+      for (const text of [maxAgeReason, protocol.orderReason, ...loses, ...Object.values(after)])
         expect(text.length).toBeGreaterThan(9);
-      expect(loses.length * after.length).toBeGreaterThan(0);
+      expect(loses.length * Object.keys(after).length).toBeGreaterThan(0);
     });
 
     test('parsing ledger offsets from any database response never throws, and never gives a wrong number', () => {
@@ -96,7 +96,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
           // Without any table that we know, it is some other app's database.
           if (after.status === 'known' && after.orderOnly && Object.values(altered).flat().length === 0) continue;
           // Data about other nodes may be missing after the schema change, but must never differ.
-          if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
+          if (after.status !== 'unknown') expect({ ...before, ...Object.values(after) }).toEqual(before);
         }
       },
     );

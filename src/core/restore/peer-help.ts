@@ -11,7 +11,6 @@ export type PeerHelp = 'seen' | 'confirmed';
 /** With `--accept`, the operator confirms that the peers which cannot be read have survived. */
 export const UNSEEN_PEERS = 'unseen-peers';
 
-/** A plan has one of these among the notes of such a component. Stored plans depend on the texts. */
 export const PEER_HELP_NOTES: Readonly<Record<PeerHelp, string>> = {
   seen: 'it catches up from its surviving peers, so its members are not restored',
   confirmed: 'it catches up from peers that you have confirmed, so its members are not restored',
@@ -21,16 +20,14 @@ export const PEER_HELP_NOTES: Readonly<Record<PeerHelp, string>> = {
 export function listPlannedPeerHelp(plans: readonly RestorePlan[]): Map<string, PeerHelp> {
   const found = new Map<string, PeerHelp>();
   for (const { node, components } of plans)
-    for (const { component, notes = [] } of components) {
-      const help = (['seen', 'confirmed'] as const).find((each) => notes.includes(PEER_HELP_NOTES[each]));
-      if (help !== undefined) found.set(`${node}/${component}`, help);
-    }
+    for (const { component, peerHelp } of components)
+      if (peerHelp !== undefined) found.set(`${node}/${component}`, peerHelp);
   return found;
 }
 
 /** Whether every component of the plan catches up from its peers. */
 export const isCoveredByPeers = (plan: RestorePlan): boolean =>
-  listPlannedPeerHelp([plan]).size === plan.components.length;
+  plan.components.every(({ peerHelp }) => peerHelp !== undefined);
 
 /** What such a plan loses. */
 export const LOCAL_CHANGES_LOSS =

@@ -60,7 +60,7 @@ export const Target = z.discriminatedUnion('kind', [
     replaces: Replaced.extend({
       /** The instances of an Aurora cluster, the writer first. */
       members: z.array(Replaced.extend({ instanceClass: z.string().optional() })),
-      /** What the new one needs before the node starts. The component's notes have the same, except in older plans. */
+      /** What the new one needs before the node starts, besides the component's `tasks`. */
       attached: z.array(z.string()),
     }).optional(),
     /** Set for a point-in-time restore from the transaction log. The snapshot then only supplies the settings. */
@@ -91,11 +91,23 @@ export const DeploymentSteps = z.strictObject({
 });
 export type DeploymentSteps = z.infer<typeof DeploymentSteps>;
 
-/** The plan for a restore. `apply` does exactly this. */
+/** What a person must do about something that is tied to a replaced database in RDS. */
+const TieTask = z.strictObject({
+  /** Before the swap of names, before the node's start, or when the node runs. */
+  when: z.enum(['swap', 'start', 'end']),
+  text: z.string(),
+});
+export type TieTask = z.infer<typeof TieTask>;
+
+/** Something to do or to know after the restore. Programs read `code`, and people read `message`. */
+const Advice = z.strictObject({ code: z.string(), message: z.string() });
+export type Advice = z.infer<typeof Advice>;
+
+/** The plan for the restore of one backup. `apply` does exactly this. No code reads its sentences: facts are fields. */
 export const RestorePlan = z.strictObject({
   format: z.literal('ledgerhold/restore-plan/1'),
-  /** Distinguishes this plan from other plans for the same set. Absent in plans of earlier versions. */
-  id: z.string().min(1).optional(),
+  /** Distinguishes this plan from other plans for the same set. */
+  id: z.string().min(1),
   createdAt: Instant,
   /** `file:///…` or `s3://bucket/prefix`. */
   vault: z.string(),
@@ -121,11 +133,18 @@ export const RestorePlan = z.strictObject({
         target: Target,
         /** What a person must know before the restore, one sentence each. */
         notes: z.array(z.string()).optional(),
+        /** Set if it catches up from its peers, so that its members are not restored. */
+        peerHelp: z.enum(['seen', 'confirmed']).optional(),
+        /** It takes the name of a stack's database, and has another major version of PostgreSQL, or may have. */
+        changesVersion: z.literal(true).optional(),
+        tasks: z.array(TieTask).optional(),
       }),
     )
     .min(1),
+  /** The plan was made for the end of the logs, so a run checks the old databases for later writes. */
+  isToLogEnd: z.literal(true).optional(),
   deployment: DeploymentSteps,
-  /** What a person must do before or after the restore. Plans of earlier versions have none. */
+  /** What a person must do before or after the restore. */
   foreseen: z.array(LeftOut.extend({ component: ComponentName, when: z.enum(['before', 'after']) })).optional(),
   /** The members of a restored sequencer that are not in the config. */
   outside: z.array(OutsideMembers).optional(),
@@ -144,13 +163,19 @@ export const RestorePlan = z.strictObject({
     )
     .optional(),
   loses: z.array(z.string()),
-  /** What the node recovers automatically afterwards. Absent in plans of earlier versions. */
+  /** What the node recovers automatically afterwards. */
   returns: z.array(z.string()).optional(),
+  /** The messages of `advice`. */
   after: z.array(z.string()),
+  advice: z.array(Advice),
   /** File name of the network plan that includes this plan. The node must stay stopped until all of it is applied. */
   partOf: z.string().optional(),
+  /** Set by `toCurrentPlan` if the stored plan has its facts only as sentences. */
+  isConverted: z.literal(true).optional(),
 });
 export type RestorePlan = z.infer<typeof RestorePlan>;
+
+export type PlannedComponent = RestorePlan['components'][number];
 
 /**
  * A component's restore target, as input for a plan: the node's database (with its volume snapshot, if any), an RDS
@@ -183,10 +208,7 @@ export function getRestoreMarkIdentity(
   plan: RestorePlan,
   { artifact }: RestorePlan['components'][number],
 ): PlannedRestore {
-  const mine = { manifest: plan.manifest, artifact: artifact.sha256 };
-  return plan.id === undefined
-    ? { ...mine, plan: plan.createdAt, unnamedSince: plan.createdAt }
-    : { ...mine, plan: plan.id };
+  return { manifest: plan.manifest, artifact: artifact.sha256, plan: plan.id };
 }
 
 /** Input for a plan. Targets, artifacts and notes are by component. */
@@ -205,7 +227,7 @@ export interface PlanInput {
     readonly restore: {
       readonly loses: readonly string[];
       readonly returns?: readonly string[];
-      readonly after: readonly string[];
+      readonly after: Readonly<Record<string, string>>;
     };
   };
   /** Restore only this component. */
@@ -222,7 +244,7 @@ export interface PlanInput {
 export function buildRestorePlan(input: PlanInput): RestorePlan {
   const { value: manifest, sha256 } = input.manifest;
   const { network, node, protocol, seq, slot, sealedAt } = manifest;
-  const { returns } = input.protocol.restore;
+  const { returns, after } = input.protocol.restore;
   const absence = findIdentitiesAbsence(manifest);
   const wanted = manifest.components.filter(({ component, role }) => {
     if (role === 'identities' && absence !== undefined) return false;
@@ -261,9 +283,20 @@ export function buildRestorePlan(input: PlanInput): RestorePlan {
       ...input.protocol.restore.loses,
     ],
     ...(returns && { returns: [...returns] }),
-    after: [...input.protocol.restore.after],
+    after: Object.values(after),
+    advice: Object.entries(after).map(([code, message]) => ({ code, message })),
   };
 }
+
+export function addNotes(part: PlannedComponent, added: readonly string[]): PlannedComponent {
+  return added.length === 0 ? part : { ...part, notes: [...(part.notes ?? []), ...added] };
+}
+
+export const replaceAdvice = (plan: RestorePlan, advice: Advice[]): RestorePlan => ({
+  ...plan,
+  after: advice.map(({ message }) => message),
+  advice,
+});
 
 function buildTarget(plannedTarget: PlannedTarget, set: Manifest, { targets, digest }: PlanInput): Target {
   if ('how' in plannedTarget) return { kind: 'file', how: plannedTarget.how };

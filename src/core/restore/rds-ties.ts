@@ -1,4 +1,5 @@
 import type { SnapshotKind } from '../snapshots/snapshots.ts';
+import type { TieTask } from './plan.ts';
 
 // A tie belongs to a database itself, and not to its name, so a restored database lacks it. spec/rds-recovery.md has the sources.
 
@@ -56,37 +57,32 @@ export interface Succession {
   readonly keptAs?: string | undefined;
 }
 
-/**
- * A plan has its tasks as notes with these beginnings, because earlier releases refuse a plan with a new field. The steps
- * of a run in flight depend on them, so they never change.
- */
-const TASK_PREFIXES = {
-  swap: 'before the swap of names, ',
-  start: 'before the start, give it ',
-  end: 'after the recovery, ',
-} as const;
+const TASK_TIMES: Readonly<Record<TieTask['when'], string>> = {
+  swap: 'before the swap of names,',
+  start: 'before the start, give it',
+  end: 'after the recovery,',
+};
 
-/** Before the swap of names, before the node's start, or when the node runs. */
-export type TaskTime = keyof typeof TASK_PREFIXES;
+export const describeTask = ({ when, text }: TieTask): string => `${TASK_TIMES[when]} ${text}`;
 
-type Task = readonly [TaskTime, string];
+/** What a person must do about the old database's ties. */
+export interface PlannedTies {
+  readonly tasks: TieTask[];
+  /** The tasks as sentences, and what could not be checked. */
+  readonly notes: string[];
+}
 
-export const listTasks = (notes: readonly string[], time: TaskTime): string[] =>
-  notes.filter((note) => note.startsWith(TASK_PREFIXES[time])).map((note) => note.slice(TASK_PREFIXES[time].length));
-
-export const isTaskNote = (note: string): boolean =>
-  Object.values(TASK_PREFIXES).some((prefix) => note.startsWith(prefix));
-
-/** The notes of a plan that say what a person must do about the old database's ties, and when. */
-export function buildTieNotes({ ties, unchecked }: DatabaseTies, names: Succession): string[] {
-  const tasks = ties.flatMap((tie) => planTasks(tie, names));
+export function planTies({ ties, unchecked }: DatabaseTies, names: Succession): PlannedTies {
+  const tasks = ties.flatMap((tie) => planTasks(tie, names)).map(([when, text]) => ({ when, text }));
   const doubts = unchecked.map((each) => {
     const advice = each.kind === 'proxy' ? 'move it before the node starts' : 'do not switch it over';
     return `${describeUncheckedTie(names.old, each)}. If it has one, ${advice}`;
   });
 
-  return [...tasks.map(([time, text]) => TASK_PREFIXES[time] + text), ...doubts];
+  return { tasks, notes: [...tasks.map(describeTask), ...doubts] };
 }
+
+type Task = readonly [TieTask['when'], string];
 
 function planTasks(tie: Tie, names: Succession): Task[] {
   const { kind, old, restored, keptAs } = names;

@@ -56,12 +56,10 @@ export interface TargetNames {
 
 /** Identifies one artifact's restore by one plan. */
 export interface PlannedRestore {
-  /** The plan's `id`, or its creation time if it has none. */
+  /** The plan's `id`. */
   readonly plan: string;
   readonly manifest: string;
   readonly artifact: string;
-  /** Creation time of a plan without `id`. Marks from before that time belong to other plans. */
-  readonly unnamedSince?: string;
 }
 
 /** The next restore step for a database, and the names to use. If it is done, `beside` is a free name for undo. */
@@ -208,9 +206,7 @@ function classifyReusableStagingDatabase(
 }
 
 export function isMarkFromPlan(mark: RestoreMark, restore: PlannedRestore): boolean {
-  if (mark.manifest !== restore.manifest || mark.artifact !== restore.artifact) return false;
-  if (mark.plan !== undefined) return mark.plan === restore.plan;
-  return restore.unnamedSince !== undefined && Date.parse(mark.at) >= Date.parse(restore.unnamedSince);
+  return mark.manifest === restore.manifest && mark.artifact === restore.artifact && mark.plan === restore.plan;
 }
 
 /** How many numbered names to try: more restores of one set than anybody would keep. */

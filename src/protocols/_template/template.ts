@@ -44,7 +44,7 @@ export const template: Protocol = {
     maxAgeDays: 365,
     maxAgeReason: 'this ledger deletes nothing; one year is our own policy',
     loses: ['nothing that other nodes still have'],
-    after: ['Start the node and let it catch up before the indexer starts.'],
+    after: { START_NODE_FIRST: 'Start the node and let it catch up before the indexer starts.' },
   },
   everyHours: 24,
 };

@@ -24,7 +24,10 @@ export const cantonUsers: Protocol = {
       'packages themselves: the document has only their ids',
     ],
     steps: { stop: [], start: [] },
-    after: ['Run `ledgerhold restore users` when the restored participant runs: it creates what is missing there.'],
+    after: {
+      RESTORE_USERS:
+        'Run `ledgerhold restore users` when the restored participant runs: it creates what is missing there.',
+    },
   },
   everyHours: 0.25,
 };

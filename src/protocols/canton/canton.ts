@@ -60,12 +60,14 @@ const createSequencedTimeInvariant = (role: string): Invariant => ({
     'a restored sequencer would put other events at the same position, and its members stop: the network has forked',
 });
 
-const HOLD_APPS =
+export const RETIRE_OLD_NODE =
+  'Never start the old node again: the network does not reliably refuse a second copy of a running node.';
+export const HOLD_APPS =
   'Let no app submit commands until the node has caught up past its stop time plus the ledger-time tolerance (usually a minute): it could accept duplicates.';
-export const REDO_SETTINGS = 'Redo what you changed since the backup: users and synchronizer connections.';
-const RESTART_APPS =
+const REDO_SETTINGS = 'Redo what you changed since the backup: users and synchronizer connections.';
+export const RESTART_APPS =
   'If an app outside the config reads the ledger, restart it from the restored offset, or by record time for each synchronizer: offsets may have changed.';
-const SEND_TEST =
+export const SEND_TEST =
   'Send a test transaction (health.ping in Canton’s console), and read what /health says: a forked node still answers HTTP 200 for some seconds before it crashes.';
 
 export const canton: Protocol = {
@@ -121,18 +123,18 @@ export const canton: Protocol = {
       sequencer:
         'set up a new synchronizer, and move the participants’ contracts to it (docs/protocols/canton.md#move-to-a-new-synchronizer)',
     },
-    after: [
-      'Never start the old node again: the network does not reliably refuse a second copy of a running node.',
+    after: {
+      RETIRE_OLD_NODE,
       HOLD_APPS,
       REDO_SETTINGS,
       RESTART_APPS,
       SEND_TEST,
-    ],
+    },
     scopes: {
-      [HOLD_APPS]: { role: 'participant', settledBy: 'catch-up' },
-      [REDO_SETTINGS]: { role: 'participant' },
-      [RESTART_APPS]: { role: 'participant' },
-      [SEND_TEST]: { settledBy: 'moving' },
+      HOLD_APPS: { role: 'participant', settledBy: 'catch-up' },
+      REDO_SETTINGS: { role: 'participant' },
+      RESTART_APPS: { role: 'participant' },
+      SEND_TEST: { settledBy: 'moving' },
     },
   },
   everyHours: 4,

@@ -38,7 +38,7 @@ export const lightning: Protocol = {
       'without the newest database: every channel, and the funds of those opened after the backup unless their peers close them',
       'without it, too: payments in flight, the penalty for an old state, invoices and the list of payments',
     ],
-    after: ['Never start the old node again.'],
+    after: { RETIRE_OLD_NODE: 'Never start the old node again.' },
   },
   everyHours: 24,
 };

@@ -57,10 +57,12 @@ export const multichain: Protocol = {
     ],
     identityNote: (identity) =>
       `the peers know the old node as ${identity}: a new one that first starts with -initprivkey and the key of this address has its permissions, and needs no grant`,
-    after: [
-      'Never start the old node again: two nodes with the same keys can spend the same assets twice, and no error says so.',
-      'Compare the balances with what you expect. Once the node mines, remove `paused` from its own options, or its next start pauses it again.',
-    ],
+    after: {
+      RETIRE_OLD_NODE:
+        'Never start the old node again: two nodes with the same keys can spend the same assets twice, and no error says so.',
+      COMPARE_BALANCES:
+        'Compare the balances with what you expect. Once the node mines, remove `paused` from its own options, or its next start pauses it again.',
+    },
   },
   everyHours: 1,
 };

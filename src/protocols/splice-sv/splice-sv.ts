@@ -26,10 +26,10 @@ export const spliceSv: Protocol = {
     returns: [
       'the events since the backup, if the other super validators still run: it catches up from these peers, and other members keep running. If they are lost too, agree on a recovery with their operators before you start this node',
     ],
-    after: [
+    after: {
       ...canton.restore.after,
-      'Watch the sequencer and Scan until they have caught up from the other super validators.',
-    ],
+      WATCH_CATCH_UP: 'Watch the sequencer and Scan until they have caught up from the other super validators.',
+    },
     repairs: {
       ...canton.restore.repairs,
       participant: `${NEW_NODE}. A separate validator recovers the coins with the participant’s identities: docs/protocols/splice-sv.md`,

@@ -3,9 +3,12 @@ import { anyAppReader } from '../canton/apps.ts';
 import {
   canton,
   createIngestedOffsetInvariant,
+  HOLD_APPS,
   LEDGER_QUERIES,
   OUTSIDE_READER,
-  REDO_SETTINGS,
+  RESTART_APPS,
+  RETIRE_OLD_NODE,
+  SEND_TEST,
 } from '../canton/canton.ts';
 import { findHealthProblem } from '../canton/health.ts';
 import { createPositionReader } from '../canton/read.ts';
@@ -57,12 +60,12 @@ export const splice: Protocol = {
       ...canton.restore.loses,
       'the rewards of the rounds that close while the validator is down or catching up',
     ],
-    after: [AFTER_UPGRADE, ...canton.restore.after.map((item) => (item === REDO_SETTINGS ? ONBOARD_USERS : item))],
+    after: { AFTER_UPGRADE, RETIRE_OLD_NODE, HOLD_APPS, ONBOARD_USERS, RESTART_APPS, SEND_TEST },
     scopes: {
       ...canton.restore.scopes,
-      [AFTER_UPGRADE]: { settledBy: 'moving' },
+      AFTER_UPGRADE: { settledBy: 'moving' },
       // A run that waits for the app then names the affected users itself.
-      [ONBOARD_USERS]: { role: 'participant', settledBy: 'reads' },
+      ONBOARD_USERS: { role: 'participant', settledBy: 'reads' },
     },
     findHealthProblem,
     waits: deduplicationWaits,

@@ -40,12 +40,15 @@ export const tessera: Protocol = {
       'deletions since the backup: payloads that were deleted on purpose exist again',
       'Tessera’s keys, which are in its configuration or a key vault: without them no payload can be read',
     ],
-    after: [
-      'Put Tessera’s keys and configuration into place, and start it before the node, which needs it during the import.',
-      'Set PRIVATE_CONFIG to its socket for the import of the chain. With PRIVATE_CONFIG=ignore there is no private state.',
-      'Delete again what was deleted on purpose since the backup.',
-      'For blocks after those that the backup covers, let Tessera get its payloads from the other parties (its recovery mode).',
-    ],
+    after: {
+      START_TESSERA_FIRST:
+        'Put Tessera’s keys and configuration into place, and start it before the node, which needs it during the import.',
+      SET_PRIVATE_CONFIG:
+        'Set PRIVATE_CONFIG to its socket for the import of the chain. With PRIVATE_CONFIG=ignore there is no private state.',
+      REDO_DELETIONS: 'Delete again what was deleted on purpose since the backup.',
+      RECOVER_PAYLOADS:
+        'For blocks after those that the backup covers, let Tessera get its payloads from the other parties (its recovery mode).',
+    },
   },
   everyHours: 6,
 };

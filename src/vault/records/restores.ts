@@ -3,6 +3,7 @@ import type { Sha256 } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
 import type { RestorePlan } from '../../core/restore/plan.ts';
 import { RestoreEntry } from '../../core/restore/restore-log.ts';
+import { toStoredPlan } from '../../core/restore/stored-plan.ts';
 import type { Vault } from '../../core/vault.ts';
 import { type Finding } from '../../core/verify/proof.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
@@ -12,7 +13,9 @@ import { appendRecord, readLogNewestFirst, recallNewestNumber, toLog } from '../
 import { isSignedByTrustedKey, resolveTrustedKeys, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 
-export const computePlanDigest = (plan: RestorePlan): Sha256 => sha256(toCanonicalBytes(plan));
+/** Of any kind of plan. */
+export const computePlanDigest = (plan: { readonly format: string }): Sha256 =>
+  sha256(toCanonicalBytes(toStoredPlan(plan)));
 
 export type RestoreEntryFields = Pick<RestoreEntry, 'act' | 'at' | 'user' | 'by' | 'until' | 'databases'>;
 

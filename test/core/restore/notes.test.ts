@@ -4,7 +4,6 @@ import { readCheckpoint } from '../../../src/core/restore/checkpoint.ts';
 import * as databases from '../../../src/core/restore/notes/databases.ts';
 import type { Note } from '../../../src/core/restore/notes/define.ts';
 import * as ledgers from '../../../src/core/restore/notes/ledgers.ts';
-import { LOG_END_NOTE } from '../../../src/core/restore/notes/log-end.ts';
 import * as loop from '../../../src/core/restore/notes/loop.ts';
 import { openNotes, type RunNotes } from '../../../src/core/restore/notes/notes.ts';
 import * as run from '../../../src/core/restore/notes/run.ts';
@@ -248,12 +247,6 @@ describe('the notes of a recovery', () => {
   test('subjects are listed in the order of the record, also if their text is empty', () => {
     expect(open({ 'lost b': '', lease: '1', 'lost a': 'x' }).listSubjects(run.KNOWN_LOSS)).toEqual(['b', 'a']);
   });
-});
-
-test('the sentence that marks a stored plan for the end of the logs is that of 0.9.0', () => {
-  expect(LOG_END_NOTE).toBe(
-    'The end of the log repeats every mistake until then, such as deleted rows. To leave one out, choose an earlier time with --at.',
-  );
 });
 
 describe('a malformed note', () => {

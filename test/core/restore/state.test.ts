@@ -9,8 +9,6 @@ import {
 const names = { database: 'db', beside: 'db_n-1', keptAs: 'db_before_n-1' };
 const made = { manifest: 'a'.repeat(64), artifact: 'b'.repeat(64) };
 const mine = { ...made, plan: 'mine' };
-/** Of a plan by a version whose marks named none. */
-const unnamed = { ...made, plan: '2026-11-21T07:00:00Z', unnamedSince: '2026-11-21T07:00:00Z' };
 const mark = (state: RestoreMark['state'], more: object = { plan: 'mine' }) =>
   JSON.stringify({
     format: 'ledgerhold/restore-mark/1',
@@ -138,11 +136,7 @@ describe('restore markers written by an older version, without a plan id', () =>
   const old = (state: RestoreMark['state'], more = {}) => mark(state, more);
   test('a new restore does not mistake databases left by an older release’s restore for its own', () => {
     const comments = { db: old('in-place'), 'db_before_n-1': null };
-    expect(stateOf(comments, unnamed)).toMatchObject({ next: 'nothing', old: true, names });
     expect(stateOf(comments)).toMatchObject({ next: 'restore', names: { keptAs: 'db_before_n-1.2' } });
-    const later = { ...unnamed, unnamedSince: '2026-11-21T09:00:00Z' };
-    expect(stateOf(comments, later)).toMatchObject({ next: 'restore' });
-    expect(stateOf({ db: null, 'db_n-1': old('checked') }, unnamed)).toMatchObject({ next: 'switch' });
   });
 });
 

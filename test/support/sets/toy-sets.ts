@@ -37,7 +37,7 @@ export const toyProtocol: Protocol = {
   laws: [invariant],
   sameIdentity: [],
   positions: { queries: [], read: () => ({ status: 'unknown', reason: 'a toy' }) },
-  restore: { maxAgeDays: 30, maxAgeReason: 'stated', loses: [], after: [] },
+  restore: { maxAgeDays: 30, maxAgeReason: 'stated', loses: [], after: {} },
   everyHours: 4,
 };
 

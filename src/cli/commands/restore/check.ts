@@ -7,7 +7,7 @@ import { RestoreCheckJson, toRestoreCheckJson } from '../../../features/restore/
 import { checkRecoverySteps } from '../../../features/restore/run/check-steps.ts';
 import { fetchLastPlan } from '../../../features/restore/run/plans.ts';
 import type { CheckablePlan } from '../../../features/restore/shared/plan-file.ts';
-import { readCheckableOrChainPlan } from '../../../features/restore/shared/plan-file.ts';
+import { readPlanFile } from '../../../features/restore/shared/plan-file.ts';
 import { checkNodeWithoutPlan } from '../../../features/restore/steps/check-node.ts';
 import { checkRestoredNetwork } from '../../../features/restore/steps/check-restore.ts';
 import { addStopCheck } from '../../../features/restore/steps/check-stops.ts';
@@ -81,7 +81,7 @@ async function runRestoreCheck(
   const digest = Sha256.safeParse(named).data;
   const file =
     digest === undefined ? named : await fetchLastPlan(await loadRestoreContext(cli, access), digest, undefined);
-  const plan = await readCheckableOrChainPlan(createBaseContext(cli), file);
+  const plan = await readPlanFile(createBaseContext(cli), file);
   if (isOwnPlan(plan)) {
     const ctx = await loadRestoreVaultContext(cli, { vault: plan.vault });
     const result = await getOwnRestore(plan).check(ctx, { plan, rpc, wait });

@@ -1,5 +1,5 @@
 import { explainTooOld } from '../../../core/restore/faults.ts';
-import { findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
+import { addNotes, findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint, OutsideLog } from '../../../core/restore/points.ts';
 import { describeChanges } from '../../../core/rotation/inventory.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
@@ -35,7 +35,7 @@ export async function adaptToLaterBackup(
 
     const known = describeChanges(sincePoint).join(', ');
     const note = `${plan.set} is newer than this time, and supplies only the settings. Add again any packages and keys from after ${point}${known && `, which may be ${known}`}`;
-    components.push({ ...part, notes: [...(part.notes ?? []), note] });
+    components.push(addNotes(part, [note]));
   }
   return { ...plan, accepted, changes, components };
 }

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { type ComponentName, type Instant, toInstant } from '../../../core/names.ts';
-import { LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
 import type { Notice } from '../../../core/restore/notices.ts';
 import { getAgeLimitDeadline, type Verdict } from '../../../core/restore/objections.ts';
 import {
@@ -9,8 +8,15 @@ import {
   PEER_HELP_NOTES,
   type PeerHelp,
 } from '../../../core/restore/peer-help.ts';
-import { buildRestorePlan, PartialRestore, type PlanInput, type RestorePlan } from '../../../core/restore/plan.ts';
+import {
+  addNotes,
+  buildRestorePlan,
+  PartialRestore,
+  type PlanInput,
+  type RestorePlan,
+} from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
+import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
@@ -24,6 +30,7 @@ import type { RestorePlanRequest } from '../contracts/request.ts';
 import { addNeeds, RESTORE_KINDS } from '../kinds/kinds.ts';
 import { type ApplyCommands, formatApplyCommands } from '../shared/commands.ts';
 import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
+import { LOG_END_NOTE } from '../shared/wording.ts';
 import { findChangesSinceBackup } from '../survey/changes.ts';
 import type { RecoverySurvey } from '../survey/stored-sets.ts';
 import { buildRecovery, toDeploymentSteps } from './build-recovery.ts';
@@ -162,17 +169,11 @@ async function buildSetPlan(
     ({ component }) => wanted?.includes(component) ?? true,
   );
   for (const { warning } of restored) if (warning !== undefined) ctx.report({ type: 'warning', message: warning });
-  const listPeerNotes = (component: string): string[] => {
-    const help = peerHelp?.get(`${set.manifest.value.node}/${component}`);
-    return help === undefined ? [] : [PEER_HELP_NOTES[help]];
-  };
   const listNotes = ({ component, notes = [] }: PlannedPart): string[] => [
     ...listIdentityNotes(set, component),
     ...restored.flatMap((each) => (each.component === component ? (each.warning ?? []) : [])),
     ...listUnconfirmedNameNotes(planning, component),
     ...notes,
-    ...listPeerNotes(component),
-    ...(byLog && at === 'latest' && component === (wanted?.[0] ?? parts[0]?.component) ? [LOG_END_NOTE] : []),
   ];
   const input: PlanInput = {
     id: randomUUID(),
@@ -187,7 +188,8 @@ async function buildSetPlan(
     protocol: getProtocol(set.manifest.value.protocol),
     ...(fitting && { fitting }),
   };
-  const built = await buildContinuablePlan(input, only, planning);
+  let built = addPeerHelp(await buildContinuablePlan(input, only, planning), peerHelp);
+  if (byLog && at === 'latest') built = markAsToLogEnd(built);
   const losses = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.listLosses?.(built, planning) ?? []));
   return {
     ...built,
@@ -200,6 +202,20 @@ async function buildSetPlan(
       ...losses.flat(),
     ],
   };
+}
+
+function addPeerHelp(plan: RestorePlan, helped: ChosenSet['peerHelp']): RestorePlan {
+  const components = plan.components.map((part) => {
+    const peerHelp = helped?.get(`${plan.node}/${part.component}`);
+    return peerHelp === undefined ? part : { ...addNotes(part, [PEER_HELP_NOTES[peerHelp]]), peerHelp };
+  });
+  return { ...plan, components };
+}
+
+function markAsToLogEnd(plan: RestorePlan): RestorePlan {
+  const [first] = listRdsTargets(plan).map(([component]) => component);
+  const components = plan.components.map((part) => (part.component === first ? addNotes(part, [LOG_END_NOTE]) : part));
+  return { ...plan, components, isToLogEnd: true };
 }
 
 async function chooseTargets(planning: Planning): Promise<PlannedPart[]> {

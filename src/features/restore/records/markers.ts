@@ -1,18 +1,16 @@
 import { dirname, join } from 'node:path';
-import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { ignoreError } from '../../../core/errors.ts';
 import { type ChosenPart, goesBack, listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listComponentRestores } from '../../../core/restore/restore-log.ts';
 import { isPausingBackups } from '../../../core/restore/run-record.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
 import { computePlanDigest } from '../../../vault/records/restores.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import type { BaseContext, Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openPlanVault } from '../../shared/vaults.ts';
-import { PlanUnreadable, readCheckablePlan } from '../shared/plan-file.ts';
+import { PlanUnreadable, readPlanFile } from '../shared/plan-file.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { listAffectedDatabases, listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { appendSignedBackupGuardEntry, type GuardContext, warnOnFailure } from './entries.ts';
@@ -41,7 +39,7 @@ export async function blockBackupsForNetworkRestore(
       });
     }
     const nodes = network === undefined ? [plan.node] : listRestoredParts(network).map(({ node }) => node);
-    const about = network === undefined ? digest : sha256(toCanonicalBytes(network));
+    const about = network === undefined ? digest : computePlanDigest(network);
     for (const node of new Set(nodes)) {
       if ((await buildBackupGuardFromRestoreLog(vault, node)).unfinished?.planned === plan.createdAt) continue;
       await appendSignedBackupGuardEntry(context, { node, act: 'begun', plan: about, planned: plan.createdAt });
@@ -132,7 +130,7 @@ export async function readAdjacentNetworkPlan(
   nodePlanFile: string,
 ): Promise<NetworkPlan | undefined> {
   const file = join(dirname(nodePlanFile), plan.partOf ?? '');
-  const found = await readCheckablePlan(ctx, file).catch(ignoreError(UsageError, PlanUnreadable));
+  const found = await readPlanFile(ctx, file).catch(ignoreError(UsageError, PlanUnreadable));
   const isOwn = found?.format === 'ledgerhold/network-restore-plan/1' && found.createdAt === plan.createdAt;
   return isOwn ? found : undefined;
 }

@@ -1,9 +1,7 @@
-import { toCanonicalBytes } from '../../../core/canonical.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { type BackupGuard, deriveBackupRestrictions, type Move } from '../../../core/restore/backup-guard.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { takesOldNames } from '../../../core/restore/rds.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
 import { computePlanDigest } from '../../../vault/records/restores.ts';
 import { buildBackupGuardFromRestoreLog, readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { readSourceAddressesFromReceipts } from '../../../vault/sets/config-facts.ts';
@@ -70,7 +68,7 @@ export async function recordAddressesReplacedByFailover(
   if (promoted.length === 0) return;
   await warnOnFailure(ctx, UNGUARDED, async () => {
     const vault = await openWritableVault(ctx.config.vault, ctx);
-    const digest = sha256(toCanonicalBytes(plan));
+    const digest = computePlanDigest(plan);
     for (const [node, parts] of Map.groupBy(promoted, (part) => part.node)) {
       const { moves } = await buildBackupGuardFromRestoreLog(vault, node);
       const sources = parts.flatMap(({ component }): Move[] => {

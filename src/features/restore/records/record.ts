@@ -1,11 +1,9 @@
-import { toCanonicalBytes } from '../../../core/canonical.ts';
 import { formatSetId, NodeName, toInstant } from '../../../core/names.ts';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RestoreEntry } from '../../../core/restore/restore-log.ts';
 import type { Vault } from '../../../core/vault.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
 import { findNewestSetSeq, readManifest } from '../../../vault/logs/manifests.ts';
 import {
   appendRestoreEntryForPlan,
@@ -119,7 +117,7 @@ async function appendMissingRestoreEntries(
   partsToRecord: readonly RecordedPart[],
 ): Promise<void> {
   if (partsToRecord.length === 0) return;
-  const digest = sha256(toCanonicalBytes(plan));
+  const digest = computePlanDigest(plan);
   await warnOnFailure(ctx, UNRECORDED, async () => {
     const vault = await openWritableVault(ctx.config.vault, ctx);
     for (const [node, parts] of Map.groupBy(partsToRecord, (each) => each.node)) {

@@ -11,6 +11,7 @@ import { openNotes } from '../../../core/restore/notes/notes.ts';
 import { UNDONE_PLAN } from '../../../core/restore/notes/run.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
+import { type StoredRestorePlan, toStoredPlan } from '../../../core/restore/stored-plan.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
 import { readAllBytes } from '../../../io/streams/chunks.ts';
@@ -23,7 +24,7 @@ import type { RunnablePlan } from '../contracts/recovery.ts';
 import { NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
 import { assertRunTrusted, findStoredFiles, listLastRuns, type RunEntry } from '../records/journal.ts';
 import { PlanOutdated } from '../shared/errors.ts';
-import { readCheckableOrChainPlan, readPlan, writePlan } from '../shared/plan-file.ts';
+import { readPlan, readPlanFile, type StoredPlan, writePlan } from '../shared/plan-file.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 
 export interface LoadedPlan {
@@ -39,7 +40,7 @@ export interface LoadedPlan {
 
 export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPlan> {
   const file = existsSync(ctx.resolvePath(join(path, NETWORK_PLAN_FILE))) ? join(path, NETWORK_PLAN_FILE) : path;
-  const plan = await readCheckableOrChainPlan(ctx, file);
+  const plan = await readPlanFile(ctx, file);
   if ('partOf' in plan)
     throw new UsageError(`${file} is part of a network’s plan`, `Give the ${plan.partOf} that was made with it.`);
   const nodePlans: RestorePlan[] = plan.format === 'ledgerhold/restore-plan/1' ? [plan] : [];
@@ -55,12 +56,11 @@ export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPl
 /** An undo has its own digest, so that no release continues it as the recovery, and no input confirms both. */
 export const toUndoDigest = (plan: Sha256): Sha256 => sha256(Buffer.from(`undo ${plan}`));
 
-export const listPlans = ({ plan, nodePlans }: Pick<LoadedPlan, 'plan' | 'nodePlans'>): RunnablePlan[] => [
-  ...new Set([plan, ...nodePlans]),
-];
+export const listStoredPlans = ({ plan, nodePlans }: Pick<LoadedPlan, 'plan' | 'nodePlans'>): object[] =>
+  [...new Set([plan, ...nodePlans])].map(toStoredPlan);
 
 const serializePlans = (plan: RunnablePlan, nodePlans: readonly RestorePlan[]): Uint8Array =>
-  toCanonicalBytes(listPlans({ plan, nodePlans }));
+  toCanonicalBytes(listStoredPlans({ plan, nodePlans }));
 
 /** A failover reads no backup, so its plan names no vault. */
 export const openVaultOfPlan = (ctx: Context, plan: RunnablePlan): Promise<Vault> =>
@@ -115,10 +115,10 @@ export async function fetchLastPlan(ctx: Context, digest: Sha256, identity: stri
   return findPlanFile(ctx, entry, identity);
 }
 
-/** Writes what `listPlans` has returned into a new folder that starts with `prefix`. Resolves to the first plan's file. */
+/** Writes a plan, and those of its nodes, into a new folder that starts with `prefix`. Resolves to the first plan's file. */
 export async function writePlans(
   ctx: BaseContext,
-  [plan, ...nodePlans]: readonly [RunnablePlan, ...RestorePlan[]],
+  [plan, ...nodePlans]: readonly [StoredPlan, ...StoredRestorePlan[]],
   prefix: string,
   name: string,
 ): Promise<string> {

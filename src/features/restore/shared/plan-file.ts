@@ -6,7 +6,8 @@ import { assertStorable, type SizeLimit } from '../../../core/parsing/stored-lim
 import { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { RestorePlan } from '../../../core/restore/plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { StoredRestorePlan, toCurrentPlan, toStoredPlan } from '../../../core/restore/stored-plan.ts';
 import { readTextFile } from '../../../io/system/text-file.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { writeNewFile } from '../../shared/system/new-file.ts';
@@ -17,14 +18,22 @@ export const PlanUnreadable = defineError('PlanUnreadable', 'usage');
 
 export type AnyPlan = RestorePlan | ChainRestorePlan;
 
+/** A plan whose databases `restore check` compares. */
+export type CheckablePlan = NetworkPlan | FailoverPlan | RestorePlan;
+
+export const StoredCheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan, StoredRestorePlan]);
+
+const StoredPlan = z.discriminatedUnion('format', [StoredCheckablePlan, ChainRestorePlan]);
+export type StoredPlan = z.infer<typeof StoredPlan>;
+
 const PLAN_LIMIT: SizeLimit = {
   name: 'a restore plan',
   maxBytes: MAX_JSON_FILE_BYTES,
   remedy: 'Run `ledgerhold restore run`, which needs no plan file.',
 };
 
-export async function writePlan(path: string, plan: AnyPlan | NetworkPlan | FailoverPlan): Promise<void> {
-  const text = JSON.stringify(plan, undefined, 2);
+export async function writePlan(path: string, plan: StoredPlan): Promise<void> {
+  const text = JSON.stringify(toStoredPlan(plan), undefined, 2);
   // Appending to the text would copy it, and that of an old chain has many megabytes.
   const bytes = Buffer.alloc(Buffer.byteLength(text) + 1, '\n');
   bytes.write(text);
@@ -33,22 +42,22 @@ export async function writePlan(path: string, plan: AnyPlan | NetworkPlan | Fail
   await writeNewFile(path, bytes);
 }
 
-const AnyPlan = z.discriminatedUnion('format', [RestorePlan, ChainRestorePlan]);
+/** Reads the plan of a node or a chain. Rejects like `readPlanFile`, and for a plan that another command takes. */
+export async function readPlan(ctx: BaseContext, file: string): Promise<AnyPlan> {
+  const plan = await readPlanFile(ctx, file);
 
-/** Rejects with `UsageError` or `PlanUnreadable`. */
-export const readPlan = (ctx: BaseContext, file: string): Promise<AnyPlan> => readPlanFile(AnyPlan, ctx, file);
+  if (plan.format === 'ledgerhold/network-restore-plan/1')
+    throw new PlanUnreadable(
+      `${file} is the plan for a whole network`,
+      'Give it to `ledgerhold restore run`, with --undo to take it back. `restore apply` takes the plans of its nodes, which are in the same folder.',
+    );
+  if (plan.format === 'ledgerhold/failover-plan/1')
+    throw new PlanUnreadable(`${file} is the plan for a failover`, 'Give it to `ledgerhold restore run`.');
+  return plan;
+}
 
-export const CheckablePlan = z.discriminatedUnion('format', [NetworkPlan, FailoverPlan, RestorePlan]);
-export type CheckablePlan = z.infer<typeof CheckablePlan>;
-
-/** Reads a plan whose databases `restore check` compares. */
-export const readCheckablePlan = (ctx: BaseContext, file: string): Promise<CheckablePlan> =>
-  readPlanFile(CheckablePlan, ctx, file);
-
-export const readCheckableOrChainPlan = (ctx: BaseContext, file: string): Promise<CheckablePlan | ChainRestorePlan> =>
-  readPlanFile(z.discriminatedUnion('format', [CheckablePlan, ChainRestorePlan]), ctx, file);
-
-async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, file: string): Promise<z.infer<T>> {
+/** Reads any kind of plan into today's type. Rejects with `UsageError` or `PlanUnreadable`. */
+export async function readPlanFile(ctx: BaseContext, file: string): Promise<CheckablePlan | ChainRestorePlan> {
   const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch((cause: unknown) => {
     throw new UsageError(`${file} cannot be read`, 'Give the file that `ledgerhold restore plan` wrote.', { cause });
   });
@@ -58,26 +67,15 @@ async function readPlanFile<T extends z.ZodType>(schema: T, ctx: BaseContext, fi
       `${file} is not JSON: ${describeJsonError(text)}`,
       'Make a plan with `ledgerhold restore plan`.',
     );
-  const parsed = schema.safeParse(value);
-  if (parsed.success) return parsed.data;
+
+  const parsed = StoredPlan.safeParse(value);
+  if (parsed.success)
+    return parsed.data.format === 'ledgerhold/restore-plan/1' ? toCurrentPlan(parsed.data) : parsed.data;
+
   const [issue] = parsed.error.issues;
-  if (issue?.path[0] === 'format') assertNotOtherPlanKind(file, value);
   const where = issue === undefined ? '' : `: ${issue.path.join('.')}: ${issue.message}`;
   throw new PlanUnreadable(
     `${file} is not a restore plan of this version${where}`,
     'Make one with `ledgerhold restore plan`.',
   );
-}
-
-/** Throws `PlanUnreadable` if `value` is a valid plan of a kind that another command takes. */
-function assertNotOtherPlanKind(file: string, value: unknown): void {
-  if (NetworkPlan.safeParse(value).success) {
-    throw new PlanUnreadable(
-      `${file} is the plan for a whole network`,
-      'Give it to `ledgerhold restore run`, with --undo to take it back. `restore apply` takes the plans of its nodes, which are in the same folder.',
-    );
-  }
-  if (FailoverPlan.safeParse(value).success) {
-    throw new PlanUnreadable(`${file} is the plan for a failover`, 'Give it to `ledgerhold restore run`.');
-  }
 }

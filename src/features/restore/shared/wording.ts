@@ -7,6 +7,9 @@ import { describeActionsForOutsideMembers, type OutsideMembers } from '../../../
 
 export const APPROVAL_TITLE = 'Another person runs this first, under their own user name';
 
+export const LOG_END_NOTE =
+  'The end of the log repeats every mistake until then, such as deleted rows. To leave one out, choose an earlier time with --at.';
+
 export const OTHER_NODES_TITLE =
   'Compared with the backups of other nodes in the vault, not with what these nodes have now:';
 

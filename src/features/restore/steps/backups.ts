@@ -1,12 +1,11 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import { isChainNode } from '../../../config/order.ts';
-import { toCanonicalBytes } from '../../../core/canonical.ts';
 import type { NodeName } from '../../../core/names.ts';
 import type { ServiceControl } from '../../../core/restore/deployments.ts';
 import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { PAUSE_STEP, RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { byHand } from '../../../core/restore/steps.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
+import { computePlanDigest } from '../../../vault/records/restores.ts';
 import { buildBackupGuardFromRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
 import { getAsOf, openWritableVault } from '../../shared/vaults.ts';
@@ -70,7 +69,7 @@ export async function buildBackupSteps(
 export async function pauseBackups(ctx: Context, plan: RunnablePlan, nodes: readonly NodeName[]): Promise<void> {
   await warnOnFailure(ctx, 'backups are not paused, so keep their schedule stopped', async () => {
     const vault = await openWritableVault(ctx.config.vault, ctx);
-    const entry = { act: 'begun', plan: sha256(toCanonicalBytes(plan)), planned: plan.createdAt } as const;
+    const entry = { act: 'begun', plan: computePlanDigest(plan), planned: plan.createdAt } as const;
     for (const node of nodes)
       if ((await buildBackupGuardFromRestoreLog(vault, node)).unfinished?.plan !== entry.plan)
         await appendSignedBackupGuardEntry({ ctx, vault }, { node, ...entry });

@@ -1,6 +1,6 @@
 import { tryRead } from '../../../core/errors.ts';
 import { RESTORED_AT } from '../../../core/restore/notes/databases.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
+import type { Advice, RestorePlan } from '../../../core/restore/plan.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VaultContext } from '../../shared/context.ts';
@@ -11,38 +11,39 @@ import { readWaits } from './waits.ts';
 
 const WAIT_SCOPE = { role: 'participant', settledBy: 'catch-up' };
 
-/** The released plan formats have an item as text alone, so the item that waits is known by its command. */
-const WAIT_COMMAND = /`[^`]*\brestore check [^`]*--wait\b/;
+const WAIT_CODE = 'WAIT_FOR_CATCH_UP';
 
 /** The item with the command that waits, if a restored part has a wait. It names the plan's file, so no ledger can list it. */
-export function listWaitItems(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): string[] {
+export function listWaitAdvice(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): Advice[] {
   const { waits = [] } = getProtocol(protocol).restore;
   if (!waits.some(({ role }) => components.some((each) => each.role === role))) return [];
   const command = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
-  return [`\`${command}\` exits with code 0 when your apps may submit to the ledger again.`];
+  const message = `\`${command}\` exits with code 0 when your apps may submit to the ledger again.`;
+  return [{ code: WAIT_CODE, message }];
 }
 
-const findScope = (item: string, { protocol }: RecoveredNode) =>
-  WAIT_COMMAND.test(item) ? WAIT_SCOPE : protocol.restore.scopes?.[item];
+const findScope = ({ code }: Advice, { protocol }: RecoveredNode) =>
+  code === WAIT_CODE ? WAIT_SCOPE : protocol.restore.scopes?.[code];
 
 /** Of what a plan leaves to a person, the items that concern a restored node, and that no step of the run does for it. */
 export function selectClosingItems(
-  items: readonly string[],
+  items: readonly Advice[],
   nodes: readonly RecoveredNode[],
   steps: readonly Step[],
 ): Required<Pick<Recovery, 'after' | 'listSettled'>> {
-  const listConcerned = (item: string) =>
+  const listConcerned = (item: Advice) =>
     nodes.filter((node) => {
       const scope = findScope(item, node);
       if (scope === undefined || !node.parts.some(({ role }) => role === (scope.role ?? role))) return false;
       return !steps.some(({ id }) => id === `${scope.settledBy}-${node.name}`);
     });
-  const listScopes = (item: string) => nodes.flatMap((node) => findScope(item, node) ?? []);
+  const listScopes = (item: Advice) => nodes.flatMap((node) => findScope(item, node) ?? []);
   const open = items.filter((item) => listScopes(item).length === 0 || listConcerned(item).length > 0);
   const waits = open.filter((item) => listScopes(item).some(({ settledBy }) => settledBy === 'catch-up'));
-  const wait = waits.length === 0 ? [] : [waits.join(' ')];
+  const wait = waits.length === 0 ? [] : [waits.map(({ message }) => message).join(' ')];
+  const others = open.filter((item) => !waits.includes(item));
   return {
-    after: [...wait, ...open.filter((item) => !waits.includes(item))],
+    after: [...wait, ...others.map(({ message }) => message)],
     listSettled: async (run) => {
       for (const node of new Set(waits.flatMap(listConcerned))) if (!(await hasCaughtUp(run, node))) return [];
       return wait;

@@ -111,7 +111,8 @@ export async function buildDatabaseRecovery(
       [...kinds.flatMap((each) => each.backup ?? []), ...addReadinessSteps(backups.resume, needs)],
     ),
   ].map((step) => addAgreements(step, synchronizers));
-  const { after, listSettled } = selectClosingItems(plan.after, nodes, steps);
+  const advice = new Map(sets.flatMap((set) => set.plan.advice).map((each) => [each.message, each]));
+  const { after, listSettled } = selectClosingItems([...advice.values()], nodes, steps);
   const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
   const notices = needs.flatMap((each) => each.notices);
   return {

@@ -14,7 +14,6 @@ import {
   STOPPED_AT_MS,
   WRITE_MARK,
 } from '../../../core/restore/notes/databases.ts';
-import { isPlannedToLogEnd } from '../../../core/restore/notes/log-end.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -81,7 +80,7 @@ function listOldDatabases({ source, sets }: Recovering): OldDatabase[] {
   const ctx = findConfiguredContext(source.ctx);
   if (ctx === undefined) return [];
   const plans = sets.map(({ plan }) => plan);
-  if (source.options?.points?.at !== 'latest' && !plans.some(isPlannedToLogEnd)) return [];
+  if (source.options?.points?.at !== 'latest' && !plans.some(({ isToLogEnd }) => isToLogEnd)) return [];
   const configured = listConfiguredDatabasesWithInvariants(ctx);
   const restored = plans.flatMap((plan) =>
     listRdsTargets(plan).flatMap(([component, target]) => {

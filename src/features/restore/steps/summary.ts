@@ -1,7 +1,6 @@
 import { readOrElse } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { listRestoredDatabases, listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
-import { isPlannedToLogEnd, LOG_END_NOTE } from '../../../core/restore/notes/log-end.ts';
 import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
 import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
@@ -21,7 +20,13 @@ import { formatSeconds, formatTimeAgo } from '../../shared/format.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { PlannedSet, Recovery, StepSource } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
-import { describePlannedPart, formatPartId, listOtherNodeCautionTexts, listSetCautions } from '../shared/wording.ts';
+import {
+  describePlannedPart,
+  formatPartId,
+  LOG_END_NOTE,
+  listOtherNodeCautionTexts,
+  listSetCautions,
+} from '../shared/wording.ts';
 
 export function summarizeRecovery(
   recovering: Recovering,
@@ -29,7 +34,7 @@ export function summarizeRecovery(
   const { source, plan, sets } = recovering;
   const now = source.ctx.clock.now();
   const summary = 'parts' in plan ? summarizeNetwork(plan, now) : sets.flatMap((set) => summarizeNode(set, now));
-  const isNoted = sets.some((set) => isPlannedToLogEnd(set.plan));
+  const isNoted = sets.some((set) => set.plan.isToLogEnd);
   const caution = isNoted || source.options?.points?.at === 'latest' ? [LOG_END_NOTE] : [];
   const helped = listPlannedPeerHelp(sets.map((set) => set.plan));
   const isCoveredByPeers = listRestoredParts(plan).every((part) => helped.has(formatPartId(part)));

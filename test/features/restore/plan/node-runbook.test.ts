@@ -23,6 +23,7 @@ const database = {
 };
 const plan = RestorePlan.parse({
   format: 'ledgerhold/restore-plan/1',
+  id: 'plan',
   createdAt: at,
   vault: 'file:///vault',
   network: 'acme',
@@ -42,6 +43,7 @@ const plan = RestorePlan.parse({
   },
   loses: ['users since then'],
   after: ['Send a ping.'],
+  advice: [{ code: 'SEND_TEST', message: 'Send a ping.' }],
 });
 const planned = {
   plan,

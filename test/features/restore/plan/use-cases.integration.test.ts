@@ -11,7 +11,7 @@ import { assertNoUnchosenFall, toStateAtPoints } from '../../../../src/features/
 import { RestorePlanJson, toRestorePlanJson } from '../../../../src/features/restore/plan/json.ts';
 import { planRestore } from '../../../../src/features/restore/plan/plan.ts';
 import { RestoreCheckJson, toRestoreCheckJson } from '../../../../src/features/restore/run/check-json.ts';
-import { readCheckablePlan } from '../../../../src/features/restore/shared/plan-file.ts';
+import { type CheckablePlan, readPlanFile } from '../../../../src/features/restore/shared/plan-file.ts';
 import { checkRestoredNetwork } from '../../../../src/features/restore/steps/check-restore.ts';
 import type { VaultContext } from '../../../../src/features/shared/context.ts';
 import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
@@ -131,7 +131,7 @@ describe('checkRestore', () => {
     await plan(ctx, { lost: ['bank'], out: 'plans' });
     const file = 'plans/network.json';
     const result = await checkRestoredNetwork(ctx, {
-      plan: await readCheckablePlan(ctx, file),
+      plan: (await readPlanFile(ctx, file)) as CheckablePlan,
       file,
     });
     expect(result).toMatchObject({

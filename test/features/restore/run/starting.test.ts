@@ -156,7 +156,10 @@ const WAIT =
 function listClosingItems(protocol: typeof canton, nodes: Record<string, string>, steps: readonly string[]) {
   const recovered = Object.entries(nodes).map(([name, role]) => ({ name, protocol, parts: [{ role }] }));
   return selectClosingItems(
-    [...protocol.restore.after, WAIT],
+    Object.entries({ ...protocol.restore.after, WAIT_FOR_CATCH_UP: WAIT }).map(([code, message]) => ({
+      code,
+      message,
+    })),
     recovered as unknown as RecoveredNode[],
     steps.map((id) => ({ id, title: id, action: 'wait' })),
   ).after;

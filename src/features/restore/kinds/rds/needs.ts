@@ -1,11 +1,11 @@
 import type { RdsSourceFacts } from '../../../../aws/snapshots/describe.ts';
 import type { PresentState } from '../../../../aws/snapshots/groups.ts';
 import { tryRead } from '../../../../core/errors.ts';
-import { buildRestoredInstanceName, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { addNotes, buildRestoredInstanceName, type RestorePlan } from '../../../../core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import { chooseGroups, type RestoreNeeds } from '../../../../core/restore/rds-groups.ts';
 import { buildNewName } from '../../../../core/restore/rds-names.ts';
-import { listTasks, type Tie } from '../../../../core/restore/rds-ties.ts';
+import type { Tie } from '../../../../core/restore/rds-ties.ts';
 import { isSameMajorVersion, type RestoredVersion } from '../../../../core/restore/rds-versions.ts';
 import { findOutcome } from '../../../../core/restore/run-record.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
@@ -20,12 +20,13 @@ import { listChoiceNames, parseRdsChoices, type RdsOptions, selectGroups } from 
 import { checkPositionsLogin, chooseKey, chooseSecret, findOwnSecret } from './key-and-secret.ts';
 import { chooseOldName, describeReplaced } from './old-name.ts';
 import type { Planning } from './planning.ts';
-import { describeTies, type QueriedTies, queryTies } from './ties.ts';
+import { planTiesOfTarget, queryTies } from './ties.ts';
 import { describeVersionChange, queryRestoredVersion, queryVersionOffer } from './version.ts';
 
 /** The fields that planning adds to a database's target, and the settings that replace those of its snapshot. */
 interface PlannedDatabase extends Pick<RdsTarget, 'gibibytes' | 'key' | 'secret' | 'replaces'> {
   readonly settings: SourceSettings;
+  readonly changesVersion?: boolean;
 }
 
 /**
@@ -63,16 +64,24 @@ export async function planRdsNeeds(
     const names = same.map(([component]) => component);
     const notes: string[] = [];
     const planning = startPlanning({ ctx, plan, backup, target, components: names, notes, loses }, options);
-    const { settings, ...chosen } = await planDatabase(planning, options, tied, hasNeeds);
-    components = components.map((each) =>
-      each.target.kind === 'rds' && names.includes(each.component)
-        ? {
-            ...each,
-            target: { ...each.target, ...chosen, beside, snapshot: { ...each.target.snapshot, settings } },
-            ...(notes.length > 0 && { notes: [...(each.notes ?? []), ...notes] }),
-          }
-        : each,
-    );
+    const planned: PlannedDatabase = hasNeeds
+      ? await planNeeds(planning, options, tied.ties)
+      : { settings: target.snapshot.settings };
+    const { settings, changesVersion, ...chosen } = planned;
+    const ties = planTiesOfTarget(tied, planning.id, { ...target, replaces: chosen.replaces });
+
+    components = components.map((each) => {
+      if (each.target.kind !== 'rds' || !names.includes(each.component)) return each;
+
+      const snapshot = { ...each.target.snapshot, settings };
+      const part = addNotes({ ...each, target: { ...each.target, ...chosen, beside, snapshot } }, [
+        ...notes,
+        ...ties.notes,
+      ]);
+      if (changesVersion === true) part.changesVersion = true;
+      if (ties.tasks.length > 0) part.tasks = ties.tasks;
+      return part;
+    });
   }
   return { ...plan, components, loses };
 }
@@ -91,7 +100,7 @@ export async function avoidUsedNames(ctx: Context | undefined, plan: RestorePlan
     if (target.kind !== 'rds') return { ...part, target };
     const beside = buildRestoredInstanceName(
       { ...target.snapshot, source: target.beside },
-      `new-${plan.id?.slice(0, 6)}`,
+      `new-${plan.id.slice(0, 6)}`,
       sha256,
     );
     return { ...part, target: { ...target, beside } };
@@ -114,27 +123,6 @@ function findSource(ctx: Context, plan: RestorePlan, { snapshot }: RdsTarget): P
   return { config, id: config.rds ?? config.rdsCluster ?? snapshot.source };
 }
 
-async function planDatabase(
-  planning: Planning,
-  options: RdsOptions,
-  tied: QueriedTies,
-  hasNeeds: boolean,
-): Promise<PlannedDatabase> {
-  const { target, id, notes } = planning;
-  const planned: PlannedDatabase = hasNeeds
-    ? await planNeeds(planning, options, tied.ties)
-    : { settings: target.snapshot.settings };
-
-  const { replaces } = planned;
-  const tieNotes = describeTies(tied, id, { ...target, replaces });
-  notes.push(...tieNotes);
-  if (replaces === undefined) return planned;
-
-  // An earlier release that continues the run reads only this field.
-  const attached = [...listTasks(tieNotes, 'start'), ...replaces.attached];
-  return { ...planned, replaces: { ...replaces, attached } };
-}
-
 async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly Tie[]): Promise<PlannedDatabase> {
   const { snapshot } = planning.target;
   const ownSecret = findOwnSecret(planning);
@@ -155,7 +143,13 @@ async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly
   // A database that takes the name of a stack's database also takes its settings, key and size.
   const { facts } = present;
   const inStack = takesName ? facts : undefined;
-  const withGroups = await planGroups(planning, present, adoptSettings(planning, inStack, restored), restored);
+  const { version } = restored;
+  const changesVersion =
+    inStack !== undefined && (version === undefined || !isSameMajorVersion(inStack.engineVersion, version));
+  if (changesVersion) planning.notes.push(describeVersionChange(version, inStack.engineVersion));
+
+  const adopted = adoptSettings(planning, inStack, changesVersion);
+  const withGroups = await planGroups(planning, present, adopted, restored);
   const key = await chooseKey(planning, findOwnKey(planning, facts), planning.use.key ?? inStack?.kmsKey);
   const secret = await chooseSecret(planning, ownSecret);
   await checkPositionsLogin(planning, secret);
@@ -166,6 +160,7 @@ async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly
   const gibibytes = inStack?.gibibytes ?? 0;
   return {
     settings,
+    changesVersion,
     ...(gibibytes > snapshot.allocatedGibibytes && { gibibytes }),
     ...(key && { key }),
     ...(secret && { secret }),
@@ -208,14 +203,13 @@ async function planGroups(
 
 /** CloudFormation compares only templates, so it would never correct a setting that the backup has from an older one. */
 function adoptSettings(
-  { target: { snapshot }, notes }: Planning,
+  { target: { snapshot } }: Planning,
   present: RdsSourceFacts | undefined,
-  { version }: RestoredVersion,
+  changesVersion: boolean,
 ): SourceSettings {
   if (present === undefined) return snapshot.settings;
-  if (version !== undefined && isSameMajorVersion(present.engineVersion, version)) return present.settings;
+  if (!changesVersion) return present.settings;
 
-  notes.push(describeVersionChange(version, present.engineVersion));
   const { subnetGroup, securityGroups, port, serverless } = present.settings;
   return {
     // A serverless reader that was added after the backup needs a range.

@@ -1,11 +1,12 @@
+import { isDeepStrictEqual } from 'node:util';
 import { tryRead } from '../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { buildRestoreTags, listRdsTargets, type RdsTarget, type SnapshotCopies } from '../../../../core/restore/rds.ts';
 import { RenameBlocked } from '../../../../core/restore/rds-names.ts';
-import { isTaskNote } from '../../../../core/restore/rds-ties.ts';
+import { describeTask } from '../../../../core/restore/rds-ties.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
-import { describeTies, type QueriedTies, queryTies } from './ties.ts';
+import { planTiesOfTarget, type QueriedTies, queryTies } from './ties.ts';
 
 // Lets a recovery that has begun continue without the renames that are left.
 
@@ -23,7 +24,11 @@ export async function omitPendingRenames(plan: RestorePlan): Promise<RestorePlan
     const isOfTarget = (each: Component) => each.target.kind === 'rds' && each.target.beside === target.beside;
     components = components.map((each) => (isOfTarget(each) ? revise(each) : each));
   }
-  return { ...plan, components };
+  if (isDeepStrictEqual(components, plan.components)) return plan;
+
+  // This is a new plan, which must be stored with its fields.
+  const { isConverted: _, ...current } = plan;
+  return { ...current, components };
 }
 
 async function planRevision(
@@ -45,12 +50,13 @@ async function planRevision(
   }
 
   const tied = await queryTiesOfOld(plan, target, replaces);
-  const tieNotes = describeTies(tied, replaces.id, { ...target, replaces: undefined });
+  const { tasks, notes } = planTiesOfTarget(tied, replaces.id, { ...target, replaces: undefined });
 
   return (each) => {
     const { replaces: _, ...beside } = each.target as RdsTarget;
-    const otherNotes = (each.notes ?? []).filter((note) => !isTaskNote(note));
-    return { ...each, target: beside, notes: [...new Set([...otherNotes, ...tieNotes])] };
+    const outdated = new Set(each.tasks?.map(describeTask));
+    const otherNotes = (each.notes ?? []).filter((note) => !outdated.has(note));
+    return { ...each, target: beside, tasks, notes: [...new Set([...otherNotes, ...notes])] };
   };
 }
 

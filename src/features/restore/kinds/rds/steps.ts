@@ -29,7 +29,7 @@ import { type Copy, requireNoOldCopy } from './old-copy.ts';
 import { openRdsClientInPlanRegion, openRdsClientWithCorrections } from './plan.ts';
 import { inspectRdsAccess } from './preview.ts';
 import { buildAttachSteps, buildDetachSteps, findFixedName, listClosingTasks, listRenameConditions } from './ties.ts';
-import { AFTER_VERSION_CHANGE, isVersionChange } from './version.ts';
+import { AFTER_VERSION_CHANGE } from './version.ts';
 
 interface Restored extends Copy {
   /** The name that it has in the end. */
@@ -129,7 +129,7 @@ async function describeRdsRecovery(
 ): Promise<Pick<Recovery, 'summary' | 'after'>> {
   const summary: string[] = [];
   const after = new Set<string>();
-  const changesVersion = sets.some(({ plan }) => plan.components.some(({ notes }) => notes?.some(isVersionChange)));
+  const changesVersion = sets.some(({ plan }) => plan.components.some((each) => each.changesVersion));
   for (const { plan } of sets) {
     for (const { component, target, notes = [] } of plan.components) {
       if (target.kind !== 'rds') continue;

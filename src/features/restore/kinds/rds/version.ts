@@ -74,6 +74,4 @@ const GUIDE = 'docs/upgrade-postgres.md';
 export const describeVersionChange = (restored: string | undefined, ofStack: string): string =>
   `it ${restored === undefined ? 'may have an older version' : `will have version ${restored}`}, and the stack has ${ofStack}: see ${GUIDE}`;
 
-export const isVersionChange = (note: string): boolean => note.endsWith(GUIDE);
-
 export const AFTER_VERSION_CHANGE = `CloudFormation does not notice a restored database’s other major version. Before you deploy its stack again, follow ${GUIDE}.`;

@@ -1,6 +1,6 @@
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { listPlannedPeerHelp } from '../../../../core/restore/peer-help.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { addNotes, type RestorePlan, replaceAdvice } from '../../../../core/restore/plan.ts';
 import { getRecoveryPoint } from '../../../../core/sets/recovery-point.ts';
 import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
@@ -12,7 +12,7 @@ import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
 import { findOwnBackup } from '../../ledgers/ledgers.ts';
 import { formatPlanCommand } from '../../shared/commands.ts';
 import { writePlan } from '../../shared/plan-file.ts';
-import { listWaitItems } from '../../steps/closing.ts';
+import { listWaitAdvice } from '../../steps/closing.ts';
 import { readMembersOutsidePlan } from '../../survey/members.ts';
 import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
 import { adviseOtherNodes } from '../network/vault-nodes.ts';
@@ -61,8 +61,9 @@ async function createNodePlan(
       request.out ?? `restore-${backup.id.split('/')[0]}-${request.at === undefined ? backup.seq : 'log'}.json`,
     async complete(plan, { set, file, warnings }) {
       const outside = await readMembersOutsidePlan(vault, findConfigOf(plan), plan, set);
-      const after = [...warnings, ...plan.after, ...(findConfigOf(plan) ? listWaitItems(ctx, plan, file) : [])];
-      return { ...plan, after, ...(outside.length > 0 && { outside }) };
+      const advice = [...warnings.map((message) => ({ code: 'BACKUP_WARNING', message })), ...plan.advice];
+      if (findConfigOf(plan) !== undefined) advice.push(...listWaitAdvice(ctx, plan, file));
+      return { ...replaceAdvice(plan, advice), ...(outside.length > 0 && { outside }) };
     },
   });
   if (plans[0] === undefined) throw new TypeError('a whole node has no plan');
@@ -94,7 +95,10 @@ async function createNodePlan(
 function addCautions(plan: RestorePlan, cautions: readonly SynchronizerCaution[]): RestorePlan {
   const components = plan.components.map((part) => {
     const own = cautions.filter(({ about }) => about === `${plan.node}/${part.component}`);
-    return own.length === 0 ? part : { ...part, notes: [...(part.notes ?? []), ...own.map(({ text }) => text)] };
+    return addNotes(
+      part,
+      own.map(({ text }) => text),
+    );
   });
   return { ...plan, components };
 }
