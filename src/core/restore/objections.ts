@@ -14,6 +14,8 @@ export interface Candidate extends BackupFacts {
   readonly conflicts?: readonly string[];
   /** Whether the set is exempt from the age limit. */
   readonly isAgeless?: boolean;
+  /** The sets from this id up to the one before this set were not read, because an older one was asked for. */
+  readonly unreadFrom?: string;
 }
 
 /** Reasons against restoring a set. The user can accept only the first two. */
@@ -71,6 +73,9 @@ export function weighSets<C extends Candidate>(sets: readonly C[], options: Choo
     if (verdict.id === named || (named === undefined && !hasChoice)) return verdict;
     const why = [...verdict.why, ...(verdict.backup.conflicts ?? [])];
     if (named !== undefined && why.length === 0) why.push(`it has no problem, but ${named} was named`);
+    const { unreadFrom } = verdict.backup;
+    if (unreadFrom !== undefined && why.length > 0)
+      why.push(`the backups before it, back to ${unreadFrom}, were not read`);
     return { ...verdict, why };
   });
 }

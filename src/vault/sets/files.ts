@@ -33,9 +33,14 @@ export interface ListedFiles {
 
 export type FileListing = (artifacts: Parts) => Promise<ListedFiles>;
 
-/** Lists the files of these backups once. */
-export async function openFileListing(vault: Vault, node: string, entries: readonly LogEntry[]): Promise<FileListing> {
-  const objects = await listSetObjects(vault, node, entries);
+/** Lists the files of these backups once. `head`: the number of the node's newest backup. */
+export async function openFileListing(
+  vault: Vault,
+  node: string,
+  entries: readonly LogEntry[],
+  head = 0,
+): Promise<FileListing> {
+  const objects = await listSetObjects(vault, node, entries, head);
   return (artifacts) => compareFiles(vault, artifacts, objects);
 }
 

@@ -1,10 +1,12 @@
 import { ignoreError } from '../../core/errors.ts';
+import type { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { getAttemptPrefix, getChunksPrefix, getLeaseKey } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';
-import { readManifestIfIntact } from '../logs/manifests.ts';
+import { listManifestSeqsNewestFirst, readManifestIfIntact, type StoredManifest } from '../logs/manifests.ts';
 import {
   findTombstonesAfter,
   type LogEntry,
@@ -22,52 +24,97 @@ import { EXPIRED_PER_SUMMARY } from './summary.ts';
 
 /**
  * Verifies a node's manifest log like `verifyManifestLog`, but leaves out the backups that the summary shows as expired.
- * Each remaining one gets the findings that it has in the whole log. `alsoSeqs` are verified even if they have expired.
+ * Each remaining one gets the findings that it has in the whole log.
  */
 export async function verifyOpenLog(
   context: VerifyContext,
   summary: RetentionSummary | undefined,
-  alsoSeqs: readonly number[] = [],
 ): Promise<VerifiedLog> {
   const { vault, node } = context;
   if (summary === undefined) return verifyManifestLog(context);
-  const listed = await listOpenSeqs(vault, node, summary);
-  const head = Math.max(summary.seq, listed.at(-1) ?? 0);
-  // The successor of each newer manifest is read too, so that a gap shows.
-  const successors = [summary.seq, ...listed].filter((seq) => seq >= summary.seq).map((seq) => seq + 1);
-  const seqs = [...new Set([...listed, ...successors, ...alsoSeqs.filter((seq) => seq > 0 && seq <= summary.seq)])]
-    .filter((seq) => seq <= head)
-    .sort((a, b) => a - b);
+
+  const seqs = await listLogSeqs(vault, node, summary);
+  const { entries, findings } = await verifyLogPart(context, seqs);
+  const head = Math.max(summary.seq, seqs.at(-1) ?? 0);
+  return { entries, findings: [...(await findTombstonesAfter(vault, node, head)), ...findings] };
+}
+
+/** The numbers that a summary does not show as expired, ascending. A gap has its first missing number. */
+export async function listLogSeqs(
+  vault: Vault,
+  node: string,
+  summary: RetentionSummary | undefined,
+): Promise<number[]> {
+  const listed = (await listOpenSeqs(vault, node, summary)).filter((seq) => seq > 0);
+  const summarized = summary?.seq ?? 0;
+  const head = listed.at(-1) ?? 0;
+  const successors = [summarized, ...listed].filter((seq) => seq >= summarized && seq < head).map((seq) => seq + 1);
+
+  return [...new Set([...listed, ...successors])].sort((a, b) => a - b);
+}
+
+/** Verifies some entries of a node's manifest log, given in ascending order, with their links to the others. */
+export async function verifyLogPart(context: VerifyContext, seqs: readonly number[]): Promise<VerifiedLog> {
   const unlinked = await mapConcurrent(seqs, (seq) => verifyLogEntry(context, seq));
-  if ((await mapConcurrent(unlinked, (entry) => maySealExpiredSlotAgain(vault, entry, summary))).includes(true))
-    return verifyManifestLog(context);
-  return withoutAcceptedGaps(context, {
-    entries: await addLinkFindings(context, unlinked),
-    findings: await findTombstonesAfter(vault, node, head),
-  });
+  return withoutAcceptedGaps(context, { entries: await addLinkFindings(context, unlinked), findings: [] });
 }
 
-async function addLinkFindings({ vault, node }: VerifyContext, entries: readonly LogEntry[]): Promise<LogEntry[]> {
-  const predecessors = await mapConcurrent(entries.entries(), async ([index, { seq }]) => {
-    const before = entries[index - 1];
-    if (before?.seq === seq - 1) return before.manifest;
-    return seq === 1 ? undefined : readManifestIfIntact(vault, node, seq - 1).catch(ignoreError(ColdObject));
-  });
-  const slots = new Map<string, number>();
-  return entries.map((entry, index) => {
-    const found = verifyManifestLink(slots, entry.manifest, entry.seq, predecessors[index]);
+type ManifestReader = (seq: number) => Promise<StoredManifest | undefined>;
+
+async function addLinkFindings(context: VerifyContext, entries: readonly LogEntry[]): Promise<LogEntry[]> {
+  const { vault, node } = context;
+  const given = new Map(entries.map(({ seq, manifest }) => [seq, manifest]));
+  const read: ManifestReader = memoize(async (seq) =>
+    given.has(seq) ? given.get(seq) : readManifestIfIntact(vault, node, seq).catch(ignoreError(ColdObject)),
+  );
+
+  return mapConcurrent(entries, async (entry) => {
+    const { seq, manifest } = entry;
     // The first manifest has no predecessor, so its link is verified already.
-    return entry.seq === 1 ? entry : { ...entry, findings: [...entry.findings, ...found] };
+    if (seq === 1 || manifest === undefined) return entry;
+
+    const twin = await findEarlierSeal(context, seq, manifest.value, read);
+    const slots = new Map(twin === undefined ? [] : [[manifest.value.slot, twin]]);
+    return {
+      ...entry,
+      findings: [...entry.findings, ...verifyManifestLink(slots, manifest, seq, await read(seq - 1))],
+    };
   });
 }
 
-/** Whether an earlier attempt at a new backup's slot may have been sealed as one of the backups that are left out. */
-async function maySealExpiredSlotAgain(vault: Vault, { seq, manifest }: LogEntry, summary: RetentionSummary) {
-  if (manifest === undefined || seq <= summary.seq || manifest.value.fence === 1) return false;
-  const key = getLeaseKey(summary.node, manifest.value.slot, 1);
-  const first = (await readOrAddFinding([], key, () => readLease(vault, key)))?.value;
-  if (first?.fence !== 1) return true;
-  return summary.open.filter((open) => open > first.head).length < summary.seq - first.head;
+/**
+ * Finds an earlier backup of the same slot. It would have been sealed after the slot's first lease was taken, and after
+ * the backups of earlier slots, so the search usually ends at the manifest before this one.
+ */
+async function findEarlierSeal(
+  { vault, node }: VerifyContext,
+  ownSeq: number,
+  { slot, fence }: Manifest,
+  read: ManifestReader,
+): Promise<number | undefined> {
+  const headAtFirstLease = fence === 1 ? ownSeq : await readHeadAtFirstLease(vault, node, slot);
+  const findAmong = async (seqs: AsyncIterable<number> | number[]): Promise<number | 'none' | undefined> => {
+    for await (const seq of seqs) {
+      const other = seq < ownSeq ? (await read(seq))?.value.slot : undefined;
+      if (other === slot) return seq;
+      if (other !== undefined && other < slot && seq <= headAtFirstLease) return 'none';
+    }
+    return undefined;
+  };
+
+  // A stray manifest may have an arbitrarily high number, so a longer search follows a listing.
+  const nearest = Array.from({ length: Math.min(UNLISTED_PREDECESSORS, ownSeq - 1) }, (_, n) => ownSeq - 1 - n);
+  const found = (await findAmong(nearest)) ?? (await findAmong(listManifestSeqsNewestFirst(vault, node)));
+  return found === 'none' ? undefined : found;
+}
+
+const UNLISTED_PREDECESSORS = 8;
+
+/** The number of the newest manifest when a slot was first claimed; 0 if its lease does not say. */
+async function readHeadAtFirstLease(vault: Vault, node: string, slot: string): Promise<number> {
+  const key = getLeaseKey(node, slot, 1);
+  const lease = (await readOrAddFinding([], key, () => readLease(vault, key)))?.value;
+  return lease?.fence === 1 ? lease.head : 0;
 }
 
 /** What a listing shows of a node's objects. */
@@ -99,15 +146,16 @@ export async function listSlotsWithFiles(vault: Vault, node: string): Promise<Se
   return slots;
 }
 
-/** Lists all objects that these backups of a node may have. */
+/** Lists all objects that these backups of a node may have. `head`: the node's newest number, if it is higher. */
 export function listSetObjects(
   vault: Vault,
   node: string,
   entries: readonly Pick<LogEntry, 'seq' | 'manifest'>[],
+  head = 0,
 ): Promise<SetObjects> {
   const newest = entries.at(-1);
   if (newest === undefined) return listObjects(vault, []);
-  const isMostOfLog = entries.length > 1 && newest.seq - entries.length < EXPIRED_PER_SUMMARY;
+  const isMostOfLog = entries.length > 1 && Math.max(head, newest.seq) - entries.length < EXPIRED_PER_SUMMARY;
   const runs = isMostOfLog
     ? [`sets/${node}/runs/`]
     : entries.flatMap(({ manifest }) =>

@@ -1,15 +1,15 @@
 import { toInstant } from '../../core/names.ts';
 import type { Signer } from '../../core/ports.ts';
-import { EndReceipt } from '../../core/sets/receipts.ts';
 import { continuesPositions, RetentionSummary } from '../../core/sets/summary.ts';
 import { DAY_MS } from '../../core/time/day.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapLazilyInGrowingBatches } from '../access/concurrency.ts';
 import { getManifestsPrefix, getTombstonesPrefix } from '../layout/layout.ts';
-import { putSigned, readIfCited } from '../logs/documents.ts';
+import { putSigned } from '../logs/documents.ts';
 import { readManifestIfIntact, type StoredManifest } from '../logs/manifests.ts';
 import { storeSignerPublicKey } from '../logs/trust.ts';
 import { readHoldsToCarry } from './holds.ts';
+import { readEndReceipts } from './position-breaks.ts';
 import { computeVaultDigest, EXPIRED_PER_SUMMARY, getSummaryKey, isOwnSummary } from './summary.ts';
 
 /** A node with few backups gets a new summary after this time, and with it a search of all runs for leftovers. */
@@ -90,13 +90,13 @@ async function findPositionBreaks(
 ): Promise<number[]> {
   const last = previous && (await readManifestIfIntact(vault, previous.node, previous.seq));
   const compared = [...(last ? [last] : []), ...manifests.filter(({ value }) => value.seq > (previous?.seq ?? 0))];
-  const readEndReceipts = async ({ value }: StoredManifest) => {
-    const endReceipts = await Promise.all(value.components.map(({ end }) => readIfCited(vault, end, EndReceipt)));
-    return { seq: value.seq, endReceipts: endReceipts.filter((end) => end !== undefined) };
-  };
+  const readPositions = async ({ value }: StoredManifest) => ({
+    seq: value.seq,
+    endReceipts: await readEndReceipts(vault, value),
+  });
   const breaks = new Set<number>(previous?.breaks);
-  let before: Awaited<ReturnType<typeof readEndReceipts>> | undefined;
-  for await (const set of mapLazilyInGrowingBatches(compared, readEndReceipts)) {
+  let before: Awaited<ReturnType<typeof readPositions>> | undefined;
+  for await (const set of mapLazilyInGrowingBatches(compared, readPositions)) {
     if (before !== undefined && !continuesPositions(before.endReceipts, set.endReceipts))
       breaks.add(before.seq).add(set.seq);
     before = set;

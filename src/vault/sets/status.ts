@@ -4,6 +4,7 @@ import { listData } from '../../core/kinds/kinds.ts';
 import { RDS } from '../../core/kinds/rds.ts';
 import { Manifest } from '../../core/sets/manifest.ts';
 import type { EndReceipt } from '../../core/sets/receipts.ts';
+import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
 import type { Vault } from '../../core/vault.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
@@ -24,8 +25,9 @@ import {
   verifyLogEntry,
 } from '../logs/verify-log.ts';
 import { type FileListing, listOwnFiles, mayHaveUnreadTombstone, openFileListing } from './files.ts';
-import { verifyOpenLog } from './open-log.ts';
+import { listLogSeqs, verifyLogPart } from './open-log.ts';
 import { describeTombstone } from './presence.ts';
+import { findLastSealedUntil } from './sealed-until.ts';
 import { readRetentionSummary } from './summary.ts';
 import { type SetVerification, verifyBackupContents, verifyReceiptContents } from './verify-set.ts';
 
@@ -72,11 +74,51 @@ export async function verifySetWithoutReadingArtifacts(
   return verifyEntry(vault, { ...entry, findings: ofLog }, lookupProtocol);
 }
 
+/** A node's sets in one vault, of which only the numbers were read. */
+export interface StoredSets {
+  readonly vault: Vault;
+  /** Ascending, without those that the summary shows as expired. None if the vault has a newer format. */
+  readonly seqs: readonly number[];
+  readonly summary: RetentionSummary | undefined;
+  /** Checks these sets and their links in the log, oldest first, even if they expired long ago. */
+  verify(seqs: readonly number[]): Promise<SetStatus[]>;
+  /** As `findLastSealedUntil`, among `seqs`. */
+  findLastSealedUntil(time: Date): Promise<number | undefined>;
+}
+
+export async function openStoredSets(
+  vault: Vault,
+  node: string,
+  { trust, lookupProtocol }: Omit<SetStatusOptions, 'network'>,
+): Promise<StoredSets> {
+  const findings: Finding[] = [];
+  const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
+  const isReadable = findings.every(({ level }) => level !== 'unknown');
+  const summary = isReadable ? await readRetentionSummary(vault, node, { trust }) : undefined;
+  const seqs = isReadable ? await listLogSeqs(vault, node, summary) : [];
+
+  const context = { vault, node, network, trust };
+  const listed = new Set(seqs);
+  const isInLog = (seq: number) => listed.has(seq) || (seq > 0 && seq <= (summary?.seq ?? 0));
+  return {
+    vault,
+    seqs,
+    summary,
+    async verify(wanted) {
+      const ascending = [...new Set(wanted)].filter(isInLog).sort((a, b) => a - b);
+      const { entries } = await verifyLogPart(context, ascending);
+      const listing = await openFileListing(vault, node, entries, seqs.at(-1) ?? 0);
+      return mapConcurrent(entries, (entry) => verifyEntry(vault, entry, lookupProtocol, listing));
+    },
+    findLastSealedUntil: (time) => findLastSealedUntil(context, seqs, time),
+  };
+}
+
 export interface SetSelection {
   /** These are read even if they expired long ago. */
   readonly named?: readonly number[];
-  /** The others. `kept` may include expired sets, and `history` adds those around a break in the node's positions. */
-  readonly others: 'none' | 'kept' | 'history';
+  /** The others. `kept` may include expired sets. */
+  readonly others: 'none' | 'kept';
 }
 
 /** Checks several sets and the log between them, oldest first. Resolves to none if the vault has a newer format. */
@@ -84,17 +126,10 @@ export async function verifyStoredSets(
   vault: Vault,
   node: string,
   { named = [], others }: SetSelection,
-  { trust, lookupProtocol }: Omit<SetStatusOptions, 'network'>,
+  options: Omit<SetStatusOptions, 'network'>,
 ): Promise<SetStatus[]> {
-  const findings: Finding[] = [];
-  const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
-  if (findings.some(({ level }) => level === 'unknown')) return [];
-  const summary = await readRetentionSummary(vault, node, { trust });
-  const breaks = others === 'history' ? (summary?.breaks ?? []) : [];
-  const log = await verifyOpenLog({ vault, node, network, trust }, summary, [...named, ...breaks]);
-  const entries = log.entries.filter(({ seq }) => others !== 'none' || named.includes(seq));
-  const listing = await openFileListing(vault, node, entries);
-  return mapConcurrent(entries, (entry) => verifyEntry(vault, entry, lookupProtocol, listing));
+  const sets = await openStoredSets(vault, node, options);
+  return sets.verify(others === 'kept' ? [...named, ...sets.seqs] : named);
 }
 
 /** `listing`: the node's files, if the caller has listed them. */

@@ -248,7 +248,7 @@ describe('after retention has written its cache', () => {
 
   test('restore planning reads older, expired backups only around the point where the ledger went back', async () => {
     const options = { vault: small, ...trusted, accept: [], now: NOW };
-    const sets = (await readStoredSets(new Set([node]), options, undefined)).get(node);
+    const sets = (await readStoredSets(new Set([node]), options, undefined)).backups.get(node);
     expect(sets?.map(({ seq }) => seq)).toEqual([9, 10, 38, 39, 40]);
   });
 });

@@ -61,8 +61,8 @@ async function readTestedSet(node: string, seq: number, options: DrillOptions): 
   const id = formatSetId(node, seq);
   // This test replaces earlier results. The restore log would cost a request for each step of every recovery.
   const known = { evidence: NO_EVIDENCE, discarded: NO_HISTORY };
-  const candidates = openCandidates(node, { ...options, now: options.clock.now(), known });
-  const [backup] = await candidates.read({ named: [seq], others: 'none' });
+  const candidates = await openCandidates(node, { ...options, now: options.clock.now(), known });
+  const [backup] = await candidates.read([seq]);
   const replaced = getIfChecked(backup?.replaced);
   if (replaced !== undefined) options.warn?.(`a recovery would not choose ${id}: ${replaced}`);
   return toVerifiedSet(id, backup?.status);

@@ -11,8 +11,9 @@ import { listUncopiedComponents } from '../../../vault/copies/usable-copy.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import { readEvidenceWithKeys } from '../../../vault/records/evidence.ts';
 import { type Backup, openCatalogue } from '../../../vault/sets/catalogue.ts';
-import { type SetSelection, verifyStoredSets } from '../../../vault/sets/status.ts';
+import { openStoredSets } from '../../../vault/sets/status.ts';
 import { toVerifiedSet, type VerifySetOptions, verifyComponentBytes } from '../../../vault/verify/verified-set.ts';
+import type { WindowSource } from './backup-window.ts';
 
 export interface CandidateOptions extends VerifySetOptions {
   readonly now: Date;
@@ -28,15 +29,20 @@ export interface CandidateOptions extends VerifySetOptions {
   readonly known?: Partial<BackupFacts>;
 }
 
+/** The time until which a plan looks for its backup, if the user has given one. */
+export function getWantedTime({ to, historyAt }: CandidateOptions): Date | undefined {
+  return to ?? (historyAt === undefined ? undefined : new Date(historyAt));
+}
+
 /** A node's catalogue, as a plan reads it. */
-export interface Candidates {
-  /** Oldest first. The `history` also has the backups that were restored. */
-  read(selection: SetSelection): Promise<Backup[]>;
+export interface Candidates extends WindowSource {
+  /** The numbers of the backups that were restored. */
+  listRestored(): Promise<number[]>;
   /** Adds the facts about a backup's data outside the vault, unless it is ruled out already. */
   lookOutside(backup: Backup): Promise<Backup>;
 }
 
-export function openCandidates(node: string, options: CandidateOptions): Candidates {
+export async function openCandidates(node: string, options: CandidateOptions): Promise<Candidates> {
   const { vault, publicKeys, lookupProtocol, now } = options;
   const catalogue = openCatalogue(node, {
     ...options,
@@ -44,14 +50,21 @@ export function openCandidates(node: string, options: CandidateOptions): Candida
     readEvidence: () => readEvidenceWithKeys(vault, publicKeys, node, now),
     listUncopied: (manifest) => listUncopiedComponents(vault, manifest, options.place),
   });
+  const sets = await openStoredSets(vault, node, {
+    trust: await resolveTrustedKeys(vault, publicKeys),
+    lookupProtocol,
+  });
   return {
-    async read({ named = [], others }) {
-      const log = others === 'history' ? await catalogue.readRestoreLog() : [];
-      const restored = log.flatMap(({ set }) => (set === undefined ? [] : parseSetSeq(set)));
-      const verifying = { trust: await resolveTrustedKeys(vault, publicKeys), lookupProtocol };
-      const sets = await verifyStoredSets(vault, node, { named: [...named, ...restored], others }, verifying);
-      const backups = await mapConcurrent(sets, (set) => catalogue.describeVerified(set, options.known));
+    node,
+    sets,
+    async read(seqs) {
+      const verified = await sets.verify(seqs);
+      const backups = await mapConcurrent(verified, (set) => catalogue.describeVerified(set, options.known));
       return mapConcurrent(backups, (backup) => reviewRecordedDamage(backup, options));
+    },
+    async listRestored() {
+      const log = await catalogue.readRestoreLog();
+      return log.flatMap(({ set }) => (set === undefined ? [] : parseSetSeq(set)));
     },
     async lookOutside(backup) {
       if (backup.expired || describeDamage(backup, backup.id) !== undefined) return backup;

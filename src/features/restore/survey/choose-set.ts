@@ -1,6 +1,5 @@
 import { isSetNode } from '../../../config/order.ts';
 import { omitArchives } from '../../../config/sets/archives.ts';
-import { parseSetSeq } from '../../../core/names.ts';
 import { getIfChecked, listFaults } from '../../../core/restore/faults.ts';
 import {
   type Candidate,
@@ -26,25 +25,60 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { createSnapshotExistenceVerifier } from '../../verify/snapshots.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { assertKnownSigner } from '../shared/errors.ts';
-import { type CandidateOptions, openCandidates, readEveryByte } from './candidates.ts';
-import type { RecoverySurvey, SurveyOptions } from './stored-sets.ts';
+import { type BackupWindow, openBackupWindow } from './backup-window.ts';
+import { type CandidateOptions, getWantedTime, openCandidates, readEveryByte } from './candidates.ts';
+import { type RecoverySurvey, readRivals, type SurveyOptions } from './stored-sets.ts';
 
 export interface WholeNodeOptions extends SurveyOptions {
   /** Reads every byte of the chosen set, and skips damaged ones. */
   readonly full?: boolean;
   readonly note?: (line: string) => void;
-  /** The result of comparing each set with other nodes, by set id. */
-  readonly compared?: ReadonlyMap<string, Pick<Candidate, 'conflicts' | 'isAgeless'>>;
+  /** Compares these sets with other nodes, by set id. Only the result for `chosen` must be complete. */
+  readonly compare?: (sets: readonly string[], chosen?: string) => Promise<ReadonlyMap<string, ComparedSet>>;
 }
+
+export type ComparedSet = Pick<Candidate, 'conflicts' | 'isAgeless'>;
 
 /** Surveys a node as a network with one part, which is lost: all of it comes from one set. */
 export async function surveyWholeNode(node: string, options: WholeNodeOptions): Promise<RecoverySurvey> {
-  const { set, full = false } = options;
-  const candidates = openCandidates(node, { ...options, rereads: (id) => full || id === set });
-  const stored = await candidates.read({ named: set === undefined ? [] : [parseSetSeq(set)], others: 'kept' });
+  const { set, full = false, compare } = options;
+  const candidates = await openCandidates(node, { ...options, rereads: (id) => full || id === set });
+  const window = await openBackupWindow(candidates, { named: set, until: getWantedTime(options) });
+  const policy = await readAgePolicy(window, options);
+
+  const backups = new Map<string, readonly Backup[]>();
+  const compareBackups = async (chosen?: string): Promise<void> => {
+    const stored = window.list();
+    const compared = await compare?.(
+      stored.map(({ id }) => id),
+      chosen,
+    );
+    backups.set(
+      node,
+      stored.map((each) => ({ ...each, ...compared?.get(each.id) })),
+    );
+  };
+  await compareBackups();
+
+  // Conflicts do not count against a named set.
+  const settled = new Set([set, undefined]);
   return {
-    parts: [{ id: node, node, role: 'node', states: [], policy: getAgePolicy(stored, options), isOwnLimit: false }],
-    backups: new Map([[node, stored.map((each) => ({ ...each, ...options.compared?.get(each.id) }))]]),
+    parts: [{ id: node, node, role: 'node', states: [], policy, isOwnLimit: false }],
+    backups,
+    async readMore({ decisions: [decision] }) {
+      const chosen = decision?.choice.kind === 'set' ? decision.choice.set : undefined;
+      const { conflicts = [] } = backups.get(node)?.find(({ id }) => id === chosen) ?? {};
+
+      if (await readRivals(window, conflicts.length === 0 ? chosen : undefined)) {
+        await compareBackups();
+        return true;
+      }
+      if (compare === undefined || settled.has(chosen)) return false;
+
+      settled.add(chosen);
+      await compareBackups(chosen);
+      return true;
+    },
     laws: [],
     lost: new Set([node]),
     // Hazards can be accepted only for a named set.
@@ -62,10 +96,16 @@ export async function surveyWholeNode(node: string, options: WholeNodeOptions): 
 const NO_LIMIT: ChooseSetOptions['policy'] = { maxAgeDays: Number.POSITIVE_INFINITY, maxAgeReason: '' };
 
 /** The policy of the protocol in the newest set without violations. */
-function getAgePolicy(backups: readonly Backup[], { lookupProtocol }: VerifySetOptions): ChooseSetOptions['policy'] {
-  const valid = backups.filter(({ findings }) => findings.every(({ level }) => level !== 'violation'));
-  const manifest = valid.flatMap(({ status }) => status.manifest ?? []).at(-1);
-  return manifest === undefined ? NO_LIMIT : lookupProtocol(manifest.protocol).restore;
+async function readAgePolicy(
+  window: BackupWindow,
+  { lookupProtocol }: VerifySetOptions,
+): Promise<ChooseSetOptions['policy']> {
+  do {
+    const valid = window.list().filter(({ findings }) => findings.every(({ level }) => level !== 'violation'));
+    const manifest = valid.flatMap(({ status }) => status.manifest ?? []).at(-1);
+    if (manifest !== undefined) return lookupProtocol(manifest.protocol).restore;
+  } while (await window.readPreferred(undefined));
+  return NO_LIMIT;
 }
 
 interface SearchOptions extends VerifySetOptions {
@@ -86,10 +126,10 @@ export async function findNewestUsableSet(
   const node = await resolveBackedUpNode(options.vault, requestedNodeName);
   const passedOver: PassedOver[] = [];
   const rejected: Backup[] = [];
-  const candidates = openCandidates(node, { ...options, now });
+  const candidates = await openCandidates(node, { ...options, now });
   for await (const seq of listManifestSeqsNewestFirst(options.vault, node)) {
     if (seq > upTo) continue;
-    const [backup] = await candidates.read({ named: [seq], others: 'none' });
+    const [backup] = await candidates.read([seq]);
     if (backup === undefined) return { node, seq };
     const objections = listObjections(backup, { now, policy: NO_LIMIT });
     const why = objections.filter(({ hazard }) => hazard !== 'unproven').map((objection) => objection.why);

@@ -13,6 +13,7 @@ import {
 import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import type { PeerHelp } from '../../../core/restore/peer-help.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { listComparedPeriods, type Reliance } from '../../../core/restore/reliance.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VerifySetOptions } from '../../../vault/verify/verified-set.ts';
 import { queryOrWarn } from '../../backup/warn.ts';
@@ -68,13 +69,28 @@ export async function findConflictsWithUnrestoredDatabases(
       message: `not compared with the restored databases: ${new PositionUnread(id, why).message}`,
     });
   }
-  const all = addCandidateStatesFromSets(survey)
-    .map((part) => prependPlannedPointInTimeState(part, planned))
-    .map((part) => addPeerHelp(part, peerHelp?.get(part.id)));
+  const listParts = (): Part[] =>
+    addCandidateStatesFromSets(survey)
+      .map((part) => prependPlannedPointInTimeState(part, planned))
+      .map((part) => addPeerHelp(part, peerHelp?.get(part.id)));
   const findStateIndex = ({ id, states }: Part): number =>
     states.findIndex(({ choice, against }) =>
       moved.has(id) ? 'set' in choice && choice.set === findPlannedSetOrTime(id, planned) : against === undefined,
     );
+  const findReliance = (parts: readonly Part[]): Reliance => ({
+    newest: parts
+      .filter(({ id }) => unread.has(id))
+      .map((part) => {
+        const choice = part.states[findStateIndex(part)]?.choice;
+        return { node: part.node, set: choice?.kind === 'set' ? choice.set : undefined };
+      }),
+    periods: listComparedPeriods(parts, invariants, parts.map(findStateIndex)),
+  });
+
+  await survey.stored.include([...planned.values()].flatMap(({ set }) => set ?? []));
+  let all = listParts();
+  while (await survey.stored.readMore(findReliance(all))) all = listParts();
+
   return buildReaderSourceLinks(all, invariants).flatMap(({ lower, upper, findConflict }): NodeConflict[] => {
     const reader = all[lower];
     const source = all[upper];

@@ -1,5 +1,7 @@
 import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
-import type { ComponentName } from '../../../core/names.ts';
+import { type ComponentName, parseSetSeq } from '../../../core/names.ts';
+import type { Decided } from '../../../core/restore/choose-states.ts';
+import { listFaults } from '../../../core/restore/faults.ts';
 import type { Part, State } from '../../../core/restore/fit.ts';
 import {
   type AcceptableHazard,
@@ -9,13 +11,16 @@ import {
   weighSets,
 } from '../../../core/restore/objections.ts';
 import type { RdsLocation } from '../../../core/restore/other-region.ts';
+import type { Reliance } from '../../../core/restore/reliance.ts';
 import { isExemptFromAgeLimit } from '../../../core/restore/set-age.ts';
 import type { Invariant } from '../../../core/sets/positions.ts';
 import type { EndReceipt } from '../../../core/sets/receipts.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
+import { listRestartProblems } from '../../../vault/checks/restart.ts';
 import { toRecordedPosition } from '../../../vault/logs/manifests.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
-import { type CandidateOptions, openCandidates } from './candidates.ts';
+import { type BackupWindow, openBackupWindow } from './backup-window.ts';
+import { type CandidateOptions, getWantedTime, openCandidates } from './candidates.ts';
 
 export interface SurveyOptions extends CandidateOptions {
   readonly accept: readonly AcceptableHazard[];
@@ -23,17 +28,66 @@ export interface SurveyOptions extends CandidateOptions {
   readonly set?: string | undefined;
 }
 
-/** The sets of these nodes, oldest first. Of the expired ones, at least those that say something about the others. */
+/** The backups that a plan has read of some nodes. Each method resolves to whether it has read more. */
+export interface ReadBackups {
+  /** By node, oldest first. It grows when more are read. */
+  readonly backups: ReadonlyMap<string, readonly Backup[]>;
+  /** Reads the backups with these ids. Ignores those of other nodes. */
+  include(sets: readonly string[]): Promise<boolean>;
+  /** Reads backups that could change a choice. The caller chooses again until there are none. */
+  readMore(reliance: Reliance): Promise<boolean>;
+}
+
+/** Reads the newest sets of these nodes, and the older ones that say something about the others. */
 export async function readStoredSets(
   nodes: ReadonlySet<string>,
   options: SurveyOptions,
   place: RdsLocation | undefined,
-): Promise<ReadonlyMap<string, readonly Backup[]>> {
-  const readSetsOfNode = async (node: string) => {
-    const candidates = openCandidates(node, { ...options, place });
-    return [node, await mapConcurrent(await candidates.read({ others: 'history' }), candidates.lookOutside)] as const;
+): Promise<ReadBackups> {
+  const openWindow = async (node: string) => {
+    const candidates = await openCandidates(node, { ...options, place });
+    const read = async (seqs: readonly number[]) => mapConcurrent(await candidates.read(seqs), candidates.lookOutside);
+    const window = await openBackupWindow({ ...candidates, read }, { until: getWantedTime(options), withBreaks: true });
+    await window.include(await candidates.listRestored());
+    return [node, window] as const;
   };
-  return new Map(await mapConcurrent(nodes, readSetsOfNode, NODE_CONCURRENCY));
+  const windows = new Map(await mapConcurrent(nodes, openWindow, NODE_CONCURRENCY));
+  const backups = new Map([...windows].map(([node, window]) => [node, window.list()]));
+
+  const extend = async (work: (node: string, window: BackupWindow) => Promise<boolean>): Promise<boolean> => {
+    const extendNode = async ([node, window]: readonly [string, BackupWindow]) => {
+      const hasGrown = await work(node, window);
+      if (hasGrown) backups.set(node, window.list());
+      return hasGrown;
+    };
+    return (await mapConcurrent(windows, extendNode, NODE_CONCURRENCY)).includes(true);
+  };
+  return {
+    backups,
+    include: (sets) =>
+      extend((node, window) => window.include(sets.filter((id) => id.startsWith(`${node}/`)).map(parseSetSeq))),
+    readMore: (reliance) => extend((node, window) => readMoreOfNode(node, window, reliance)),
+  };
+}
+
+async function readMoreOfNode(node: string, window: BackupWindow, { newest, periods }: Reliance): Promise<boolean> {
+  for (const { set } of newest.filter((each) => each.node === node)) if (await readRivals(window, set)) return true;
+
+  for (const period of periods.filter((each) => each.node === node)) if (await window.readPeriod(period)) return true;
+  return false;
+}
+
+/** Reads backups that a plan would prefer to the chosen one, or offer instead if its sequencer has a problem. */
+export async function readRivals(window: BackupWindow, set: string | undefined): Promise<boolean> {
+  if (await window.readPreferred(set)) return true;
+
+  const backups = window.list();
+  const chosen = backups.find(({ id }) => id === set);
+  if (chosen === undefined || listRestartProblems(chosen.status).length === 0) return false;
+
+  const isAlternative = (backup: Backup) =>
+    backup.seq < chosen.seq && listFaults(backup).length === 0 && listRestartProblems(backup.status).length === 0;
+  return !backups.some(isAlternative) && window.readPreferred(undefined);
 }
 
 const NODE_CONCURRENCY = 8;
@@ -57,7 +111,7 @@ export interface PartWithoutSetStates extends Part, AgeLimit {
 /** What was read about some parts and their backups. */
 export interface PartSurvey {
   readonly parts: readonly PartWithoutSetStates[];
-  /** By node, oldest first. */
+  /** Those that were read so far, by node, oldest first. */
   readonly backups: ReadonlyMap<string, readonly Backup[]>;
   readonly laws: readonly Invariant[];
   /** The ids of the parts that cannot stay as they are. */
@@ -67,6 +121,8 @@ export interface PartSurvey {
 
 /** What a recovery chooses from. */
 export interface RecoverySurvey extends PartSurvey {
+  /** Adds to `backups` some that could change these decisions, and resolves to false if there are none. */
+  readMore?(decided: Decided): Promise<boolean>;
   /** Adds the costly facts to a set that was chosen for a part. */
   inspect(backup: Backup, part: PartWithoutSetStates): Promise<Backup>;
   /** Parts that survive and whose position cannot be read, and why. They cannot be chosen as they are. */

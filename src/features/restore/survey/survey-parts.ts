@@ -1,5 +1,6 @@
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
 import type { Part } from '../../../core/restore/fit.ts';
+import { findRelianceOfDecisions } from '../../../core/restore/reliance.ts';
 import {
   listComponentRestores,
   listPassedConsistencyCheckTimes,
@@ -12,7 +13,6 @@ import {
   queryPromotionTimes,
 } from '../../../io/postgres/replication/promotion.ts';
 import { readRestoredOrTrustedEntries } from '../../../vault/records/restores.ts';
-import type { Backup } from '../../../vault/sets/catalogue.ts';
 import type { Context } from '../../shared/context.ts';
 import type { PreparedNode } from '../../shared/nodes.ts';
 import { listCompletedRestores } from '../shared/marks.ts';
@@ -30,6 +30,7 @@ import {
   findEndReceipt,
   type PartSurvey,
   type PartWithoutSetStates,
+  type ReadBackups,
   type RecoverySurvey,
   readStoredSets,
   type SurveyOptions,
@@ -41,6 +42,10 @@ export const PositionUnread = defineError('PositionUnread', 'unknown', (part: st
   `Make its database reachable, or name it with --lost if it is lost too.`,
 ]);
 
+export interface AffectedSurvey extends PartSurvey, Required<Pick<RecoverySurvey, 'unread' | 'readMore'>> {
+  readonly stored: ReadBackups;
+}
+
 /** Reads the sets of all parts that the loss affects, and the current positions of those that survive. */
 export async function surveyAffectedParts(
   ctx: Context,
@@ -48,7 +53,7 @@ export async function surveyAffectedParts(
   lost: ReadonlySet<string>,
   options: SurveyOptions,
   alsoAffected: readonly string[] = [],
-): Promise<PartSurvey & Required<Pick<RecoverySurvey, 'unread'>>> {
+): Promise<AffectedSurvey> {
   const affected = listAffectedDatabases(configured, new Set([...lost, ...alsoAffected]));
   const stored = await readStoredSets(new Set(affected.map(({ node }) => node)), options, ctx.config.aws);
   const nodes = new Map<string, PreparedNode>();
@@ -63,7 +68,7 @@ export async function surveyAffectedParts(
     const { id, node } = part;
     const prepared = nodes.get(node);
     if (prepared === undefined) return;
-    const known = { prepared, isLost: lost.has(id), sets: stored.get(node) ?? [] };
+    const known = { prepared, isLost: lost.has(id), stored };
     const { restored = [], ...now } = await readCurrentState(ctx, part, known);
     // The vault remembers a restore also after its old databases were removed.
     const recorded = listComponentRestores(part.component, logs.get(node) ?? []);
@@ -88,7 +93,17 @@ export async function surveyAffectedParts(
     return { ...part, states, restored, fitted, ...getSetAgeLimit(config) };
   });
   const unread = [...present].flatMap(([id, { unread: why }]) => (why === undefined ? [] : [[id, why] as const]));
-  return { parts: bare, backups: stored, laws: listInvariants(configured), lost, options, unread: new Map(unread) };
+  const laws = listInvariants(configured);
+  return {
+    parts: bare,
+    stored,
+    backups: stored.backups,
+    readMore: (decided) => stored.readMore(findRelianceOfDecisions(decided, laws)),
+    laws,
+    lost,
+    options,
+    unread: new Map(unread),
+  };
 }
 
 /** A part's current state, and its earlier restores. */
@@ -101,13 +116,13 @@ interface CurrentState extends Pick<Part, 'states' | 'restored'> {
 interface PartContext {
   readonly prepared: PreparedNode;
   readonly isLost: boolean;
-  readonly sets: readonly Backup[];
+  readonly stored: ReadBackups;
 }
 
 async function readCurrentState(
   ctx: Context,
   part: ConfiguredPart,
-  { prepared, isLost, sets }: PartContext,
+  { prepared, isLost, stored }: PartContext,
 ): Promise<CurrentState> {
   const source = prepared.databases.get(part.component);
   const environment = ctx.childEnv;
@@ -120,8 +135,9 @@ async function readCurrentState(
   if (source === undefined) return { states: isLost ? [] : [stay] };
   try {
     const marks = await retryUnread({}, () => listCompletedRestores(source, { environment }));
+    await stored.include(marks.map(({ set }) => set));
     const restored = marks.flatMap(({ set, artifact, at }) => {
-      const backup = sets.find(({ id }) => id === set);
+      const backup = stored.backups.get(part.node)?.find(({ id }) => id === set);
       const artifacts = backup && findEndReceipt(backup, part.component)?.artifacts;
       return artifacts?.some(({ sha256 }) => sha256 === artifact) === true ? [{ at: Date.parse(at), set }] : [];
     });

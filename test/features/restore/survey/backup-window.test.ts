@@ -1,0 +1,230 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import fc from 'fast-check';
+import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
+import { ComponentName, NodeName } from '../../../../src/core/names.ts';
+import { findRelianceOfDecisions } from '../../../../src/core/restore/reliance.ts';
+import type { Counter, KnownReading } from '../../../../src/core/sets/positions.ts';
+import { toSlot } from '../../../../src/core/time/schedule.ts';
+import type { RestorePlanRequest } from '../../../../src/features/restore/contracts/request.ts';
+import { chooseRecovery } from '../../../../src/features/restore/plan/choose.ts';
+import { planRestore } from '../../../../src/features/restore/plan/plan.ts';
+import { type PartWithoutSetStates, readStoredSets } from '../../../../src/features/restore/survey/stored-sets.ts';
+import { canton } from '../../../../src/protocols/canton/canton.ts';
+import { getProtocol } from '../../../../src/protocols/registry.ts';
+import { getManifestKey, getTombstoneKey } from '../../../../src/vault/layout/layout.ts';
+import { putSigned } from '../../../../src/vault/logs/documents.ts';
+import { readManifest } from '../../../../src/vault/logs/manifests.ts';
+import { CountingVault } from '../../../fakes/counting-vault.ts';
+import { createTestVaultContext } from '../../../support/context.ts';
+import { generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
+
+const BEGIN = Date.parse('2026-11-01T00:00:00Z');
+const HOUR_MS = 3_600_000;
+const keys = generateKeys();
+const toTime = (hour: number) => new Date(BEGIN + hour * HOUR_MS);
+
+function buildReading(role: 'sequencer' | 'participant', hour: number, scope = 'sync'): KnownReading {
+  const name = role === 'sequencer' ? 'position' : 'sequenced-ts';
+  const value = String(toTime(hour).getTime() * 1000);
+  const counters: Counter[] = [{ name, scope, value, unit: 'microseconds', source: 'test' }];
+  return { status: 'known', role, identity: role, counters };
+}
+
+async function backUp(vault: CountingVault, node: string, hour: number, reading: KnownReading): Promise<void> {
+  const { role } = reading;
+  await runToyBackup(
+    { vault, keys, protocol: canton, now: () => toTime(hour) },
+    toSlot(toTime(hour)),
+    { node: NodeName.parse(node), protocol: 'canton', components: [{ component: ComponentName.parse(role), role }] },
+    { [role]: reading },
+  );
+}
+
+/** Each hour, `bank` is backed up just before its sequencer, `sync`. */
+async function buildVault(hours: number): Promise<CountingVault> {
+  const vault = new CountingVault();
+  for (let hour = 1; hour <= hours; hour += 1) {
+    await backUp(vault, 'bank', hour - 0.25, buildReading('participant', hour - 0.25));
+    await backUp(vault, 'sync', hour, buildReading('sequencer', hour));
+  }
+  return vault;
+}
+
+describe('a plan in a vault with many backups', () => {
+  const HOURS = 200;
+  let folder = '';
+  let plans = 0;
+  let small: CountingVault;
+  let large: CountingVault;
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'ledgerhold-window-'));
+    small = await buildVault(HOURS / 4);
+    large = await buildVault(HOURS);
+  });
+  afterAll(() => rm(folder, { recursive: true }));
+
+  async function plan(vault: CountingVault, request: RestorePlanRequest) {
+    plans += 1;
+    const base = createTestVaultContext({ cwd: folder, clock: { now: () => toTime(HOURS + 2) } }, { vault: 'vault' });
+    const ctx = { ...base, openVault: async () => vault, readTrustedKeys: async () => [keys.publicKey] };
+    const before = vault.requests;
+    const result = await planRestore(ctx, { node: 'bank', ...request, out: `${plans}.json` });
+    if (result.kind !== 'node') throw new Error('this is not the plan of a node');
+    return { ...result, set: result.plan.set, requests: vault.requests - before };
+  }
+
+  test.each<[string, RestorePlanRequest]>([
+    ['the newest backup', {}],
+    ['the sequencer', { node: 'sync' }],
+    ['an earlier time', { to: toTime(20).toISOString() }],
+  ])('needs about as many requests for %s as with a quarter of the backups', async (_, request) => {
+    const { requests } = await plan(large, request);
+    expect(requests).toBeLessThanOrEqual(250);
+    expect(requests).toBeLessThanOrEqual(1.15 * (await plan(small, request)).requests);
+  });
+
+  test('does not read all backups of a sequencer to find that each is behind the chosen one', async () => {
+    const vault = large.copy();
+    await backUp(vault, 'bank', HOURS + 1, buildReading('participant', HOURS + 1));
+    const { otherNodes, requests } = await plan(vault, { set: `bank/${HOURS + 1}` });
+    expect(otherNodes).toMatchObject([{ node: 'sync', set: null }]);
+    expect(requests).toBeLessThanOrEqual(250);
+  });
+
+  test('says which newer backups it has not read', async () => {
+    const { set, passedOver, plan: saved } = await plan(large, { to: toTime(20).toISOString() });
+    expect(set).toBe('bank/20');
+    expect(passedOver.find(({ id }) => id === 'bank/197')?.why).toContain(
+      'the backups before it, back to bank/23, were not read',
+    );
+    expect(saved.loses[0]).toContain('bank/198, bank/197 back to bank/23, bank/22, bank/21 ');
+  });
+
+  const forgeDate = async (vault: CountingVault, seq: number) => {
+    const { value } = (await readManifest(vault, 'bank', seq)) ?? {};
+    vault.overwrite(
+      getManifestKey('bank', seq),
+      toCanonicalBytes({ ...value, sealedAt: toTime(HOURS - 1).toISOString() }),
+    );
+  };
+
+  test.each<[string, (vault: CountingVault, seq: number) => unknown]>([
+    ['damaged', (vault, seq) => vault.overwrite(getManifestKey('bank', seq), Buffer.from('{'))],
+    ['forged', forgeDate],
+    ['given a false tombstone', (vault, seq) => vault.overwrite(getTombstoneKey('bank', seq), Buffer.from('{}'))],
+  ])('names each newer backup that was %s', async (_, spoil) => {
+    const vault = large.copy();
+    const spoiled = Array.from({ length: 11 }, (_, n) => HOURS - n);
+    for (const seq of spoiled) await spoil(vault, seq);
+
+    const { set, passedOver } = await plan(vault, {});
+    expect(set).toBe(`bank/${HOURS - 11}`);
+    expect(passedOver.map(({ id }) => id)).toEqual(spoiled.map((seq) => `bank/${seq}`));
+  });
+
+  test('is not led to an older backup by a forged date', async () => {
+    const vault = large.copy();
+    for (let seq = 90; seq <= 110; seq += 1) await forgeDate(vault, seq);
+    expect((await plan(vault, { to: toTime(150).toISOString() })).set).toBe('bank/150');
+  });
+
+  test('refuses an old backup that was sealed again as the newest', async () => {
+    const vault = large.copy();
+    const [old, newest] = await Promise.all([150, HOURS].map((seq) => readManifest(vault, 'bank', seq)));
+    const twin = { ...old?.value, seq: HOURS + 1, previous: newest?.sha256 };
+    await putSigned(vault, keys.signer, getManifestKey('bank', HOURS + 1), twin);
+
+    expect(await plan(vault, {})).toMatchObject({
+      set: `bank/${HOURS}`,
+      passedOver: [{ why: [expect.stringContaining('was stored twice, as 150 and as 201')] }],
+    });
+  });
+});
+
+describe('reading only some backups gives the same decisions as reading all', () => {
+  interface History {
+    /** The hour of each backup of the sequencer, with the hour of its position and its synchronizer. */
+    readonly sync: readonly (readonly [number, number, string?])[];
+    /** The hours of the participant's backups. */
+    readonly bank: readonly number[];
+    readonly damaged: readonly number[];
+    /** Default: the sequencer is lost too. */
+    readonly survivesAt?: number | undefined;
+    readonly scope?: string;
+  }
+  const NOW = 100;
+  const listHours = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, n) => from + n);
+
+  async function decideBothWays({ sync, bank, damaged, survivesAt, scope }: History) {
+    const vault = new CountingVault();
+    for (const [hour, position, own] of sync)
+      await backUp(vault, 'sync', hour, buildReading('sequencer', position, own));
+    for (const hour of bank) await backUp(vault, 'bank', hour, buildReading('participant', hour));
+    for (const seq of damaged) await vault.remove(getManifestKey('bank', seq));
+
+    const now = toTime(NOW);
+    const options = { vault, now, publicKeys: [keys.publicKey], lookupProtocol: getProtocol, accept: [] };
+    const describePart = (node: string, role: string): PartWithoutSetStates => {
+      const component = ComponentName.parse(role);
+      return { id: `${node}/${role}`, node, role, component, states: [], policy: canton.restore, isOwnLimit: false };
+    };
+    const reading = buildReading('sequencer', survivesAt ?? 0, scope);
+    const states = survivesAt === undefined ? [] : [{ choice: { kind: 'stay' }, at: now.getTime(), reading } as const];
+    const parts = [{ ...describePart('sync', 'sequencer'), states }, describePart('bank', 'participant')];
+
+    const decide = async (included: readonly string[]) => {
+      const stored = await readStoredSets(new Set(['sync', 'bank']), options, undefined);
+      await stored.include(included);
+      const { decisions } = await chooseRecovery({
+        parts,
+        options,
+        backups: stored.backups,
+        laws: canton.laws,
+        lost: new Set(parts.flatMap(({ id, states }) => (states.length === 0 ? id : []))),
+        readMore: (decided) => stored.readMore(findRelianceOfDecisions(decided, canton.laws)),
+        inspect: async (backup) => backup,
+      });
+      return decisions.map(({ choice, rejected }) => ({ choice, rejected }));
+    };
+    const all = await decide(listHours(1, NOW).flatMap((seq) => [`sync/${seq}`, `bank/${seq}`]));
+    expect(await decide([])).toEqual(all);
+    return all.map(({ choice }) => (choice.kind === 'set' ? choice.set : choice.kind));
+  }
+
+  test('if the sequencer went back long ago, after the participant’s last backup, and has recovered since', async () => {
+    const sync = listHours(1, 40).map((hour) => [hour, hour === 15 ? 8 : hour] as const);
+    expect(await decideBothWays({ sync, bank: listHours(1, 12), damaged: [], survivesAt: NOW })).toEqual([
+      'stay',
+      'bank/8',
+    ]);
+  });
+
+  test('if the sequencer has left the participant’s synchronizer long ago', async () => {
+    const sync = listHours(1, 40).map((hour) => [hour, hour, hour < 9 ? 'sync' : 'other'] as const);
+    const history = { sync, bank: [50], damaged: [], survivesAt: NOW, scope: 'other' };
+    expect(await decideBothWays(history)).toEqual(['stay', 'repair']);
+  });
+
+  test('if only an old backup of the participant fits the sequencer’s newest', async () => {
+    const sync = [2, 5].map((hour) => [hour, hour] as const);
+    expect(await decideBothWays({ sync, bank: listHours(1, 30), damaged: [] })).toEqual(['sync/2', 'bank/5']);
+  });
+
+  test('in any history with falls and damage', async () => {
+    const hours = fc.subarray(listHours(1, 24), { minLength: 6 });
+    const histories = fc.record({
+      hours,
+      falls: fc.dictionary(fc.integer({ min: 1, max: 24 }).map(String), fc.nat(12), { maxKeys: 2 }),
+      bank: hours,
+      damaged: fc.array(fc.integer({ min: 1, max: 24 }), { maxLength: 3 }),
+      survivesAt: fc.option(fc.integer({ min: 1, max: NOW }), { nil: undefined }),
+    });
+    const check = fc.asyncProperty(histories, async ({ hours, falls, ...history }) => {
+      await decideBothWays({ ...history, sync: hours.map((hour) => [hour, hour - (falls[hour] ?? 0)]) });
+    });
+    await fc.assert(check, { numRuns: 20 });
+  });
+});
