@@ -41,6 +41,8 @@ export async function chooseRecovery(
   for (;;) {
     const parts = addCandidateStatesFromSets(survey, (part, set) => inspected.get(toKey(part, set)) ?? set);
     const decided = chooseConsistentRestoreStates(survey.addPoints?.(parts) ?? parts, laws, Object.keys(repairs));
+    if (await survey.readMore?.(decided)) continue;
+
     const [missed] = listUnreadPartsNeededForDecision(decided.decisions, laws, new Set(unread.keys()));
     if (missed !== undefined) throw new PositionUnread(missed, unread.get(missed) ?? '');
     if (!decided.fits) await assertRepairable(parts, survey);

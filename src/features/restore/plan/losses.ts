@@ -1,5 +1,5 @@
 import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
-import type { PassedOver } from '../../../core/restore/objections.ts';
+import type { Candidate, Verdict } from '../../../core/restore/objections.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { expandLostComponents } from '../../../core/restore/points.ts';
 import { getTargetForm, listPlacedComponents } from '../../../core/restore/targets.ts';
@@ -17,10 +17,12 @@ import {
 } from '../survey/parts.ts';
 
 /** `passedOver`: newest first. */
-export function describeNewerBackups(passedOver: readonly PassedOver[]): string[] {
+export function describeNewerBackups(passedOver: readonly Verdict<Candidate>[]): string[] {
   const [newest] = passedOver;
   if (newest === undefined) return [];
-  const ids = passedOver.map(({ id }) => id).join(', ');
+  const ids = passedOver
+    .map(({ id, backup: { unreadFrom } }) => (unreadFrom ? `${id} back to ${unreadFrom}` : id))
+    .join(', ');
   return [`what only newer backups have: it passes over ${ids} (${newest.id}: ${newest.why.join('; ')})`];
 }
 

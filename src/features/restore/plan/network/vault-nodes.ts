@@ -4,12 +4,12 @@ import type { Part } from '../../../../core/restore/fit.ts';
 import {
   createSetComparison,
   findPlannedSetOrTime,
+  listNodesSourcesFirst,
   type PlannedChoices,
   prependPlannedPointInTimeState,
-  type SetComparison,
 } from '../../../../core/restore/fitting-sets.ts';
 import { listAffectedPartsReadersFirst, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import type { Candidate } from '../../../../core/restore/objections.ts';
+import { findRelianceOfSets } from '../../../../core/restore/reliance.ts';
 import { listComponentRestores, listPassedConsistencyCheckTimes } from '../../../../core/restore/restore-log.ts';
 import { findArchivedNode } from '../../../../core/sets/archive.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
@@ -27,12 +27,14 @@ import type { LoadedConfig } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';
 import { formatPlanCommand } from '../../shared/commands.ts';
+import type { ComparedSet } from '../../survey/choose-set.ts';
 import { type PlannedPart, tryReadNewestEndReceipt } from '../../survey/members.ts';
 import { getSetAgeLimit, listConfiguredDatabasesWithInvariants } from '../../survey/parts.ts';
 import {
   type AssessedPart,
   addCandidateStatesFromSets,
   type PartWithoutSetStates,
+  type ReadBackups,
   readStoredSets,
   type SurveyOptions,
 } from '../../survey/stored-sets.ts';
@@ -95,9 +97,12 @@ export const listVaultInvariants = (parts: readonly VaultPart[]): Invariant[] =>
 
 /** The sets of the nodes that a plan restores, and of the nodes that only the vault knows. */
 export interface VaultNetwork {
-  readonly parts: readonly AssessedPart[];
+  readonly stored: ReadBackups;
+  /** With the sets that were read so far. */
+  listParts(): AssessedPart[];
   readonly laws: readonly Invariant[];
-  readonly sets: SetComparison;
+  /** Sources before their readers. */
+  readonly nodes: readonly string[];
   /** The nodes that are not in the config, sources before their readers. */
   readonly others: readonly string[];
 }
@@ -150,15 +155,15 @@ export async function readSetsOfAffectedNodes(
     const fitted = listPassedConsistencyCheckTimes(part.component, log);
     return [{ ...part, restored, fitted, ...(config && getSetAgeLimit(config)) }];
   });
-  const backups = await readStoredSets(nodes, options, ctx?.config.aws);
-  const findChosenSetOfNode = ({ node }: Part) => alreadyPlannedSets.find((set) => set.startsWith(`${node}/`));
+  const stored = await readStoredSets(nodes, options, ctx?.config.aws);
+  await stored.include(alreadyPlannedSets);
+  const findChosenSetOfNode = ({ node }: Part) => findSetOfNode(alreadyPlannedSets, node);
   const alsoLost = bare.filter((part) => findChosenSetOfNode(part) !== undefined).map(({ id }) => id);
-  const survey = { parts: bare, backups, laws, lost: new Set([...lostIds, ...alsoLost]), options };
-  const parts = addCandidateStatesFromSets(survey).map((part) =>
-    rejectStatesOfOtherSets(part, findChosenSetOfNode(part)),
-  );
-  const sets = createSetComparison(parts, laws);
-  return { parts, laws, sets, others: sets.nodes.filter(isNodeOnlyInVault) };
+  const survey = { parts: bare, backups: stored.backups, laws, lost: new Set([...lostIds, ...alsoLost]), options };
+  const listParts = () =>
+    addCandidateStatesFromSets(survey).map((part) => rejectStatesOfOtherSets(part, findChosenSetOfNode(part)));
+  const sorted = listNodesSourcesFirst(bare, laws);
+  return { stored, listParts, laws, nodes: sorted, others: sorted.filter(isNodeOnlyInVault) };
 }
 
 /**
@@ -181,6 +186,8 @@ async function omitRenamedDatabases(
   });
 }
 
+const findSetOfNode = (sets: readonly string[], node: string) => sets.find((set) => set.startsWith(`${node}/`));
+
 /** Makes the chosen set the part's only usable state. The other states stay listed, because they show its history. */
 function rejectStatesOfOtherSets(part: AssessedPart, chosenSetId: string | undefined): AssessedPart {
   if (chosenSetId === undefined) return part;
@@ -191,16 +198,31 @@ function rejectStatesOfOtherSets(part: AssessedPart, chosenSetId: string | undef
   return { ...part, states };
 }
 
-/** Compares each set of a node with the other nodes' sets. With `onlyComponent`, compares just that component. */
-export function mapCrossNodeConflictsBySet(
+/**
+ * Compares some sets of a node with the other nodes' sets. With `onlyComponent`, compares just that component.
+ * Reads all that the result for `chosen` depends on.
+ */
+export async function mapCrossNodeConflictsBySet(
   network: VaultNetwork,
   node: string,
   onlyComponent: string | undefined,
-): Map<string, Pick<Candidate, 'conflicts' | 'isAgeless'>> {
-  const { sets, others } = network;
+  setIds: readonly string[],
+  chosen: string | undefined,
+): Promise<Map<string, ComparedSet>> {
+  const { stored, laws, nodes, others } = network;
+  await stored.include(setIds);
+  const all = network.listParts();
+  const sets = createSetComparison(all, laws);
+
   // The sets that plans would use for the nodes that start before this one.
-  const sources = sets.choose(others.filter((other) => sets.nodes.indexOf(other) < sets.nodes.indexOf(node)));
-  const parts = network.parts.filter(
+  const earlier = others.filter((other) => nodes.indexOf(other) < nodes.indexOf(node));
+  const sources = sets.choose(earlier);
+  const getSet = (part: Part) => (part.node === node ? chosen : findSetOfNode(sources, part.node));
+  const { newest, periods } = findRelianceOfSets(all, laws, [...earlier, node], getSet);
+  if (await stored.readMore({ newest: newest.filter((each) => each.node !== node), periods }))
+    return mapCrossNodeConflictsBySet(network, node, onlyComponent, setIds, chosen);
+
+  const parts = all.filter(
     (part) => part.node === node && (onlyComponent === undefined || part.id === `${node}/${onlyComponent}`),
   );
   const partIds = parts.map(({ id }) => id);
@@ -227,20 +249,27 @@ export interface OtherNode {
  * Compares the planned sets and points in time with the sets of nodes that are only in the vault. `planCommand` formats
  * the command that plans a set.
  */
-export function adviseOtherNodes(
+export async function adviseOtherNodes(
   network: VaultNetwork | undefined,
   choices: PlannedChoices,
   planCommand: (set: string) => string,
-): OtherNode[] {
-  if (network === undefined) return [];
-  const { parts, laws, others } = network;
+): Promise<OtherNode[]> {
+  if (network === undefined || network.others.length === 0) return [];
+  const { stored, laws, others } = network;
+  await stored.include([...choices.values()].flatMap(({ set }) => set ?? []));
+  const parts = network.listParts().map((part) => prependPlannedPointInTimeState(part, choices));
   const sets = createSetComparison(
-    parts.map((part) => prependPlannedPointInTimeState(part, choices)),
+    parts,
     laws,
     ({ id, node }, set) => others.includes(node) || set === findPlannedSetOrTime(id, choices),
   );
   const planned = [...new Set([...choices.keys()].flatMap((id) => findPlannedSetOrTime(id, choices) ?? []))];
   const chosen = sets.choose(others, planned);
+
+  const getSet = ({ id, node }: Part) => findSetOfNode(chosen, node) ?? findPlannedSetOrTime(id, choices);
+  if (await stored.readMore(findRelianceOfSets(parts, laws, others, getSet)))
+    return adviseOtherNodes(network, choices, planCommand);
+
   return others.map((node) => {
     const set = chosen.find((each) => each.startsWith(`${node}/`) && sets.findConflicts(each, planned).length === 0);
     const [newest] = sets.listUsable(node);
@@ -262,7 +291,7 @@ export async function listOtherNodeCautions(
 ): Promise<NetworkPlan['cautions']> {
   const network = await readSetsOfAffectedNodes([...choices.keys()], ctx, options);
   const commandOptions = { identity, accept: options.accept, vault: formatVaultAddress(ctx, options.vault) };
-  const others = adviseOtherNodes(network, choices, (set) => formatPlanCommand(ctx, commandOptions, set));
+  const others = await adviseOtherNodes(network, choices, (set) => formatPlanCommand(ctx, commandOptions, set));
   return others.map(({ node, advice }) => ({ kind: 'node', about: node, text: advice }));
 }
 

@@ -76,7 +76,7 @@ async function createNodePlan(
     ? await findConflictsWithUnrestoredDatabases(sameNetwork, choices, verify, { peerHelp })
     : [];
   const options = { vault: ctx.access.vault ?? formatVaultAddress(ctx, vault), accept, identity: request.identity };
-  const otherNodes = adviseOtherNodes(network, choices, (set) => formatPlanCommand(ctx, options, set));
+  const otherNodes = await adviseOtherNodes(network, choices, (set) => formatPlanCommand(ctx, options, set));
   for (const { set, advice } of otherNodes) if (set === null) ctx.report({ type: 'warning', message: advice });
   const components = planned.plan.components.map(({ component }) => component);
   return {

@@ -50,7 +50,8 @@ export async function surveyNode(
     historyAt: earliestPoint,
     set,
     ...getRestoreSettings(configured, node),
-    ...(network && isFromSet && { compared: mapCrossNodeConflictsBySet(network, node, only) }),
+    ...(network &&
+      isFromSet && { compare: (sets, chosen) => mapCrossNodeConflictsBySet(network, node, only, sets, chosen) }),
     full: request.full === true,
     note: (message) => ctx.report({ type: 'progress', message }),
   });
