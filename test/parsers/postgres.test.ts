@@ -221,7 +221,11 @@ test.each([0, 3, 2047])('a file whose pages claim to have %d bytes is no WAL seg
 });
 
 testTextWithDamage('the history of a timeline', '1\t0/3000158\tno target\n2\t0/5000000\tbefore\n', (text) =>
-  findContiguousSegmentRuns(['000000020000000000000003'], parseTimelineHistory(3, text), 2 ** 24),
+  findContiguousSegmentRuns(
+    { segments: [0], getPlace: () => ({ timeline: 2, high: 0, low: 3 }) },
+    parseTimelineHistory(3, text),
+    2 ** 24,
+  ),
 );
 
 testTextWithDamage(

@@ -61,6 +61,8 @@ export interface RunOptions {
   readonly signal?: AbortSignal | undefined;
   /** After this time the program is stopped, and counts as failed. Default: 600. */
   readonly timeoutSeconds?: number;
+  /** Gets the output as it comes, which is then not collected. Must not throw. */
+  readonly onOutput?: ((chunk: Buffer) => void) | undefined;
   /** Stops the program and its children even if this process is killed. It then gets no `input`. */
   readonly endsWithProcess?: boolean;
 }
@@ -68,7 +70,7 @@ export interface RunOptions {
 /** Runs a program to its end, and collects its output. Rejects only with the reason of `signal`, not for a status. */
 export async function runProgram(
   command: ProgramCommand,
-  { input, signal, timeoutSeconds = 600, endsWithProcess = false }: RunOptions = {},
+  { input, signal, timeoutSeconds = 600, endsWithProcess = false, onOutput }: RunOptions = {},
 ): Promise<ProgramEnd & { readonly stdout: Buffer }> {
   signal?.throwIfAborted();
   const argv = endsWithProcess
@@ -78,7 +80,7 @@ export async function runProgram(
   const stop = () => void program.stop();
   signal?.addEventListener('abort', stop, { once: true });
   const chunks: Buffer[] = [];
-  program.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
+  program.stdout.on('data', onOutput ?? ((chunk: Buffer) => chunks.push(chunk)));
   if (!endsWithProcess) program.stdin.end(input);
   const ended = await waitAtMost(program.ended, timeoutSeconds * 1000);
   if (ended === undefined) await program.stop();

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ArchivedTimeline } from '../../../core/restore/live-timeline.ts';
 import { parseLsn } from '../../../core/restore/lsn.ts';
 import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
+import type { ArchiveListing } from './archive-listing.ts';
 import { ArchiveLost, type Backrest, type Info, type LogFolder } from './backrest.ts';
 import { isWalSegment } from './records.ts';
 import {
@@ -13,7 +14,7 @@ import {
   hasSteppedBackOver,
   type LaterCommitInBackup,
 } from './recovery-target.ts';
-import { estimateLastCommit, openStoredLog, readLogTail, type StoredLog } from './stored-log.ts';
+import { estimateLastCommit, findSegmentIndex, openSegmentSource, readLogTail, type StoredLog } from './stored-log.ts';
 import { findContiguousSegmentRuns, parseTimelineHistory, parseTimelineId, type WalTimeline } from './timelines.ts';
 
 /** A range of restorable times: from the end of a base backup, for as long as the WAL has no gap. */
@@ -147,26 +148,24 @@ export async function listReplayedLog(
 
   const files = await backrest.listFiles({ repo, id });
   const timeline = planned ?? parseTimelineId(backup?.archive.stop ?? first);
-  const isLaterTimeline = ([path, stored]: [string, number]) =>
-    HISTORY.test(path) && parseTimelineId(path) > timeline && stored * 1000 <= plannedAt;
+  const hasLaterTimeline = [...files.histories].some(([id, { storedAt }]) => id > timeline && storedAt <= plannedAt);
   // Plans of 0.11.0 name no timeline if they stop at the end of the base backup.
-  if (from === 'stop' && planned === undefined && stop === 'immediate' && [...files].some(isLaterTimeline))
+  if (from === 'stop' && planned === undefined && stop === 'immediate' && hasLaterTimeline)
     return 'the plan does not say which timeline it follows';
 
-  const { paths, runs, segmentBytes, openLog } = await openTimeline(backrest, { repo, id }, files, timeline);
-  const run = runs.find(({ names }) => names.includes(first));
-  if (run === undefined) return `the archive lacks ${first}`;
+  const { runs, segmentBytes, openLog } = await openTimeline(backrest, { repo, id }, files, timeline);
+  for (const { segments, missing } of runs) {
+    const index = findSegmentIndex(openLog(segments), first);
+    if (index < 0) continue;
 
-  const names = run.names.slice(run.names.indexOf(first));
-  const stored = openLog(names.map((name) => paths.get(name) ?? ''));
-  return { names, stored, missing: run.missing, segmentBytes, stopLsn: parseLsn(backup?.lsn?.stop ?? '0/0') };
+    const replayed = segments.slice(index);
+    const stopLsn = parseLsn(backup?.lsn?.stop ?? '0/0');
+    return { names: replayed.map(files.getName), stored: openLog(replayed), missing, segmentBytes, stopLsn };
+  }
+  return `the archive lacks ${first}`;
 }
 
 const compareByEnd = (a: Span, b: Span): number => a.to - b.to;
-
-/** Matches a segment's path with its checksum and compression suffix. One still being pushed has a longer name. */
-const SEGMENT = /^[\dA-F]{16}\/([\dA-F]{24})-[\da-f]+(?:\.\w+)?$/;
-const HISTORY = /^[\dA-F]{8}\.history$/;
 
 interface Repository extends Partial<Pick<Archive, 'listTimelines'>> {
   readonly timeline: number;
@@ -188,17 +187,17 @@ async function readRepositoryRecoverableSpans(
       error !== true && database.id === walArchiveInfo.database.id && database['repo-key'] === folder.repo,
   );
   const timeline = chosenTimeline ?? findNewestActiveTimeline(files, made);
-  const { paths, timelines, runs, readHistory, openLog } = await openTimeline(backrest, folder, files, timeline);
-  const newest = [...paths.keys()].at(-1);
-  if (newest === undefined) return { timeline, newest: '', spans: [], listRivals: async () => [] };
+  const { segments, timelines, runs, readHistory, openLog } = await openTimeline(backrest, folder, files, timeline);
+  const last = segments.at(-1);
+  if (last === undefined) return { timeline, newest: '', spans: [], listRivals: async () => [] };
 
   const spans: RepositorySpan[] = [];
-  for (const { names, missing } of runs) {
-    const backups = selectBackupsWithWal(made, new Set(names));
+  for (const { segments: run, missing } of runs) {
+    const log = openLog(run);
+    const backups = selectBackupsWithWal(made, log);
     const [first] = backups;
     if (first === undefined) continue;
 
-    const log = openLog(names.map((name) => paths.get(name) ?? ''));
     const end = await findLatestRecoverableTime(backups.at(-1) ?? first, log);
     spans.push({ from: first.from, ...end, missing, repo: folder.repo, timeline, backups, log });
   }
@@ -206,82 +205,74 @@ async function readRepositoryRecoverableSpans(
   const listTimelines = async (time: number) => {
     if (timeline === 1 || getHistoryTime(files, timeline) + 1000 <= time) return [];
     const found: ArchivedTimeline[] = [];
-    for (const id of new Set([...[...paths.keys()].map(parseTimelineId), timeline])) {
+    for (const id of new Set([...groupByTimeline(files, segments).keys(), timeline])) {
       const own = (await readHistory(id)).at(-1) ?? { id, lsn: 0 };
       found.push(await readTimelineTimes(files, own, timelines, openLog));
     }
     return found;
   };
   const listRivals = (since: number) => listRivalTimelines(files, timelines, since, openLog);
-  return { timeline, newest, spans, listTimelines, listRivals };
+  return { timeline, newest: files.getName(last), spans, listTimelines, listRivals };
 }
 
-/** Takes the paths of segments, oldest first. */
-type OpenLog = (paths: readonly string[]) => StoredLog;
+/** Takes the indexes of segments in the listing, oldest first. */
+type OpenLog = (segments: readonly number[]) => StoredLog;
 
 const DEFAULT_SEGMENT_BYTES = 16 * 2 ** 20;
 
 /** How many of the newest segments are tried to find out their size. */
 const SIZE_SAMPLES = 3;
 
-/** Finds the segments that lead to a timeline. `paths` is sorted by their names. */
-async function openTimeline(
-  backrest: Backrest,
-  folder: LogFolder,
-  files: ReadonlyMap<string, number>,
-  timeline: number,
-) {
-  const paths = new Map<string, string>();
-  for (const path of [...files.keys()].toSorted()) {
-    const name = SEGMENT.exec(path)?.[1];
-    if (name !== undefined && parseTimelineId(name) <= timeline) paths.set(name, path);
-  }
+/** Finds the segments that lead to a timeline. `segments` has those of all timelines up to it, sorted by name. */
+async function openTimeline(backrest: Backrest, folder: LogFolder, files: ArchiveListing, timeline: number) {
+  const segments = files.segments.filter((each) => files.getPlace(each).timeline <= timeline);
 
   // Without its history file, PostgreSQL cannot get to a timeline from an older one.
   const readHistory = async (id: number) => {
-    const path = findHistory(files, id);
+    const path = files.histories.get(id)?.path;
     return parseTimelineHistory(id, path === undefined ? '' : (await backrest.readFile(folder, path)).toString());
   };
   const timelines = await readHistory(timeline);
 
-  const samples = new Map<string, Buffer>();
-  for (const path of [...paths.values()].slice(-SIZE_SAMPLES).toReversed())
-    if (![...samples.values()].some(isWalSegment)) samples.set(path, await backrest.readSegment(folder, path));
+  const readSegment = (segment: number) => backrest.readSegment(folder, files.getPath(segment));
+  const samples = new Map<number, Buffer>();
+  for (const segment of segments.slice(-SIZE_SAMPLES).toReversed())
+    if (![...samples.values()].some(isWalSegment)) samples.set(segment, await readSegment(segment));
   const sizes = [...samples.values()].map(({ length }) => length);
   const segmentBytes = sizes.findLast((size) => Number.isInteger(Math.log2(size))) ?? DEFAULT_SEGMENT_BYTES;
 
-  const openLog: OpenLog = (chosen) =>
-    openStoredLog(
-      chosen.map((path) => ({
-        name: SEGMENT.exec(path)?.[1] ?? path,
-        storedAt: (files.get(path) ?? 0) * 1000,
-        read: async () => samples.get(path) ?? backrest.readSegment(folder, path),
-      })),
-    );
-  const runs = findContiguousSegmentRuns(paths.keys(), timelines, segmentBytes);
-  return { paths, timelines, runs, segmentBytes, readHistory, openLog };
+  const openLog: OpenLog = (chosen) => {
+    const getSegment = (index: number) => chosen[index] ?? -1;
+    return openSegmentSource({
+      storedAt: chosen.map(files.getStoredAt),
+      getName: (index) => files.getName(getSegment(index)),
+      read: async (index) => samples.get(getSegment(index)) ?? readSegment(getSegment(index)),
+    });
+  };
+  const runs = findContiguousSegmentRuns({ segments, getPlace: files.getPlace }, timelines, segmentBytes);
+  return { segments, timelines, runs, segmentBytes, readHistory, openLog };
 }
 
-const findHistory = (files: ReadonlyMap<string, number>, timeline: number): string | undefined =>
-  [...files.keys()].find((path) => HISTORY.test(path) && parseTimelineId(path) === timeline);
+const groupByTimeline = (files: ArchiveListing, segments: readonly number[]): Map<number, number[]> =>
+  Map.groupBy(segments, (each) => files.getPlace(each).timeline);
 
-const getHistoryTime = (files: ReadonlyMap<string, number>, timeline: number): number =>
-  (files.get(findHistory(files, timeline) ?? '') ?? Number.POSITIVE_INFINITY) * 1000;
+const getHistoryTime = ({ histories }: ArchiveListing, timeline: number): number =>
+  histories.get(timeline)?.storedAt ?? Number.POSITIVE_INFINITY;
 
 /** The position at which `followed` leaves a timeline, or 0 if it does not pass through it. */
 const findExitLsn = (followed: readonly WalTimeline[], timeline: number): number =>
   followed.find((_, index) => followed[index - 1]?.id === timeline)?.lsn ?? 0;
 
 async function readTimelineTimes(
-  files: ReadonlyMap<string, number>,
+  files: ArchiveListing,
   { id, lsn }: WalTimeline,
   followed: readonly WalTimeline[],
   openLog: OpenLog,
 ): Promise<ArchivedTimeline> {
-  const paths = [...files.keys()].filter((path) => SEGMENT.test(path) && parseTimelineId(path) === id).toSorted();
-  const log = openLog(paths);
+  const log = openLog(files.segments.filter((each) => files.getPlace(each).timeline === id));
   let first = id === 1 ? 0 : undefined;
-  for (const index of paths.keys()) first ??= (await log.scan(index)).commits.find((each) => each.lsn >= lsn)?.time;
+  for (const index of log.storedAt.keys())
+    first ??= (await log.scan(index)).commits.find((each) => each.lsn >= lsn)?.time;
   // The files of a repository that was copied have later times.
   const since = Math.min(first ?? Number.POSITIVE_INFINITY, getHistoryTime(files, id));
   const last = await estimateLastCommit(log);
@@ -291,18 +282,16 @@ async function readTimelineTimes(
 
 /** Finds the timelines whose last commit is from `sinceEpochMs` or later, and is not on the way along `followed`. */
 async function listRivalTimelines(
-  storedEpochSecondsByPath: ReadonlyMap<string, number>,
+  files: ArchiveListing,
   followed: readonly WalTimeline[],
   sinceEpochMs: number,
   openLog: OpenLog,
 ): Promise<RivalTimeline[]> {
-  const recent = [...storedEpochSecondsByPath].flatMap(([path, stored]) =>
-    SEGMENT.test(path) && stored * 1000 >= sinceEpochMs ? path : [],
-  );
+  const recent = files.segments.filter((each) => files.getStoredAt(each) >= sinceEpochMs);
   const rivals: RivalTimeline[] = [];
-  for (const [timeline, paths] of Map.groupBy(recent.toSorted(), parseTimelineId)) {
+  for (const [timeline, segments] of groupByTimeline(files, recent)) {
     if (timeline === followed.at(-1)?.id) continue;
-    const commit = await estimateLastCommit(openLog(paths));
+    const commit = await estimateLastCommit(openLog(segments));
     if (commit !== undefined && commit.lsn >= findExitLsn(followed, timeline) && commit.time >= sinceEpochMs)
       rivals.push({ timeline, lastCommit: commit.time });
   }
@@ -313,24 +302,27 @@ async function listRivalTimelines(
  * Picks the newest timeline, as PostgreSQL does. But if a base backup was made on an older one after the last file of
  * the newer ones, those were abandoned: the server went back to its old folder, or somebody only tested a restore.
  */
-function findNewestActiveTimeline(
-  storedEpochSecondsByPath: ReadonlyMap<string, number>,
-  backups: Info['backup'],
-): number {
+function findNewestActiveTimeline(files: ArchiveListing, backups: Info['backup']): number {
   const { archive, timestamp } = backups.toSorted((a, b) => a.timestamp.stop - b.timestamp.stop).at(-1) ?? {};
   const backupTimeline = parseTimelineId(archive?.stop ?? '1');
-  const newer = [...storedEpochSecondsByPath].filter(
-    ([path]) => (SEGMENT.test(path) || HISTORY.test(path)) && parseTimelineId(path) > backupTimeline,
-  );
-  if (newer.every(([, time]) => time < (timestamp?.stop ?? 0))) return backupTimeline;
-  return newer.reduce((newest, [path]) => Math.max(newest, parseTimelineId(path)), backupTimeline);
+  const backupEnd = (timestamp?.stop ?? 0) * 1000;
+
+  const segments = files.segments.filter((each) => files.getPlace(each).timeline > backupTimeline);
+  const histories = [...files.histories].filter(([timeline]) => timeline > backupTimeline);
+  const isActive =
+    segments.some((each) => files.getStoredAt(each) >= backupEnd) ||
+    histories.some(([, { storedAt }]) => storedAt >= backupEnd);
+  if (!isActive) return backupTimeline;
+
+  return Math.max(...groupByTimeline(files, segments.slice(-1)).keys(), ...histories.map(([timeline]) => timeline));
 }
 
-/** Returns the base backups whose first and last WAL segments are in `walSegmentNames`, oldest first. */
-function selectBackupsWithWal(backups: Info['backup'], walSegmentNames: ReadonlySet<string>): BaseBackup[] {
+/** Returns the base backups whose first and last WAL segments are in the log, oldest first. */
+function selectBackupsWithWal(backups: Info['backup'], log: StoredLog): BaseBackup[] {
+  const isInLog = (name: string) => findSegmentIndex(log, name) >= 0;
   return backups
     .flatMap(({ label, archive: { start, stop }, lsn, timestamp }) => {
-      if (start === null || stop === null || !walSegmentNames.has(start) || !walSegmentNames.has(stop)) return [];
+      if (start === null || stop === null || !isInLog(start) || !isInLog(stop)) return [];
       return [{ label, from: (timestamp.stop + 1) * 1000, start, stop, stopLsn: parseLsn(lsn?.stop ?? '0/0') }];
     })
     .toSorted((a, b) => a.from - b.from);
@@ -341,7 +333,7 @@ async function findLatestRecoverableTime(
   { from, stop }: BaseBackup,
   log: StoredLog,
 ): Promise<Pick<RepositorySpan, 'to' | 'completeUntil' | 'unread' | 'unreadUntil'>> {
-  const oldest = log.segments.findIndex(({ name }) => name === stop);
+  const oldest = findSegmentIndex(log, stop);
   const { found, unread, unreadUntil } = await readLogTail(log, oldest, ({ latest }) => latest !== undefined);
   const latest = found?.latest ?? 0;
   const end = { to: Math.max(from, Math.ceil(latest / 1000) * 1000), completeUntil: Math.max(from - 1000, latest) };

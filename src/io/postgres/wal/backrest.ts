@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
+import { StringDecoder } from 'node:string_decoder';
 import * as z from 'zod';
 import { defineError } from '../../../core/errors.ts';
 import { decompressBzip2 } from '../../compression/bzip2.ts';
@@ -7,6 +7,7 @@ import { decompressStream, detectCompression } from '../../compression/decompres
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { runProgram } from '../../process/program.ts';
 import { CompressionDamaged } from '../../system/file-errors.ts';
+import { type ArchiveListing, createListingParser, type ListingParser } from './archive-listing.ts';
 
 /** A server's archive, by its name in `pgbackrest.conf`. */
 export interface Stanza {
@@ -50,8 +51,6 @@ const Info = z.object({
 });
 export type Info = z.infer<typeof Info>;
 
-const Listing = z.record(z.string(), z.object({ time: z.number().optional() }));
-
 /** The folder with a server's WAL in one of pgBackRest's repositories. */
 export interface LogFolder {
   readonly repo: number;
@@ -64,30 +63,35 @@ export interface Backrest {
   /** Such as `2.45`. */
   readVersion(): Promise<string>;
   readInfo(): Promise<Info>;
-  /** Maps each file's path within the folder to the time it was stored, in epoch seconds. */
-  listFiles(folder: LogFolder): Promise<ReadonlyMap<string, number>>;
+  /** `isWanted` gets the name of each segment. */
+  listFiles(folder: LogFolder, isWanted?: (name: string) => boolean): Promise<ArchiveListing>;
   readFile(folder: LogFolder, path: string): Promise<Buffer>;
   /** Reads and decompresses a WAL segment. Empty if its compression is damaged. */
   readSegment(folder: LogFolder, path: string): Promise<Buffer>;
 }
 
 export function createPgBackRestClient({ stanza, via }: Stanza, environment: NodeJS.ProcessEnv): Backrest {
-  const runBackrest = async (args: readonly string[]): Promise<Buffer> => {
-    const { status, stdout, stderr } = await runProgram({ argv: [...via, 'pgbackrest', ...args], environment });
+  const runBackrest = async (args: readonly string[], parser?: ListingParser): Promise<Buffer> => {
+    const decoder = new StringDecoder();
+    const onOutput = parser && ((chunk: Buffer) => parser.write(decoder.write(chunk)));
+    const argv = [...via, 'pgbackrest', ...args];
+    const { status, stdout, stderr } = await runProgram({ argv, environment }, { onOutput });
     if (status === 0) return stdout;
-    throw new ArchiveUnusable(
-      stanza,
-      (stderr || stdout.toString()).trim().split('\n')[0] || `it exited with ${status}`,
-    );
+
+    const [firstLine] = (stderr || (parser?.getRest() ?? stdout.toString())).trim().split('\n');
+    throw new ArchiveUnusable(stanza, firstLine || `it exited with ${status}`);
   };
-  const queryBackrest = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
-    const stdout = await runBackrest([...args, '--output=json']);
+  const parseAnswer = <T>(args: readonly string[], parse: () => T): T => {
     try {
-      return schema.parse(JSON.parse(stdout.toString()));
+      return parse();
     } catch (cause) {
       const why = `\`pgbackrest ${args.join(' ')}\` gave an answer that cannot be read`;
       throw new ArchiveUnusable(stanza, why, { cause });
     }
+  };
+  const queryBackrest = async <T>(args: readonly string[], schema: z.ZodType<T>): Promise<T> => {
+    const stdout = await runBackrest([...args, '--output=json']);
+    return parseAnswer(args, () => schema.parse(JSON.parse(stdout.toString())));
   };
   // The stanza selects its own section of pgbackrest.conf, which may have the repository and its passphrase.
   const buildRepoArgs = (command: string, { repo, id }: LogFolder, path = ''): string[] => [
@@ -115,9 +119,11 @@ export function createPgBackRestClient({ stanza, via }: Stanza, environment: Nod
         throw new ArchiveLost(stanza, 'its archive.info is missing');
       throw new ArchiveUnusable(stanza, info.status.message);
     },
-    listFiles: async (folder) => {
-      const listing = await queryBackrest(['--recurse', ...buildRepoArgs('repo-ls', folder)], Listing);
-      return new Map(Object.entries(listing).map(([path, { time = 0 }]) => [path, time]));
+    listFiles: async (folder, isWanted) => {
+      const args = ['--recurse', ...buildRepoArgs('repo-ls', folder)];
+      const parser = createListingParser(isWanted);
+      await runBackrest([...args, '--output=json'], parser);
+      return parseAnswer(args, parser.end);
     },
     readSegment: async (folder, path) =>
       decompress(path, await readFile(folder, path)).catch((error: unknown) => {
@@ -130,5 +136,6 @@ export function createPgBackRestClient({ stanza, via }: Stanza, environment: Nod
 async function decompress(path: string, stored: Buffer): Promise<Buffer> {
   if (path.endsWith('.lz4')) return decompressLz4(stored);
   const source = Readable.from([stored]);
-  return buffer(path.endsWith('.bz2') ? decompressBzip2(source) : decompressStream(source, detectCompression(stored)));
+  const chunks = path.endsWith('.bz2') ? decompressBzip2(source) : decompressStream(source, detectCompression(stored));
+  return Buffer.concat(await Array.fromAsync(chunks));
 }

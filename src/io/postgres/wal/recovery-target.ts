@@ -8,7 +8,7 @@ import {
   type StopPoint,
   type StopPointAtTime,
 } from './stop-point.ts';
-import { hasCommits, readLogTail, type StoredLog } from './stored-log.ts';
+import { findSegmentIndex, hasCommits, readLogTail, type StoredLog } from './stored-log.ts';
 import { parseTimelineId } from './timelines.ts';
 
 export interface BaseBackup {
@@ -104,8 +104,7 @@ export async function findLaterCommitInBackup(
   return { committedAt: later.time, safeUntil: firstAfter.from - 1000 };
 }
 
-const findFirstSegment = (log: StoredLog, { start }: BaseBackup): number =>
-  log.segments.findIndex(({ name }) => name === start);
+const findFirstSegment = (log: StoredLog, { start }: BaseBackup): number => findSegmentIndex(log, start);
 
 const leavesEarlierCommits = ({ firstLater, lastEarlier }: StopPointAtTime): boolean =>
   firstLater !== undefined && lastEarlier !== undefined && lastEarlier.lsn > firstLater.lsn;

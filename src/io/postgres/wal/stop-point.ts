@@ -1,6 +1,6 @@
 import { memoize } from '../../async/memoize.ts';
 import type { Commit } from './segment.ts';
-import type { ScannedSegment, StoredLog, StoredSegment } from './stored-log.ts';
+import type { ScannedSegment, StoredLog } from './stored-log.ts';
 
 /** The place at which a log first passes a time. Aborts count as commits, as they do in a recovery. */
 export interface StopPoint {
@@ -41,25 +41,25 @@ type Summarize = (index: number) => Promise<Summary>;
  * clock has stepped back. So it can miss an earlier commit that is stamped later, which PostgreSQL or `pg_waldump` then finds.
  */
 export async function findStopPoint(log: StoredLog, oldest: number, time: number): Promise<StopPointAtTime> {
-  const segments = log.segments.slice(oldest);
+  const storedAt = log.storedAt.slice(oldest);
   const summarize = memoize(async (index: number) => summarizeSegment(await log.scan(oldest + index), time));
 
-  const firstStoredLater = segments.findIndex(({ storedAt }) => storedAt >= time);
-  const last = await findSegmentAtTime(segments.length, firstStoredLater, summarize);
+  const firstStoredLater = storedAt.findIndex((each) => each >= time);
+  const last = await findSegmentAtTime(storedAt.length, firstStoredLater, summarize);
   const nearby = await readBackToWantedCommit(last, time, summarize);
-  const mustReadAll = hasClockStep(nearby) || listArchiveClockSteps(segments.slice(0, last + 1), time).length > 0;
+  const mustReadAll = hasClockStep(nearby) || listArchiveClockSteps(storedAt.slice(0, last + 1), time).length > 0;
 
   let point: StopPoint = { firstLater: undefined, lastWanted: undefined, isBeforeIrreversible: false, unread: [] };
   for (let index = mustReadAll ? 0 : last + 1 - nearby.length; index <= last; index += 1) {
     point = extendStopPoint(point, await summarize(index));
     if (point.firstLater !== undefined) break;
   }
-  return { ...point, lastEarlier: await findLastEarlierCommit(segments, time, summarize) };
+  return { ...point, lastEarlier: await findLastEarlierCommit(storedAt, time, summarize) };
 }
 
 /** The last commit that is stamped clearly before the time. Unlike a search, this reads every segment after that one. */
 export async function readLastEarlierCommit(log: StoredLog, oldest: number, time: number): Promise<Commit | undefined> {
-  for (let index = log.segments.length - 1; index >= oldest; index -= 1) {
+  for (let index = log.storedAt.length - 1; index >= oldest; index -= 1) {
     const { lastEarlier } = summarizeSegment(await log.scan(index), time);
     if (lastEarlier !== undefined) return lastEarlier;
   }
@@ -72,13 +72,13 @@ export function findStopPointAfter(log: StoredLog, oldest: number, time: number,
     const segment = await log.scan(index);
     return { ...segment, commits: segment.commits.filter((commit) => commit.lsn >= lsn) };
   };
-  return findStopPoint({ segments: log.segments, scan }, oldest, time);
+  return findStopPoint({ ...log, scan }, oldest, time);
 }
 
 /** A log whose clock has stepped back passes the time again. In any other log, this reads no further segment. */
-async function findLastEarlierCommit(segments: readonly StoredSegment[], time: number, summarize: Summarize) {
-  const lastStoredEarlier = segments.findLastIndex(({ storedAt }) => storedAt < time);
-  const last = await findSegmentAtTime(segments.length, lastStoredEarlier + 1, summarize);
+async function findLastEarlierCommit(storedAt: readonly number[], time: number, summarize: Summarize) {
+  const lastStoredEarlier = storedAt.findLastIndex((each) => each < time);
+  const last = await findSegmentAtTime(storedAt.length, lastStoredEarlier + 1, summarize);
   const nearby = await readBackToWantedCommit(last, time, summarize);
   return nearby.findLast((each) => each.lastEarlier !== undefined)?.lastEarlier;
 }
@@ -95,7 +95,7 @@ export async function findLaterCommitBefore(
   { last, lsn }: { readonly last: number; readonly lsn: number },
   time: number,
 ): Promise<Commit | undefined> {
-  const steps = listArchiveClockSteps(log.segments.slice(0, last + 1), time).slice(-MAX_STEPS_READ);
+  const steps = listArchiveClockSteps(log.storedAt.slice(0, last + 1), time).slice(-MAX_STEPS_READ);
 
   for (const index of steps.flatMap((step) => [step - 1, step])) {
     const { commits } = await log.scan(index);
@@ -147,9 +147,9 @@ const hasClockStep = (summaries: readonly Summary[]): boolean =>
  * Returns the index of the first segment after each step. A repository on the server's machine shares its clock. The
  * files of a copied one are all later than `time`.
  */
-const listArchiveClockSteps = (segments: readonly StoredSegment[], time: number): number[] =>
-  segments.flatMap(({ storedAt }, index) => {
-    const hasSteppedBack = storedAt < (segments[index - 1]?.storedAt ?? 0) - ARCHIVE_DISORDER_MS;
+const listArchiveClockSteps = (times: readonly number[], time: number): number[] =>
+  times.flatMap((storedAt, index) => {
+    const hasSteppedBack = storedAt < (times[index - 1] ?? 0) - ARCHIVE_DISORDER_MS;
     return hasSteppedBack && storedAt < time ? [index] : [];
   });
 

@@ -9,9 +9,15 @@ export interface StoredSegment {
   read(): Promise<Buffer>;
 }
 
-/** Consecutive segments, oldest first. */
-export interface StoredLog {
-  readonly segments: readonly StoredSegment[];
+/** Consecutive segments, oldest first, by index. A year of them is too many for an object each. */
+export interface SegmentSource {
+  /** When each was archived, in milliseconds since 1970. */
+  readonly storedAt: readonly number[];
+  getName(index: number): string;
+  read(index: number): Promise<Buffer>;
+}
+
+export interface StoredLog extends Pick<SegmentSource, 'storedAt' | 'getName'> {
   scan(index: number): Promise<ScannedSegment>;
 }
 
@@ -23,27 +29,49 @@ export interface ScannedSegment extends Omit<SegmentContents, 'unreadFrom' | 'ne
 /** A segment usually has 16 MiB, and a search returns only to its last ones. */
 const CACHED_SEGMENTS = 3;
 
-export function openStoredLog(segments: readonly StoredSegment[]): StoredLog {
+export const openStoredLog = (segments: readonly StoredSegment[]): StoredLog =>
+  openSegmentSource({
+    storedAt: segments.map(({ storedAt }) => storedAt),
+    getName: (index) => segments[index]?.name ?? '',
+    read: async (index) => segments[index]?.read() ?? Buffer.alloc(0),
+  });
+
+export function openSegmentSource(source: SegmentSource): StoredLog {
+  const { storedAt, getName } = source;
   const files = new Map<number, Buffer>();
   const scans = new Map<number, ScannedSegment>();
 
   const read = async (index: number): Promise<Buffer | undefined> => {
-    const bytes = files.get(index) ?? (await segments[index]?.read());
-    return bytes && keepRecent(files, index, bytes);
+    if (storedAt[index] === undefined) return undefined;
+    return keepRecent(files, index, files.get(index) ?? (await source.read(index)));
   };
 
   const scan = async (index: number): Promise<ScannedSegment> => {
-    const segment = segments[index];
     const bytes = await read(index);
-    if (segment === undefined || bytes === undefined) throw new RangeError(`no segment ${index}`);
+    if (bytes === undefined) throw new RangeError(`no segment ${index}`);
 
     const first = scanSegment(bytes, files.get(index + 1));
     const next = first.needsNext ? await read(index + 1) : undefined;
     const { unreadFrom, needsNext: _, ...contents } = next === undefined ? first : scanSegment(bytes, next);
-    return { ...contents, unread: describeUnread(segment.name, unreadFrom) };
+    return { ...contents, unread: describeUnread(getName(index), unreadFrom) };
   };
 
-  return { segments, scan: async (index) => keepRecent(scans, index, scans.get(index) ?? (await scan(index))) };
+  return {
+    storedAt,
+    getName,
+    scan: async (index) => keepRecent(scans, index, scans.get(index) ?? (await scan(index))),
+  };
+}
+
+/** The index of the segment with this name, or -1. Names ascend along a log. */
+export function findSegmentIndex({ storedAt, getName }: StoredLog, name: string): number {
+  let low = 0;
+  for (let high = storedAt.length; low < high; ) {
+    const middle = Math.floor((low + high) / 2);
+    if (getName(middle) < name) low = middle + 1;
+    else high = middle;
+  }
+  return low < storedAt.length && getName(low) === name ? low : -1;
 }
 
 function keepRecent<Value>(cache: Map<number, Value>, index: number, value: Value): Value {
@@ -80,11 +108,11 @@ export async function readLogTail(
   const unread: string[] = [];
   let unreadUntil: number | undefined;
 
-  for (let index = log.segments.length - 1; index >= oldest && unread.length < MAX_UNREAD_SEGMENTS; index -= 1) {
+  for (let index = log.storedAt.length - 1; index >= oldest && unread.length < MAX_UNREAD_SEGMENTS; index -= 1) {
     const segment = await log.scan(index);
     if (segment.unread !== undefined) {
       unread.unshift(segment.unread);
-      unreadUntil ??= log.segments[index]?.storedAt;
+      unreadUntil ??= log.storedAt[index];
     }
     if (isFound(segment)) return { found: segment, unread, unreadUntil };
   }

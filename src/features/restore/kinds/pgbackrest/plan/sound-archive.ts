@@ -57,13 +57,11 @@ export async function readSoundArchive(
     return isSound(id, gone.has(id) ? 'it, or a backup that it builds on, has vanished' : fault?.text);
   });
   const damaged = new Set(evidence.repositoryDamage);
-  const listFiles: Backrest['listFiles'] = async (folder) =>
-    new Map(
-      [...(await client.listFiles(folder))].filter(([path]) => {
-        const id = toId(folder.repo, /\/(\w+)-/.exec(path)?.[1] ?? '');
-        return isSound(id, damaged.has(id) ? 'this part of the log is damaged' : undefined);
-      }),
-    );
+  const listFiles: Backrest['listFiles'] = (folder) =>
+    client.listFiles(folder, (name) => {
+      const id = toId(folder.repo, name);
+      return isSound(id, damaged.has(id) ? 'this part of the log is damaged' : undefined);
+    });
   return readArchiveRecoverableSpans({ ...client, readInfo: async () => ({ ...info, backup }), listFiles }, timeline);
 }
 
