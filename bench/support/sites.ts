@@ -14,7 +14,7 @@ export const keys = generateKeys();
 
 const HOURS_AFTER_NOON = new Date().getUTCHours() - 12;
 /** A zone where noon has just passed, so that no backup becomes due for three hours. `Etc/GMT+1` is behind UTC. */
-const TIME_ZONE = `Etc/GMT${HOURS_AFTER_NOON < 0 ? '' : '+'}${HOURS_AFTER_NOON}`;
+export const TIME_ZONE = `Etc/GMT${HOURS_AFTER_NOON < 0 ? '' : '+'}${HOURS_AFTER_NOON}`;
 
 export const getLastSlot = (hours: number): Date => createSchedule(hours * 3600, TIME_ZONE).last(new Date());
 
