@@ -3,10 +3,17 @@ import { createSecureContext, getCACertificates, type SecureContext } from 'node
 import { getProcessProxy } from '../../io/http/process-proxy.ts';
 
 /** Without a limit, a call from a subnet that has no route to the service waits for minutes. */
-const CONNECTION_TIMEOUT_MS = 5_000;
+const CONNECT_MS = 5_000;
 
-/** Without these, the SDK waits for ever. */
-const DEFAULT_TIMEOUTS = { connectionTimeout: CONNECTION_TIMEOUT_MS, socketTimeout: 60_000 };
+/** glibc waits five seconds for each name server that is down, and asks at most three. */
+const LOOKUP_MS = 10_000;
+
+/** The SDK's limit includes the look-up of the name. A Lambda function has one name server, and little time. */
+const getConnectionTimeout = (): number =>
+  process.env['AWS_LAMBDA_FUNCTION_NAME'] === undefined ? LOOKUP_MS + CONNECT_MS : CONNECT_MS;
+
+/** Without it, the SDK waits for ever. */
+const SOCKET_TIMEOUT_MS = 60_000;
 
 /**
  * Adds the connection timeout to a client's `requestHandler` option. The wait for a response stays as it is, because
@@ -14,7 +21,7 @@ const DEFAULT_TIMEOUTS = { connectionTimeout: CONNECTION_TIMEOUT_MS, socketTimeo
  */
 export function withConnectionTimeout(requestHandler: object = {}): object {
   const isHandler = 'handle' in requestHandler;
-  return isHandler ? requestHandler : { connectionTimeout: CONNECTION_TIMEOUT_MS, ...requestHandler };
+  return isHandler ? requestHandler : { connectionTimeout: getConnectionTimeout(), ...requestHandler };
 }
 
 /** Created on first use, because parsing the certificates is slow and most commands call no AWS service. */
@@ -29,7 +36,8 @@ export function trustCaBundle(file: string): void {
 
 /** The `requestHandler` option of an SDK client: through the proxy, if there is one. Times in milliseconds. */
 export function createProxyAwareRequestHandler<Options extends object>(given: Options): Options {
-  const options: Options & { httpsAgent?: object } = { ...DEFAULT_TIMEOUTS, ...given };
+  const timeouts = { connectionTimeout: getConnectionTimeout(), socketTimeout: SOCKET_TIMEOUT_MS };
+  const options: Options & { httpsAgent?: object } = { ...timeouts, ...given };
   if (getSecureContext !== undefined) options.httpsAgent = { ...options.httpsAgent, secureContext: getSecureContext() };
   // This option accepts a handler too, but the SDK's type does not say so.
   return (getProcessProxy()?.requestHandler(options) as Options | undefined) ?? options;

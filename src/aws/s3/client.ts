@@ -1,5 +1,6 @@
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { retryDuringOutage } from '../../io/async/outages.ts';
+import { lookUpShared } from '../../io/http/shared-lookup.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
 import { createProxyAwareRequestHandler } from '../clients/request-handler.ts';
@@ -19,7 +20,7 @@ export interface S3Connection {
  * A delivery makes several hundred calls at once. With the SDK's default of 50 sockets, calls that wait for a socket
  * would time out.
  */
-const AGENT = { maxSockets: 512 } as const;
+const AGENT = { maxSockets: 512, lookup: lookUpShared } as const;
 
 /** Settings of all our S3 clients, so that no call waits for ever. Times in milliseconds. */
 export const S3_LIMITS = {
