@@ -27,6 +27,8 @@ export const VerifyJson = z.object({
   checkpoint: z.object({ at: z.string(), objects: z.int() }).nullable(),
   /** With `--checkpoint`. `ignored` says why an existing checkpoint was not used. */
   checkpointFile: z.object({ file: z.string(), written: z.boolean(), ignored: z.string().optional() }).optional(),
+  /** What was taken over from an interrupted run: `files` were not read again, and `chainFiles` only for their digests. */
+  continued: z.object({ since: z.string(), files: z.int(), chainFiles: z.int() }).optional(),
   secondVault: SecondVaultReport.optional(),
   compared: z.array(z.object({ with: z.string(), chains: z.array(Head) })).optional(),
   remembered: z.object({ file: z.string(), written: z.boolean() }).optional(),
@@ -36,7 +38,7 @@ export const VerifyJson = z.object({
 });
 
 export function toVerifyJson(result: VerifyResult): Json<typeof VerifyJson> {
-  const { vault, report, compared, remembered, secondVault, recorded, checkpointFile } = result;
+  const { vault, report, compared, remembered, secondVault, recorded, checkpointFile, continued } = result;
   const { status, heads, sets, chains, members, findings, claimed, skipped, checkpoint = null } = report;
   return {
     vault,
@@ -50,6 +52,7 @@ export function toVerifyJson(result: VerifyResult): Json<typeof VerifyJson> {
     skipped,
     checkpoint,
     ...(checkpointFile && { checkpointFile }),
+    ...(continued && { continued }),
     ...(compared.length > 0 && { compared }),
     ...(secondVault && { secondVault }),
     ...(remembered && { remembered }),

@@ -29,6 +29,7 @@ import {
   type VerifiedRecord,
   verifyChainFilesAgainstRecords,
 } from './record-files.ts';
+import type { SavedBlocks } from './saved-progress.ts';
 import type { TrackFiles } from './threads.ts';
 
 /**
@@ -41,6 +42,7 @@ export function createChainVerifier(
   geneses: ReadonlyMap<string, Genesis> = new Map(),
   trackFiles?: TrackFiles,
   onVerdict?: (verdict: BlocksVerdict) => void,
+  saved?: SavedBlocks,
 ): BlocksVerifier {
   // Cached, so that an invalid config gives one warning for all chains.
   const findConfig = memoizeFirstCall(async () => findConfigOrWarn(ctx));
@@ -63,7 +65,7 @@ export function createChainVerifier(
     });
     if (earlier !== undefined) assertContinuesBlocks(node, earlier, first, rules);
 
-    const fileOptions = { vault, consensus: rules?.consensus, trackFiles, opened };
+    const fileOptions = { vault, consensus: rules?.consensus, trackFiles, opened, saved };
     const verified = await verifyChainFilesAgainstRecords(ctx, records, fileOptions);
     const intact = new Set(verified.filter(({ isIntact }) => isIntact).map(({ record }) => record));
     const blockFindings = verified.flatMap((each) => each.findings);

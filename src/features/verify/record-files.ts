@@ -17,12 +17,14 @@ import {
 } from '../../protocols/ethereum/export-range.ts';
 import type { ChainFileReport } from '../../protocols/ethereum/report.ts';
 import type { Consensus } from '../../protocols/ethereum/seals/consensus.ts';
+import type { SealReader } from '../../protocols/ethereum/seals/seal-reader.ts';
 import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
 import { mapLazilyInGrowingBatches } from '../../vault/access/concurrency.ts';
 import { verifyRecordAgainstBlocks } from '../../vault/chain/verify-blocks.ts';
 import { getChainFileKey } from '../../vault/layout/layout.ts';
 import { tapStream } from '../../vault/transfer/artifact.ts';
 import type { BaseContext } from '../shared/context.ts';
+import type { SavedBlocks } from './saved-progress.ts';
 import { createSealThreadOptions, type TrackFiles, verifyFilesInThreads } from './threads.ts';
 
 export interface VerifiedRecord {
@@ -38,12 +40,37 @@ interface RecordFilesOptions {
   readonly vault: Vault;
   readonly consensus: Consensus | undefined;
   readonly trackFiles: TrackFiles | undefined;
+  readonly saved: SavedBlocks | undefined;
   /** A file whose download has begun. */
   readonly opened: { readonly record: ChainRecord; readonly read: () => AsyncIterable<Uint8Array> } | undefined;
 }
 
-/** Reads each record's file once, and compares its blocks and digest with the record. Uses threads for a folder vault. */
+/**
+ * Reads each record's file once, and compares its blocks and digest with the record. A file whose result is saved is
+ * not read, and so is not `isIntact`: the caller must compare its digest.
+ */
 export async function verifyChainFilesAgainstRecords(
+  ctx: BaseContext,
+  records: readonly ChainRecord[],
+  options: RecordFilesOptions,
+): Promise<VerifiedRecord[]> {
+  const results = new Map<ChainRecord, VerifiedRecord>();
+  for (const record of records) {
+    const seals = options.saved?.find([record, options.consensus]);
+    if (seals !== undefined) results.set(record, { record, findings: [], seals, isIntact: false });
+  }
+
+  const unverified = records.filter((record) => !results.has(record));
+  for (const result of await verifyRecordFiles(ctx, unverified, options)) results.set(result.record, result);
+  return records.flatMap((record) => results.get(record) ?? []);
+}
+
+function saveIfValid({ saved, consensus }: RecordFilesOptions, result: VerifiedRecord): void {
+  if (result.isIntact && result.findings.length === 0) saved?.save([result.record, consensus], result.seals);
+}
+
+/** Uses threads for a folder vault. */
+async function verifyRecordFiles(
   ctx: BaseContext,
   records: readonly ChainRecord[],
   options: RecordFilesOptions,
@@ -87,20 +114,28 @@ const getExpectedRange = ({ start, end }: ChainRecord): ExpectedRange => ({
 async function verifyLocalRecordFilesInThreads(
   ctx: BaseContext,
   records: readonly ChainRecord[],
-  { vault, consensus, trackFiles }: RecordFilesOptions,
+  options: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> {
-  const files = records.map((record) => getLocalPath(vault, record));
+  const { vault, consensus, trackFiles } = options;
+  const recordsByFile = Map.groupBy(records, (record) => getLocalPath(vault, record));
+  const verified: VerifiedRecord[] = [];
+
+  const addResults = (file: string, [report]: readonly ChainFileReport[]): void => {
+    if (report === undefined) return;
+    for (const record of recordsByFile.get(file) ?? []) {
+      const findings = [
+        ...checkCompressionMatchesRecord(record, report),
+        ...checkBlockRangeMatchesRecord(record, report),
+      ];
+      const result = { record, findings, seals: report.seals ?? [], isIntact: report.sums?.[0] === record.file.sha256 };
+      verified.push(result);
+      saveIfValid(options, result);
+    }
+  };
+
   const task = { rule: 'auto', hash: true, ...(consensus && { consensus }) } as const;
-  const reports = await verifyFilesInThreads(ctx, files, task, trackFiles);
-  return records.flatMap((record, at) => {
-    const report = reports[at];
-    if (report === undefined) return [];
-    const findings = [
-      ...checkCompressionMatchesRecord(record, report),
-      ...checkBlockRangeMatchesRecord(record, report),
-    ];
-    return [{ record, findings, seals: report.seals ?? [], isIntact: report.sums?.[0] === record.file.sha256 }];
-  });
+  await verifyFilesInThreads(ctx, [...recordsByFile.keys()], task, trackFiles, addResults);
+  return verified;
 }
 
 /** Compares the recorded compression with the detected one: worker threads ignore the record's value. */
@@ -125,9 +160,10 @@ function checkBlockRangeMatchesRecord(record: ChainRecord, report: ChainFileRepo
 async function verifyRecordFilesByStreaming(
   ctx: BaseContext,
   records: readonly ChainRecord[],
-  { vault, consensus, opened }: RecordFilesOptions,
+  options: RecordFilesOptions,
 ): Promise<VerifiedRecord[]> {
   if (records.length === 0) return [];
+  const { vault, consensus, opened } = options;
 
   const keccak = await createKeccak256();
   const createSealReader =
@@ -140,9 +176,7 @@ async function verifyRecordFilesByStreaming(
     stored: record === opened?.record ? opened.read() : await fetchOrStream(vault, record),
   });
 
-  const reportProgress = createProgressReporter(ctx, records);
-  const verified = [];
-  for await (const { record, stored } of mapLazilyInGrowingBatches(records, open)) {
+  const verifyFile = async (record: ChainRecord, stored: StoredBytes): Promise<ReadFile> => {
     ctx.signal.throwIfAborted();
     const reader = createSealReader?.();
     // The seals of one file can take minutes.
@@ -157,18 +191,49 @@ async function verifyRecordFilesByStreaming(
     const findings = await verifyRangeFile(blocks, getExpectedRange(record), keccak, reader?.readBlock)
       .then((range) => verifyRecordAgainstBlocks(record, range))
       .catch((error: unknown) => [toBlockFindingOrRethrow(record, error)]);
-    verified.push({ record, findings, reader, isIntact });
-    reportProgress(record);
+    return { record, findings, reader, isIntact };
+  };
+
+  const verified: VerifiedRecord[] = [];
+  const unfinished: ReadFile[] = [];
+  let finishedAt = performance.now();
+  const finishFiles = (): void => {
+    for (const { reader, ...file } of unfinished.splice(0)) {
+      const result = { ...file, seals: reader?.getSpans() ?? [] };
+      verified.push(result);
+      saveIfValid(options, result);
+    }
+    finishedAt = performance.now();
+  };
+
+  const reportProgress = createProgressReporter(ctx, records);
+  try {
+    for await (const { record, stored } of mapLazilyInGrowingBatches(records, open)) {
+      unfinished.push(await verifyFile(record, stored));
+      if (performance.now() - finishedAt >= FINISH_INTERVAL_MS) finishFiles();
+      reportProgress(record);
+    }
+  } finally {
+    finishFiles();
   }
-  // Only now, so that the threads need not run dry after each file.
-  return verified.map(({ reader, ...file }) => ({ ...file, seals: reader?.getSpans() ?? [] }));
+  return verified;
 }
+
+type StoredBytes = AsyncIterable<Uint8Array> | Uint8Array[];
+
+/** A file that was read, while threads may still recover its signers. */
+interface ReadFile extends Omit<VerifiedRecord, 'seals'> {
+  readonly reader: SealReader | undefined;
+}
+
+/** Waiting for a file's signers lets the threads run dry, so small files are finished together. */
+const FINISH_INTERVAL_MS = 1000;
 
 /** Up to this size, the wait for a bucket's answer costs more than the transfer, so files are fetched side by side. */
 const MAX_FETCHED_BYTES = 1 << 20;
 
 /** A file that cannot be fetched is streamed, which reports the error in its place. */
-async function fetchOrStream(vault: Vault, record: ChainRecord): Promise<AsyncIterable<Uint8Array> | Uint8Array[]> {
+async function fetchOrStream(vault: Vault, record: ChainRecord): Promise<StoredBytes> {
   const key = getRecordChainFileKey(record);
   const isSmall = record.file.size <= MAX_FETCHED_BYTES;
   const fetched = isSmall ? await vault.get(key, MAX_FETCHED_BYTES).catch(() => undefined) : undefined;

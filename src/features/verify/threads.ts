@@ -52,6 +52,7 @@ export async function verifyFilesInThreads(
   files: readonly (string | InputFile)[],
   options: Omit<VerifyFileTask, 'file' | 'given' | 'sealThreads'>,
   trackFiles: TrackFiles | undefined,
+  onReports?: (file: string, reports: readonly ChainFileReport[]) => void,
 ): Promise<ChainFileReport[]> {
   // Opens all files first, so that a wrong name is reported at once, not after hours.
   const sizes = new Map<string, number>();
@@ -87,6 +88,7 @@ export async function verifyFilesInThreads(
           unfinished -= 1;
           // No file is left for this thread, so the others may use its core.
           if (unfinished < threads) Atomics.add(sealThreads.spareCores, 0, 1);
+          onReports?.(file, found);
           if (progress) reportFileResult(progress, file, found);
         },
         toError: (_task, failure) => deserializeError(failure),

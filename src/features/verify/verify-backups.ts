@@ -1,5 +1,6 @@
 import { isInRepository } from '../../core/kinds/kinds.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { Decryption } from '../../core/ports.ts';
+import { getVaultId, type Vault } from '../../core/vault.ts';
 import type { SecondVaultReport } from '../../core/verify/verify-report.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { type BlocksVerdict, toBlockResults } from '../../vault/chain/block-evidence.ts';
@@ -29,6 +30,12 @@ import {
 import { readGenesisFiles } from './genesis.ts';
 import { listHistoryNotes } from './history-notes.ts';
 import { createPhysicalBackupVerifier, withRepositoryReads } from './physical-backups.ts';
+import {
+  type Continuation,
+  listUnreadSinceInterruption,
+  openSavedProgress,
+  type SavedProgress,
+} from './saved-progress.ts';
 import { verifySecondVault } from './second-vault.ts';
 import { createSnapshotExistenceVerifier } from './snapshots.ts';
 import type { TrackFiles } from './threads.ts';
@@ -55,7 +62,7 @@ export interface VerifyRequest extends ComparisonRequest {
   readonly expectHead?: string;
   /**
    * The file with a member's checkpoint, which needs `sets: 'all'`. If false, ignores the checkpoint of the config's own
-   * vault, and reads the data that it covers again.
+   * vault and the progress of an interrupted run, and reads the data that they cover again.
    */
   readonly checkpoint?: string | boolean;
   readonly trackFiles?: TrackFiles;
@@ -71,12 +78,14 @@ export interface VerifyResult extends ComparisonSummary {
   /** Absent if no file was read, or no record was wanted. */
   readonly recorded?: Recorded;
   readonly checkpointFile?: CheckpointFileSummary;
+  /** Present if it has continued an interrupted verification. */
+  readonly continued?: Continuation;
 }
 
 /** Verifies the sets, chains and member deliveries in a vault. Damage is a finding in the report, not an error. */
 export async function verifyBackups(base: VaultContext, request: VerifyRequest): Promise<VerifyResult> {
   const recording = startRecording(base, 'verify');
-  const result = await verifyBothVaults(recording, request).catch(async (error: unknown) => {
+  const result = await verifyWithSavedProgress(recording, request).catch(async (error: unknown) => {
     await recording.finish();
     throw error;
   });
@@ -84,7 +93,40 @@ export async function verifyBackups(base: VaultContext, request: VerifyRequest):
   return { ...result, ...(recorded && { recorded }) };
 }
 
-async function verifyBothVaults(recording: Recording<VaultContext>, request: VerifyRequest): Promise<VerifyResult> {
+async function verifyWithSavedProgress(
+  recording: Recording<VaultContext>,
+  request: VerifyRequest,
+): Promise<VerifyResult> {
+  const { ctx } = recording;
+  const { sets, mode, identity, checkpoint } = request;
+  const vault = await ctx.openVault();
+  const decrypt = await openDecryption(ctx, identity);
+  if (mode === 'structure') return verifyBothVaults(recording, request, decrypt);
+
+  const progress = await openSavedProgress(ctx, {
+    // Another key must show that it decrypts the backups too.
+    command: [getVaultId(vault), sets, mode, identity, decrypt?.recipients],
+    readsAll: sets === 'all',
+    continues: checkpoint !== false,
+    checkpointFile: typeof checkpoint === 'string' ? ctx.resolvePath(checkpoint) : undefined,
+  });
+  const result = await verifyBothVaults(recording, request, decrypt, progress).catch((error: unknown) => {
+    progress?.reportInterruption();
+    throw error;
+  });
+
+  const continued = await progress?.end();
+  if (continued === undefined) return result;
+  const skipped = [...result.report.skipped, ...listUnreadSinceInterruption(continued)];
+  return { ...result, report: { ...result.report, skipped }, continued };
+}
+
+async function verifyBothVaults(
+  recording: Recording<VaultContext>,
+  request: VerifyRequest,
+  decrypt: Decryption | undefined,
+  progress?: SavedProgress,
+): Promise<VerifyResult> {
   const { ctx } = recording;
   const { sets, mode, genesis, expectHead } = request;
   const hasNamedSets = typeof sets !== 'string';
@@ -92,15 +134,16 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
   const publicKeys = await ctx.readTrustedKeys();
   const geneses = genesis && (await readGenesisFiles(ctx, genesis, await listVaultSubfolderNames(vault, 'chain')));
   const baselines = await readComparisonInputs(ctx, request, { vault, publicKeys, hasNamedSets });
-  const decrypt = await openDecryption(ctx, request.identity);
   const common = { vault, lookupProtocol: getProtocol, signal: ctx.signal, onBytes: createPerGibProgressReporter(ctx) };
   const opening = { ...common, ...(decrypt && { decrypt }) };
   const verdicts: BlocksVerdict[] = [];
-  const deepChain = createChainVerifier(ctx, vault, geneses, request.trackFiles, (each) => verdicts.push(each));
+  const onVerdict = (verdict: BlocksVerdict): void => void verdicts.push(verdict);
+  const deepChain = createChainVerifier(ctx, vault, geneses, request.trackFiles, onVerdict, progress?.blocks);
   const verifyExistence = mode === 'deep' ? createSnapshotExistenceVerifier(ctx) : createLenientVerifier(ctx);
   const options: VerifyOptions = {
     ...common,
     publicKeys,
+    resume: progress?.resume,
     ...(await resolveSetSelectionOptions(vault, sets)),
     // A vault that is named may be a second one, which keeps backups by its own rule.
     ...(ctx.access.vault !== undefined && { revivesExpired: true }),
@@ -114,10 +157,7 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
   };
   const { report: verified, saveCheckpoint } = await verifyFirstVault(ctx, request, options);
   reportDamagedFiles(vault, verified);
-  for (const verdict of verdicts) {
-    const chain = verified.chains.find(({ node }) => node === verdict.node);
-    for (const result of chain ? toBlockResults(verdict, chain) : []) recording.add(verdict.node, result);
-  }
+  recordBlockVerdicts(recording, verdicts, verified);
   const { findings, ...summary } = await verifyAgainstBaselines(ctx, baselines, verified);
   const secondVault = await verifySecondVault(ctx, options);
   const report = withVaultFindings(verified, [
@@ -129,6 +169,17 @@ async function verifyBothVaults(recording: Recording<VaultContext>, request: Ver
   ]);
   const saved = saveCheckpoint && { checkpointFile: await saveCheckpoint(report) };
   return { vault: vault.url, mode, report, ...summary, ...saved, ...(secondVault && { secondVault }) };
+}
+
+function recordBlockVerdicts(
+  recording: Recording<VaultContext>,
+  verdicts: readonly BlocksVerdict[],
+  report: VerifyReport,
+): void {
+  for (const verdict of verdicts) {
+    const chain = report.chains.find(({ node }) => node === verdict.node);
+    for (const result of chain ? toBlockResults(verdict, chain) : []) recording.add(verdict.node, result);
+  }
 }
 
 async function verifyFirstVault(

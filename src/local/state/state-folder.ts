@@ -27,6 +27,20 @@ export interface StateFolders {
   readonly unreadable: string | undefined;
 }
 
+type Environment = Readonly<Record<string, string | undefined>>;
+
+const joinIfAbsolute = (base: string | undefined, ...parts: string[]): string | undefined =>
+  base !== undefined && isAbsolute(base) ? join(base, ...parts) : undefined;
+
+/** systemd separates several folders with colons. */
+const findGivenFolder = (env: Environment): string | undefined => joinIfAbsolute(env['STATE_DIRECTORY']?.split(':')[0]);
+
+const findXdgFolder = (env: Environment): string | undefined =>
+  joinIfAbsolute(env['XDG_STATE_HOME'], 'ledgerhold') ?? joinIfAbsolute(env['HOME'], '.local/state/ledgerhold');
+
+/** For state that belongs to no config. */
+export const findUserStateFolder = (env: Environment): string | undefined => findGivenFolder(env) ?? findXdgFolder(env);
+
 /**
  * Finds the state of the configs in `configFolder`. `name` keeps apart those that must not share it. State is written below
  * `STATE_DIRECTORY`, or else to the first writable one of: the service's folder for this config and `.ledgerhold` beside it,
@@ -35,17 +49,13 @@ export interface StateFolders {
 export function findStateFolders(
   configFolder: string,
   name: string,
-  env: Readonly<Record<string, string | undefined>> = process.env,
+  env: Environment = process.env,
   serviceDirectory = SERVICE_STATE_DIRECTORY,
 ): StateFolders {
   const realFolder = existsSync(configFolder) ? realpathSync(configFolder) : configFolder;
   const id = `${name}-${sha256(Buffer.from(realFolder)).slice(0, 12)}`;
-  const joinIfAbsolute = (base: string | undefined, ...parts: string[]) =>
-    base !== undefined && isAbsolute(base) ? join(base, ...parts, id) : undefined;
-  // systemd separates several folders with colons.
-  const given = joinIfAbsolute(env['STATE_DIRECTORY']?.split(':')[0]);
-  const xdg =
-    joinIfAbsolute(env['XDG_STATE_HOME'], 'ledgerhold') ?? joinIfAbsolute(env['HOME'], '.local/state/ledgerhold');
+  const given = joinIfAbsolute(findGivenFolder(env), id);
+  const xdg = joinIfAbsolute(findXdgFolder(env), id);
   const service = join(serviceDirectory, id);
   const beside = join(configFolder, '.ledgerhold');
   const existing = [service, beside].filter((folder) => existsSync(folder));

@@ -5,7 +5,7 @@ import { createColdFinding } from '../../core/verify/cold.ts';
 import { createNote, type Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { resolveTier } from '../access/cold.ts';
-import { type BytesOptions, verifySize, verifyStoredSha256 } from '../files/verify-files.ts';
+import { type BytesOptions, resumeFileCheck, verifySize, verifyStoredSha256 } from '../files/verify-files.ts';
 import { getChainFileKey, getChainPrefix } from '../layout/layout.ts';
 import { isKeyOfKind } from '../layout/parse-key.ts';
 import type { Document } from '../logs/documents.ts';
@@ -126,6 +126,8 @@ async function readFiles(
   const verifyDigest = async (record: ChainRecord): Promise<Finding[]> => {
     options.signal?.throwIfAborted();
     const file = toStoredFile(request.node, record);
+    if (options.deepChain === undefined) return resumeFileCheck(verifyStoredSha256, file, options);
+    // Also a file whose blocks an interrupted run has verified: that result holds only for the same bytes.
     if (intact?.has(record) !== true) return verifyStoredSha256(file, options);
 
     options.vault.onFileCheck?.({ file: file.key, outcome: 'whole' });

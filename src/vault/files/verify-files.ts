@@ -71,10 +71,30 @@ export function verifySize(
   return [createViolation(found === undefined ? 'ARTIFACT_MISSING' : 'ARTIFACT_CUT', key, text)];
 }
 
+/**
+ * Runs a check of files, unless an interrupted verification has passed it, and none of them was written since.
+ * `subject` has all else that the result depends on, such as the expected digest.
+ */
+export type ResumeCheck = (
+  vault: Vault,
+  keys: readonly string[],
+  subject: unknown,
+  check: () => Promise<Finding[]>,
+) => Promise<Finding[]>;
+
+/** Runs the check of one file through `options.resume`, if there is one. */
+export const resumeFileCheck = <File extends { readonly key: string }>(
+  check: (file: File, options: BytesOptions) => Promise<Finding[]>,
+  file: File,
+  options: BytesOptions,
+): Promise<Finding[]> =>
+  options.resume?.(options.vault, [file.key], file, () => check(file, options)) ?? check(file, options);
+
 export interface BytesOptions {
   readonly vault: Vault;
   readonly signal?: AbortSignal;
   readonly onBytes?: (count: number, about: string) => void;
+  readonly resume?: ResumeCheck | undefined;
 }
 
 /** Reads a stored artifact as a stream and compares its digest. */

@@ -7,7 +7,7 @@ import { Artifact } from '../../core/sets/receipts.ts';
 import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getIdentityRecordName, listMissingVersions, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
-import { type BytesOptions, listObjectSizes, verifySize } from '../files/verify-files.ts';
+import { type BytesOptions, listObjectSizes, resumeFileCheck, verifySize } from '../files/verify-files.ts';
 import { getFolder, ledgersPrefix } from '../layout/layout.ts';
 import { type Document, readDocument } from '../logs/documents.ts';
 import type { EvidenceReader } from '../logs/trust.ts';
@@ -90,7 +90,9 @@ export async function verifyLedgerRecords(options: Options): Promise<{ findings:
       named.add(dump.key);
       recordFindings.push(...verifySize(dump, sizes));
       if (getWorstFindingStatus(recordFindings) !== 'violated' && options.isRead)
-        recordFindings.push(...(await oneAtATime(verifyArtifactWithoutDecrypting, dump, options)));
+        recordFindings.push(
+          ...(await oneAtATime(() => resumeFileCheck(verifyArtifactWithoutDecrypting, dump, options))),
+        );
     }
     return recordFindings;
   };

@@ -26,6 +26,7 @@ import { withRequestLimit } from '../access/request-limit.ts';
 import type { ChainFileOptions } from '../chain/verify-files.ts';
 import { type HistoryReport, type VerifiedManifest, verifyHistory } from '../chain/verify-history.ts';
 import { describeNestedVaults, noteObjectsOutsideVaultLayout } from '../files/uncited.ts';
+import { resumeFileCheck } from '../files/verify-files.ts';
 import { FORMAT_KEY } from '../layout/layout.ts';
 import { findNewerFormatMarkers, readVaultFormat } from '../logs/format.ts';
 import { withoutAcceptedLosses } from '../logs/gaps.ts';
@@ -458,12 +459,23 @@ async function verifyArtifactsAtRequestedDepth(
 ): Promise<{ findings: readonly Finding[]; bytes: number }> {
   options.signal?.throwIfAborted();
   if (options.depth === 'structure') return { findings: [], bytes: 0 };
-  if (options.deep !== undefined) return options.deep(verification, manifest);
+  const { vault, deep, resume } = options;
+  let bytes = parts.reduce((sum, { artifact }) => sum + artifact.size, 0);
+
+  if (deep !== undefined) {
+    const open = async (): Promise<Finding[]> => {
+      const opened = await deep(verification, manifest);
+      bytes = opened.bytes;
+      return opened.findings;
+    };
+    const keys = parts.map(({ artifact }) => artifact.key);
+    const findings = await (resume?.(vault, keys, [manifest.sha256, verification.findings], open) ?? open());
+    return { findings, bytes };
+  }
+
   const findings: Finding[] = [];
-  let bytes = 0;
   for (const { component, artifact } of parts) {
-    bytes += artifact.size;
-    const verifying = read.get(artifact.key) ?? verifyArtifactWithoutDecrypting(artifact, options);
+    const verifying = read.get(artifact.key) ?? resumeFileCheck(verifyArtifactWithoutDecrypting, artifact, options);
     read.set(artifact.key, verifying);
     findings.push(...(await verifying));
     if (getKindOfArtifact(artifact) === RDS) {
