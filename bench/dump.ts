@@ -19,6 +19,7 @@ import {
   type Variants,
 } from './support/dumps/costs.ts';
 import {
+  countDumpReaders,
   type LargeParticipant,
   requireStockDump,
   runScript,
@@ -49,7 +50,7 @@ export async function run(): Promise<BenchResult> {
   // Flush now, so that no measurement pays for the database's writes.
   execFileSync('sync');
 
-  const costs = await compareVariants(listVariants(participant, minio), [
+  const costs = await compareVariants(await listVariants(participant, minio), [
     ['default', 'pg_dump'],
     ['default', 'pg_dump+age'],
     ['dumpJobs', 'pg_dump+age'],
@@ -80,9 +81,11 @@ async function startMinioIfWanted(): Promise<LockingServer | undefined> {
   return undefined;
 }
 
-function listVariants(participant: LargeParticipant, minio: LockingServer | undefined): Variants {
+async function listVariants(participant: LargeParticipant, minio: LockingServer | undefined): Promise<Variants> {
+  // One vault for all rounds, because a default dump chooses its connections by the previous one.
+  const defaultSite = await participant.createSite();
   const variants: Variants = {
-    default: () => measureBackup(participant, {}),
+    default: () => measureBackupIn(defaultSite, participant),
     dumpJobs: () => measureBackup(participant, { node: { dumpJobs: JOBS } }),
     pg_dump: () => measureStockDump(participant, '--no-sync'),
     'pg_dump+age': () => measureStockDump(participant, `; ${SEAL_FILES}`),
@@ -101,12 +104,17 @@ function listVariants(participant: LargeParticipant, minio: LockingServer | unde
 
 async function measureBackup(participant: LargeParticipant, site: SiteOptions, checkout?: string): Promise<Costs> {
   const cwd = await participant.createSite(site);
+  const costs = await measureBackupIn(cwd, participant, checkout);
+  rmSync(cwd, { recursive: true });
+  return costs;
+}
+
+async function measureBackupIn(cwd: string, participant: LargeParticipant, checkout?: string): Promise<Costs> {
   // All runs share the cache of compiled code, as a user's backups do.
   const env = { XDG_CACHE_HOME: participant.folder };
 
   const costs = await measureCosts(participant.server, () => measureCommand(cwd, ['backup'], { checkout, env }));
-  rmSync(cwd, { recursive: true });
-  return costs;
+  return { ...costs, readers: countDumpReaders(cwd) };
 }
 
 /** `rest` follows the command of `pg_dump`. */

@@ -16,12 +16,12 @@ interface Row {
 const ROWS: readonly Row[] = [
   { name: 'download', maxRatio: 1.3, measure: measureDownload },
   { name: 'upload', maxRatio: 1.1, measure: measureUpload },
-  { name: 'fill', maxRatio: 3, measure: measureFill },
+  { name: 'fill', maxRatio: 0.8, measure: measureFill },
   { name: 'recovery', maxRatio: 1.5, measure: measureRecovery },
   // With a short round trip, requests that only wait for the processor would count as sequential.
   { name: 'status', maxRatio: 3, roundTripMs: 200, measure: measureStatus },
   { name: 'member', maxRatio: 0.2, measure: measureMemberCheck },
-  { name: 'dump', maxRatio: 0.5, measure: measureCappedDump },
+  { name: 'dump', maxRatio: 0.4, measure: measureCappedDump },
   { name: 'restore', maxRatio: 0.2, measure: measureCappedRestore },
 ];
 

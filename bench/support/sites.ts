@@ -58,16 +58,20 @@ export interface CliOptions {
   readonly checkout?: string | undefined;
   readonly nodeOptions?: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
+  /** Ends the command with SIGTERM, which does not count as a failure. */
+  readonly interruptAfterSeconds?: number;
 }
 
 /** Runs the built CLI, and resolves to its output. Rejects if it fails. `doctor` may: it finds databases unreachable. */
 export function runCli(cwd: string, argv: readonly string[], options: CliOptions = {}): Promise<string> {
-  const { checkout = ROOT, nodeOptions = [] } = options;
+  const { checkout = ROOT, nodeOptions = [], interruptAfterSeconds = 0 } = options;
   const cli = resolvePath(checkout, 'dist/ledgerhold.js');
   const env = { ...process.env, HOME: cwd, XDG_STATE_HOME: cwd, XDG_CACHE_HOME: cwd, ...options.env };
+  const settings = { cwd, env, maxBuffer: 2 ** 26, timeout: 1000 * interruptAfterSeconds };
   return new Promise((resolve, reject) => {
-    execFile(process.execPath, [...nodeOptions, cli, ...argv], { cwd, env, maxBuffer: 2 ** 26 }, (error, stdout) => {
-      if (error === null || argv[0] === 'doctor') resolve(stdout);
+    execFile(process.execPath, [...nodeOptions, cli, ...argv], settings, (error, stdout) => {
+      if (error === null || (interruptAfterSeconds > 0 && error.killed === true) || argv[0] === 'doctor')
+        resolve(stdout);
       else reject(new Error(`${error.message}\n${stdout}`));
     });
   });

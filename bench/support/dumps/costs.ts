@@ -18,6 +18,7 @@ const COLUMNS = {
   clientCpuSeconds: 'client CPU',
   mainThreadSeconds: 'main thread',
   peakMegabytes: 'peak MB',
+  readers: 'readers',
 } as const;
 
 type Column = keyof typeof COLUMNS;

@@ -1,5 +1,5 @@
 import { execFile, execFileSync } from 'node:child_process';
-import { globSync, mkdtempSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -68,6 +68,13 @@ export function findDump(cwd: string): string {
   const [dump] = globSync('vault/**/*.dump.*', { cwd });
   if (dump === undefined) throw new Error('the backup has no dump');
   return dump;
+}
+
+/** The connections that read rows in the newest backup of a site whose vault is a folder. */
+export function countDumpReaders(cwd: string): number {
+  const manifest = globSync('vault/sets/*/manifests/*.json', { cwd }).sort().at(-1);
+  if (manifest === undefined) return Number.NaN;
+  return Number(JSON.parse(readFileSync(join(cwd, manifest), 'utf8')).facts['participant.dumpJobs'] ?? 1);
 }
 
 /** Drops the database and makes a plan. Resolves to the arguments that restore it. */

@@ -1,13 +1,13 @@
 import { rmSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { startStandby } from '../../../test/support/postgres/standby.ts';
 import { measureCommand } from '../measure-command.ts';
 import { computeMedian } from '../rounds.ts';
 import { type Costs, compareVariants, measureCosts } from './costs.ts';
 import type { LargeParticipant } from './participant.ts';
+import { computeP99, timeWritesDuring } from './writes.ts';
 
-const WRITE_PAUSE_MS = 10;
+const WRITE_SQL = "INSERT INTO writes (body) VALUES (repeat('x', 1000))";
 
 /**
  * Prints the costs of a backup from the primary and from its standby. `server CPU` is the primary's in both. The latency of
@@ -35,28 +35,14 @@ export async function compareWithStandby(participant: LargeParticipant): Promise
     ['from standby', 'from primary'],
   ]);
 
+  const client = new pg.Client({ connectionString: server.url('postgres') });
+  await client.connect();
+  await using _client = { [Symbol.asyncDispose]: () => client.end() };
+  await client.query('CREATE TABLE writes (id bigserial PRIMARY KEY, body text)');
+
   for (const source of ['primary', 'standby'] as const) {
-    const times = await timeWritesDuring(server.url('postgres'), () => backUp(source));
-    const slowest = times.toSorted((a, b) => a - b)[Math.floor(0.99 * times.length)] ?? Number.NaN;
-    const figures = `median ${computeMedian(times).toFixed(2)} ms, 99th percentile ${slowest.toFixed(2)} ms`;
+    const times = await timeWritesDuring(client, WRITE_SQL, backUp(source));
+    const figures = `median ${computeMedian(times).toFixed(2)} ms, 99th percentile ${computeP99(times).toFixed(2)} ms`;
     console.error(`the primary's writes during a dump from the ${source}: ${figures}`);
   }
-}
-
-/** Commits one row after another until `work` ends. Resolves to the milliseconds of each. */
-async function timeWritesDuring(url: string, work: () => Promise<unknown>): Promise<number[]> {
-  const client = new pg.Client({ connectionString: url });
-  await client.connect();
-  await using _ = { [Symbol.asyncDispose]: () => client.end() };
-  await client.query('CREATE TABLE IF NOT EXISTS writes (id bigserial PRIMARY KEY, body text)');
-
-  const times: number[] = [];
-  const ended = work().then(() => true);
-  do {
-    const startedAt = performance.now();
-    await client.query("INSERT INTO writes (body) VALUES (repeat('x', 1000))");
-    times.push(performance.now() - startedAt);
-  } while (!(await Promise.race([ended, sleep(WRITE_PAUSE_MS, false)])));
-
-  return times;
 }

@@ -1,3 +1,5 @@
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isSkipped } from '../dumps/costs.ts';
@@ -13,7 +15,6 @@ import { measureCommand } from '../measure-command.ts';
 import { measureSeconds } from '../rounds.ts';
 import { runCli } from '../sites.ts';
 import { chooseSize } from '../size.ts';
-import { startFarProxy } from './proxy.ts';
 import { BYTES_PER_SECOND, type Comparison } from './site.ts';
 
 // The database is behind capped connections, and the vault is a folder. The stock tool runs at the same time as
@@ -29,14 +30,15 @@ export async function measureCappedDump(): Promise<Comparison> {
   const pgDump = await requireStockDump(participant.server);
   const flags = `-Fd -j ${CONNECTIONS} -Z zstd:1`;
 
-  const backUp = async (name: string, node: object): Promise<number> =>
-    timeCommand(name, await participant.createSite({ url, node }), ['backup']);
-
-  const [peer, ours] = await Promise.all([
+  const cwd = await participant.createSite({ url });
+  const [peer] = await Promise.all([
     measureSeconds(() => runScript(participant.folder, `"$1" ${flags} -f stock "$2"`, pgDump, url)),
-    backUp(`the backup with dumpJobs: ${CONNECTIONS}`, { dumpJobs: CONNECTIONS }),
-    isSkipped('default') ? undefined : backUp('the default backup', {}),
+    timeCommand('the first backup', cwd, ['backup']),
   ]);
+
+  // The third backup shows that a dump by ranges keeps its connections.
+  const second = await timeCommand('the second backup', cwd, ['backup']);
+  const ours = Math.max(second, await timeCommand('the third backup', cwd, ['backup']));
   return { unit: 's', ours, peer: { name: `pg_dump ${flags}`, value: peer } };
 }
 
@@ -70,12 +72,17 @@ async function timeCommand(name: string, cwd: string, argv: string[], env: NodeJ
   return seconds;
 }
 
-async function startCappedLink({ server }: LargeParticipant): Promise<Disposable & { url(database: string): string }> {
-  const proxy = await startFarProxy(server.url('postgres'), { roundTripMs: 0, bytesPerSecond: BYTES_PER_SECOND });
-  const { port } = new URL(proxy.endpoint);
+export interface CappedLink extends Disposable {
+  url(database: string): string;
+}
+
+export async function startCappedLink({ server }: LargeParticipant): Promise<CappedLink> {
+  const proxy = fork(join(import.meta.dirname, 'proxy-child.ts'), [server.url('postgres'), String(BYTES_PER_SECOND)]);
+  const [endpoint] = await once(proxy, 'message');
+  const { port } = new URL(endpoint);
 
   return {
     url: (database) => Object.assign(new URL(server.url(database)), { port }).href,
-    [Symbol.dispose]: proxy.stop,
+    [Symbol.dispose]: () => proxy.disconnect(),
   };
 }
