@@ -15,14 +15,14 @@ interface Login {
 
 /**
  * Counts the other dumps of a component's wave that may use its server and its role. `urls` are the resolved addresses by
- * component, as far as they are known. Undefined if there are none, or if the node has no `dumpJobs`.
+ * component, as far as they are known. Undefined if there are none, or if the node has `dumpJobs: 1`.
  */
 export function countConcurrentDumps(
   node: SetNode,
   component: string,
   urls: ReadonlyMap<string, { readonly url: string }> = new Map(),
 ): ConcurrentDumps | undefined {
-  if ((node.dumpJobs ?? 1) === 1) return undefined;
+  if (node.dumpJobs === 1) return undefined;
 
   const { waves } = sortIntoWaves(getComponents(node, []), getProtocol(node.protocol), getQuiesceStatus(node));
   const wave: readonly string[] = waves.find((each) => each.includes(component)) ?? [];

@@ -47,12 +47,32 @@ export function findConnectionShortage(
   return undefined;
 }
 
-/** A dump's receipt has at most one of these notes. */
+/** Without `dumpJobs`, the dumps of a wave together take at most this share of the free connections. */
+const DEFAULT_CONNECTION_SHARE = 1 / 4;
+
+/** How many readers fit into the default share, for a dump that has its first connections. May be less than one. */
+export function countAffordableJobs(
+  limits: readonly ConnectionLimit[],
+  concurrent: ConcurrentDumps = { server: 0, role: 0 },
+): number {
+  const counts = limits.map(({ scope, free }) => {
+    const dumps = 1 + (scope === 'database' ? 0 : concurrent[scope]);
+    const share = Math.floor(((free + FIRST_CONNECTIONS) * DEFAULT_CONNECTION_SHARE) / dumps);
+    return share - FIRST_CONNECTIONS;
+  });
+  return Math.min(...counts);
+}
+
+/** The notes of a dump's receipt about its connections. */
 export interface DumpJobNotes {
   /** The number of connections that read ranges. */
   readonly dumpJobs?: string;
   /** Why `dumpJobs` was set, but could not be used. */
   readonly dumpJobsUnused?: string;
+  /** Why a dump without `dumpJobs` could not use the connections that the previous one suggested. */
+  readonly suggestedJobsUnused?: string;
+  /** The number of connections for the next dump, unless `dumpJobs` is set. Absent for one. */
+  readonly suggestedJobs?: string;
   /** `connection` if the dump mostly waited for its one connection, and could use more. */
   readonly limitedBy?: string;
 }
@@ -63,6 +83,48 @@ const MIN_WAIT_SECONDS = 3;
 /** Whether more connections could at least halve a dump's time. In the rest of it, the dump was compressed, throttled or stored. */
 export const isLimitedByConnection = (waitedSeconds: number, totalSeconds: number): boolean =>
   waitedSeconds >= Math.max(MIN_WAIT_SECONDS, totalSeconds / 2);
+
+/** What a dump has measured. */
+export interface DumpTimes {
+  readonly bytes: number;
+  readonly seconds: number;
+  /** The part of `seconds` in which no data was ready. */
+  readonly waitedSeconds: number;
+  /** If it used ranges: the sum of the times for which its connections were reading. */
+  readonly connectionSeconds?: number | undefined;
+}
+
+const MAX_DEFAULT_JOBS = 8;
+
+/**
+ * What a dump costs its node, in processor time and in displaced pages, grows with its speed. So connections are added
+ * only up to this many bytes a second, which take about a third of one of the server's cores.
+ */
+const MAX_DEFAULT_BYTES_PER_SECOND = 64e6;
+
+/** A shorter dump is not worth more connections. */
+const MIN_SECONDS_TO_ADD_JOBS = 60;
+/** Lower, so that a dump of about a minute does not alternate between one connection and several. */
+const MIN_SECONDS_TO_KEEP_JOBS = 45;
+
+/** The number of connections for the next dump. A dump by ranges is judged by the time that one connection would need. */
+export function suggestDumpJobs({ bytes, seconds, waitedSeconds, connectionSeconds }: DumpTimes): number {
+  const secondsAlone = connectionSeconds ?? seconds;
+  if (secondsAlone <= (connectionSeconds === undefined ? MIN_SECONDS_TO_ADD_JOBS : MIN_SECONDS_TO_KEEP_JOBS)) return 1;
+
+  const storingSeconds = seconds - waitedSeconds;
+  if (!isLimitedByConnection(secondsAlone - storingSeconds, secondsAlone)) return 1;
+
+  return boundDefaultJobs(Math.floor(MAX_DEFAULT_BYTES_PER_SECOND / (bytes / secondsAlone)));
+}
+
+const boundDefaultJobs = (jobs: number): number => Math.max(1, Math.min(MAX_DEFAULT_JOBS, jobs));
+
+/** The suggestion of a component's dump in a manifest's facts. It is bounded, because no signature was verified. */
+export function getSuggestedJobs(facts: Readonly<Record<string, string>>, component: string): number {
+  const jobs = Number(facts[`${component}.suggestedJobs`]);
+  return Number.isInteger(jobs) ? boundDefaultJobs(jobs) : 1;
+}
 
 /** Warns of each dump in a manifest's facts that could not use `dumpJobs`. */
 export const listUnusedDumpJobs = (facts: Readonly<Record<string, string>>): string[] =>

@@ -153,5 +153,7 @@ export const common = {
     .min(1)
     .max(MAX_DUMP_JOBS)
     .optional()
-    .describe('Number of connections over which each dump reads its large tables. Default: 1'),
+    .describe(
+      'Number of connections over which each dump reads its large tables. Default: 1, or up to 8 if one connection has limited the previous dump',
+    ),
 };

@@ -1,5 +1,12 @@
 import { expect, test } from '@jest/globals';
-import { findConnectionShortage, isLimitedByConnection, listUnusedDumpJobs } from '../../../src/core/sets/dump-jobs.ts';
+import {
+  countAffordableJobs,
+  findConnectionShortage,
+  getSuggestedJobs,
+  isLimitedByConnection,
+  listUnusedDumpJobs,
+  suggestDumpJobs,
+} from '../../../src/core/sets/dump-jobs.ts';
 
 test.each([
   [600, 1000, true],
@@ -26,7 +33,62 @@ test.each([
 );
 
 test('a backup warns only of the dumps that could not use `dumpJobs`', () => {
-  expect(listUnusedDumpJobs({ 'app.dumpJobs': '4', 'participant.dumpJobsUnused': 'the server is full' })).toEqual([
+  const others = { 'app.dumpJobs': '4', 'mediator.suggestedJobsUnused': 'the server is full' };
+  expect(listUnusedDumpJobs({ ...others, 'participant.dumpJobsUnused': 'the server is full' })).toEqual([
     'participant was dumped over one connection, despite `dumpJobs`: the server is full',
   ]);
 });
+
+test.each([
+  ['one slow connection', 8, { bytes: 400e6, seconds: 200, waitedSeconds: 195 }],
+  ['one slow connection, within a minute', 1, { bytes: 100e6, seconds: 50, waitedSeconds: 49 }],
+  ['a slow vault', 1, { bytes: 400e6, seconds: 200, waitedSeconds: 20 }],
+  ['a connection of 20 MB/s', 3, { bytes: 4e9, seconds: 200, waitedSeconds: 150 }],
+  ['the server’s processor', 1, { bytes: 20e9, seconds: 200, waitedSeconds: 150 }],
+  ['eight slow connections', 8, { bytes: 400e6, seconds: 30, waitedSeconds: 25, connectionSeconds: 200 }],
+  [
+    'the vault, with eight slow connections',
+    8,
+    { bytes: 400e6, seconds: 50, waitedSeconds: 1, connectionSeconds: 200 },
+  ],
+  ['eight connections, for about a minute', 8, { bytes: 120e6, seconds: 9, waitedSeconds: 8, connectionSeconds: 58 }],
+  ['the vault, with eight fast connections', 1, { bytes: 4e9, seconds: 400, waitedSeconds: 1, connectionSeconds: 200 }],
+  [
+    'eight connections that have become fast',
+    1,
+    { bytes: 20e9, seconds: 60, waitedSeconds: 20, connectionSeconds: 200 },
+  ],
+])('after a dump that was limited by %s, the next one uses %i', (_, jobs, times) => {
+  expect(suggestDumpJobs(times)).toBe(jobs);
+});
+
+test.each([
+  ['4', 4],
+  [undefined, 1],
+  ['5000', 8],
+  ['-3', 1],
+  ['2.5', 1],
+  ['many', 1],
+])('the suggestion %j of a manifest gives %i connections', (note, jobs) => {
+  const facts = { 'app.suggestedJobs': '6', ...(note !== undefined && { 'participant.suggestedJobs': note }) };
+  expect(getSuggestedJobs(facts, 'participant')).toBe(jobs);
+});
+
+test.each([
+  [[{ scope: 'server', free: 94, ours: 3 }], undefined, 21],
+  [[{ scope: 'server', free: 25, ours: 3 }], undefined, 4],
+  [[{ scope: 'server', free: 94, ours: 3 }], { server: 2, role: 0 }, 5],
+  [
+    [
+      { scope: 'server', free: 94, ours: 3 },
+      { scope: 'role', free: 17, ours: 3 },
+    ],
+    { server: 1, role: 0 },
+    2,
+  ],
+] as const)(
+  'with the limits %j, beside %j, a quarter of the free connections allows %i readers',
+  (limits, others, jobs) => {
+    expect(countAffordableJobs(limits, others)).toBe(jobs);
+  },
+);

@@ -8,6 +8,7 @@ import {
   isLimitedByConnection,
   MIN_RANGED_TABLE_BYTES,
   MIN_RANGED_TABLE_MULTIPLE,
+  suggestDumpJobs,
 } from '../../../core/sets/dump-jobs.ts';
 import { type Artifact, type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
 import { escapeInvisible } from '../../../core/text/printable.ts';
@@ -28,6 +29,7 @@ import { createDumpPrograms, startPgDump } from './programs.ts';
 import { findRangeObstacle, type RangeSizes, type StartedDump, switchToRanges } from './ranges/start.ts';
 import { createDumpReader } from './reader.ts';
 import { requireCompatiblePgDump } from './tool.ts';
+import { measureWaits, readSeconds, type Waits } from './waits.ts';
 
 /** The content type (`Artifact.content`) stored for dumps in `pg_dump`'s custom format. */
 export const CUSTOM_DUMP = 'pg_dump-custom';
@@ -72,8 +74,10 @@ export interface DumpOptions extends ToolOptions {
   readonly readPositions: ReadPositions;
   /** Stores the dump. If the stream fails, store nothing. A chunk is valid until the next one is requested. */
   readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<Artifact>;
-  /** The number of connections that read large tables by ranges. Default: 1, with which `pg_dump` reads everything. */
+  /** The number of connections that read large tables by ranges. With 1, `pg_dump` reads everything. */
   readonly jobs?: number | undefined;
+  /** Without `jobs`: the previous dump's suggestion. It is read only if the database could use ranges. Default: 1. */
+  readonly readSuggestedJobs?: () => Promise<number>;
   /** The other dumps for which connections must remain. Default: none. */
   readonly concurrent?: ConcurrentDumps | undefined;
   /** Default: sizes that suit tables of gigabytes. */
@@ -192,10 +196,11 @@ async function storeWithFallback(attempt: Attempt, options: DumpOptions): Promis
   ranges.isInUse = false;
   const artifact = await storePgDumpOutput(attempt, { ...options, jobs: 1 });
 
-  // These would advise `dumpJobs`, or claim that it was used.
+  // These would advise more connections, or claim that they were used.
   delete notes['limitedBy'];
+  delete notes['suggestedJobs'];
   delete notes['dumpJobs'];
-  Object.assign(notes, { dumpJobsUnused: toReasonNote(ranges.failure) } satisfies DumpJobNotes);
+  Object.assign(notes, buildUnusedJobsNote(ranges.failure, options));
   return artifact;
 }
 
@@ -203,6 +208,7 @@ async function storePgDumpOutput(
   { connection, snapshot, notes, ranges }: Attempt,
   options: DumpOptions,
 ): Promise<Artifact> {
+  const jobs = await chooseJobs(snapshot, options);
   const watch = new AbortController();
   void snapshot.watchForWaiter(watch.signal).then(async (gaveWay) => {
     if (gaveWay === undefined) return;
@@ -212,7 +218,8 @@ async function storePgDumpOutput(
   });
   const signal = AbortSignal.any([watch.signal, ...(options.signal ? [options.signal] : [])]);
 
-  const { environment, jobs = 1, concurrent, rangeSizes: sizes } = options;
+  const { environment, concurrent, rangeSizes: sizes } = options;
+  const request = { jobs, isSuggested: options.jobs === undefined, concurrent, sizes, snapshot };
   // With ranges, every program waits while the output of another is stored.
   const mayStall = jobs > 1 && findRangeObstacle(snapshot) === undefined;
   const target = { connection: { ...connection, mayStall }, snapshotId: snapshot.id, environment };
@@ -223,49 +230,58 @@ async function storePgDumpOutput(
   return withCloseOnAbortOrFinish({ close }, signal, async () => {
     const output = await startPgDump(firstPgDump);
     const started: StartedDump =
-      jobs > 1
-        ? await switchToRanges(output, { jobs, concurrent, sizes, snapshot, programs: rangePrograms })
-        : { archive: noteIfLimitedByConnection(output, snapshot, notes), usesRanges: false };
+      jobs > 1 ? await switchToRanges(output, { ...request, programs: rangePrograms }) : { archive: output };
     signal.throwIfAborted();
 
-    ranges.isInUse = started.usesRanges;
-    if (started.usesRanges) await firstPgDump.close();
-    Object.assign(notes, buildJobNotes(started, jobs));
+    const { readers, obstacle } = started;
+    ranges.isInUse = readers !== undefined;
+    if (readers !== undefined) {
+      await firstPgDump.close();
+      Object.assign(notes, { dumpJobs: String(readers.count) } satisfies DumpJobNotes);
+    }
+    if (obstacle !== undefined) Object.assign(notes, buildUnusedJobsNote(obstacle, options));
 
     // Every program that reads rows now holds its locks.
     await assertTablesUnchanged(snapshot);
 
-    return options.store(streamVerifiedDump(started.archive, snapshot, options, notes));
+    const archive = couldUseRanges(snapshot, options) ? noteSpeed(started, jobs, notes) : started.archive;
+    return options.store(streamVerifiedDump(archive, snapshot, options, notes));
   }).finally(() => watch.abort());
 }
 
-function buildJobNotes({ usesRanges, obstacle }: StartedDump, jobs: number): DumpJobNotes {
-  if (usesRanges) return { dumpJobs: String(jobs) };
-  return obstacle === undefined ? {} : { dumpJobsUnused: toReasonNote(obstacle) };
+function couldUseRanges(snapshot: Snapshot, { rangeSizes }: DumpOptions): boolean {
+  const minBytes = (rangeSizes?.minTableBytes ?? MIN_RANGED_TABLE_BYTES) * MIN_RANGED_TABLE_MULTIPLE;
+  return snapshot.bytes >= minBytes && findRangeObstacle(snapshot) === undefined;
 }
 
-/** Passes the archive on, and measures how long its consumer waits for it. `doctor` bases its advice on the note. */
-async function* noteIfLimitedByConnection(
-  archive: AsyncIterable<Uint8Array>,
-  snapshot: Snapshot,
+async function chooseJobs(snapshot: Snapshot, options: DumpOptions): Promise<number> {
+  if (options.jobs !== undefined) return options.jobs;
+  if (options.readSuggestedJobs === undefined || !couldUseRanges(snapshot, options)) return 1;
+  return options.readSuggestedJobs();
+}
+
+function buildUnusedJobsNote(reason: string, { jobs }: DumpOptions): DumpJobNotes {
+  const note = toReasonNote(reason);
+  return jobs === undefined ? { suggestedJobsUnused: note } : { dumpJobsUnused: note };
+}
+
+/** Passes the archive on, and measures how long its consumer waits for it. The next dump and `doctor` read the notes. */
+async function* noteSpeed(
+  { archive, readers }: StartedDump,
+  requestedJobs: number,
   notes: Record<string, string>,
 ): AsyncGenerator<Uint8Array, void> {
-  const readSeconds = () => performance.now() / 1000;
+  const waits: Waits = { bytes: 0, seconds: 0 };
   const startedAt = readSeconds();
-  let requestedAt = startedAt;
-  let waitedSeconds = 0;
+  yield* measureWaits(archive, waits);
+  const seconds = readSeconds() - startedAt;
 
-  for await (const chunk of archive) {
-    waitedSeconds += readSeconds() - requestedAt;
-    yield chunk;
-    requestedAt = readSeconds();
-  }
-
-  const isLarge = snapshot.bytes >= MIN_RANGED_TABLE_BYTES * MIN_RANGED_TABLE_MULTIPLE;
-  const canUseRanges = isLarge && findRangeObstacle(snapshot) === undefined;
-  if (canUseRanges && isLimitedByConnection(waitedSeconds, readSeconds() - startedAt)) {
+  if (requestedJobs === 1 && isLimitedByConnection(waits.seconds, seconds))
     Object.assign(notes, { limitedBy: 'connection' } satisfies DumpJobNotes);
-  }
+
+  const connectionSeconds = readers?.waits.seconds;
+  const suggested = suggestDumpJobs({ bytes: waits.bytes, seconds, waitedSeconds: waits.seconds, connectionSeconds });
+  if (suggested > 1) Object.assign(notes, { suggestedJobs: String(suggested) } satisfies DumpJobNotes);
 }
 
 /**

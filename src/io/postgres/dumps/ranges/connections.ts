@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type ConcurrentDumps, findConnectionShortage } from '../../../../core/sets/dump-jobs.ts';
+import { type ConcurrentDumps, countAffordableJobs, findConnectionShortage } from '../../../../core/sets/dump-jobs.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 
 /** The node's role is subject to the database's limit, even if the dump's is a superuser. */
@@ -20,13 +20,25 @@ const LIMITS = `WITH sessions AS MATERIALIZED (
 
 const Limits = z.array(z.object({ scope: z.enum(['server', 'role', 'database']), free: z.number(), ours: z.number() }));
 
-/** Call it when the snapshot, the first `pg_dump` and the first reader are connected. */
-export async function assertConnectionsFree(
-  leader: SnapshotReader,
-  jobs: number,
-  concurrent: ConcurrentDumps | undefined,
-): Promise<void> {
+export interface JobRequest {
+  readonly jobs: number;
+  /** No setting asks for `jobs`, so the dump takes fewer if connections are scarce. */
+  readonly isSuggested: boolean;
+  readonly concurrent: ConcurrentDumps | undefined;
+}
+
+/**
+ * Resolves to the number of readers, or rejects if the server has too few connections. Call it when the snapshot, the
+ * first `pg_dump` and the first reader are connected.
+ */
+export async function fitJobsToServer(leader: SnapshotReader, request: JobRequest): Promise<number> {
+  const { isSuggested, concurrent } = request;
   const limits = Limits.parse(JSON.parse(await leader.query(LIMITS)));
+
+  const jobs = isSuggested ? Math.min(request.jobs, countAffordableJobs(limits, concurrent)) : request.jobs;
+  if (jobs < 2) throw new Error('it would take more than a quarter of the free connections');
+
   const shortage = findConnectionShortage(limits, jobs, concurrent);
   if (shortage !== undefined) throw new Error(shortage);
+  return jobs;
 }

@@ -1,9 +1,5 @@
 import { getErrorMessage, ignoreError } from '../../../../core/errors.ts';
-import {
-  type ConcurrentDumps,
-  MIN_RANGED_TABLE_BYTES,
-  MIN_RANGED_TABLE_MULTIPLE,
-} from '../../../../core/sets/dump-jobs.ts';
+import { MIN_RANGED_TABLE_BYTES, MIN_RANGED_TABLE_MULTIPLE } from '../../../../core/sets/dump-jobs.ts';
 import { prependChunk, type RemainingBytes } from '../../../streams/chunks.ts';
 import { UnsupportedDump } from '../../errors.ts';
 import type { Snapshot } from '../../sessions/snapshot.ts';
@@ -11,7 +7,8 @@ import { parseMajorVersion } from '../../tool-folder.ts';
 import { type ArchiveHead, findRawEncodingSql } from '../archive-toc.ts';
 import { openCustomFormatArchive } from '../open-archive.ts';
 import { type DumpPrograms, startPgDump } from '../programs.ts';
-import { assertConnectionsFree } from './connections.ts';
+import { measureWaits, type Waits } from '../waits.ts';
+import { fitJobsToServer, type JobRequest } from './connections.ts';
 import { type RangeBuffers, type RangeReader, readRangesInOrder } from './in-order.ts';
 import { matchEntries, mergeArchive } from './merge.ts';
 import { planRanges } from './plan.ts';
@@ -35,20 +32,25 @@ const DEFAULT_SIZES: RangeSizes = {
 /** Earlier versions read the whole table for each range. */
 const MIN_SERVER_VERSION = 14;
 
-export interface RangeOptions {
-  readonly jobs: number;
-  readonly concurrent: ConcurrentDumps | undefined;
+export interface RangeOptions extends JobRequest {
   readonly sizes: Partial<RangeSizes> | undefined;
   readonly snapshot: Snapshot;
   /** Starts the further programs. They are closed here if ranges are not used, and otherwise by the caller. */
   readonly programs: DumpPrograms;
 }
 
+/** The connections of a dump by ranges. */
+export interface Readers {
+  readonly count: number;
+  /** Their sum, with those of the second `pg_dump`. It grows while the archive is read. */
+  readonly waits: Waits;
+}
+
 export interface StartedDump {
   /** The whole archive. A chunk is valid until the next one is requested. */
   readonly archive: AsyncIterable<Uint8Array>;
-  /** If true, the first `pg_dump` is no longer needed: other programs hold the locks. */
-  readonly usesRanges: boolean;
+  /** If present, the first `pg_dump` is no longer needed: other programs hold the locks. */
+  readonly readers?: Readers;
   /** Why ranges could not be used. A database without large tables has no obstacle. */
   readonly obstacle?: string;
 }
@@ -68,15 +70,15 @@ export function findRangeObstacle({ connection, serverVersion, encoding }: Snaps
  */
 export async function switchToRanges(pgDump: RemainingBytes, options: RangeOptions): Promise<StartedDump> {
   const obstacle = findRangeObstacle(options.snapshot);
-  if (obstacle !== undefined) return { archive: pgDump, usesRanges: false, obstacle };
+  if (obstacle !== undefined) return { archive: pgDump, obstacle };
 
   const { head, bytes } = await readHead(pgDump);
-  const fallback = { archive: prependChunk(bytes, pgDump), usesRanges: false };
+  const fallback = { archive: prependChunk(bytes, pgDump) };
   if (head === undefined) return { ...fallback, obstacle: 'the archive of this pg_dump cannot be read' };
 
   try {
-    const archive = await startRanges(head, bytes, options);
-    if (archive !== undefined) return { archive, usesRanges: true };
+    const started = await startRanges(head, bytes, options);
+    if (started !== undefined) return started;
 
     await options.programs.close();
     return fallback;
@@ -104,24 +106,26 @@ async function readHead(pgDump: RemainingBytes): Promise<{ head: ArchiveHead | u
 async function startRanges(
   head: ArchiveHead,
   firstBytes: Buffer,
-  { jobs, concurrent, programs, sizes: givenSizes }: RangeOptions,
-): Promise<AsyncIterable<Uint8Array> | undefined> {
-  const sizes = { ...DEFAULT_SIZES, ...givenSizes };
+  options: RangeOptions,
+): Promise<StartedDump | undefined> {
+  const { programs } = options;
+  const sizes = { ...DEFAULT_SIZES, ...options.sizes };
   const entries = head.entries.filter(({ hasData }) => hasData);
   if (!findRawEncodingSql(head.entries).includes("'UTF8'")) throw new Error('`client_encoding` is not UTF8');
 
   const leader = await openSnapshotReader(programs);
-  const tables = await listLargeTables(leader, entries, { minBytes: sizes.minTableBytes, jobs });
+  const tables = await listLargeTables(leader, entries, { minBytes: sizes.minTableBytes, jobs: options.jobs });
   const rangedBytes = tables.reduce((sum, { bytes }) => sum + bytes, 0);
   if (rangedBytes < sizes.minTableBytes * MIN_RANGED_TABLE_MULTIPLE) return undefined;
 
-  await assertConnectionsFree(leader, jobs, concurrent);
+  const jobs = await fitJobsToServer(leader, options);
   await lockTables(leader, tables);
   await assertScannedByRange(leader, tables);
 
+  const waits: Waits = { bytes: 0, seconds: 0 };
   const exclusions = tables.map(({ name }) => `--exclude-table-data=${name}`);
   const [rest, ...followers] = await Promise.all([
-    startPgDump(programs, exclusions).then(openCustomFormatArchive),
+    startPgDump(programs, exclusions).then((output) => openCustomFormatArchive(measureWaits(output, waits))),
     ...Array.from({ length: jobs - 1 }, () => openLockingReader(programs, tables)),
   ]);
 
@@ -130,10 +134,11 @@ async function startRanges(
   const restEntries = matchEntries(smallEntries, rest);
   if (restEntries === undefined) throw new Error('two runs of pg_dump listed different tables');
 
-  const readers = [leader, ...followers].map(toRangeReader);
+  const readers = [leader, ...followers].map((reader) => toRangeReader(reader, waits));
   const readNextTable = readRangesInOrder(readers, planRanges(tables, sizes.rangeBytes), sizes);
   const headBytes = firstBytes.subarray(0, head.entries.at(-1)?.at.end);
-  return mergeArchive({ headBytes, entries, rest, restEntries, readNextTable });
+  const archive = mergeArchive({ headBytes, entries, rest, restEntries, readNextTable });
+  return { archive, readers: { count: jobs, waits } };
 }
 
 async function assertScannedByRange(leader: SnapshotReader, tables: readonly LargeTable[]): Promise<void> {
@@ -148,7 +153,7 @@ async function openLockingReader(programs: DumpPrograms, tables: readonly LargeT
   return reader;
 }
 
-const toRangeReader = (reader: SnapshotReader): RangeReader => ({
-  read: (range) => streamRange(reader, range.table, range),
+const toRangeReader = (reader: SnapshotReader, waits: Waits): RangeReader => ({
+  read: (range) => measureWaits(streamRange(reader, range.table, range), waits),
   finish: reader.finish,
 });

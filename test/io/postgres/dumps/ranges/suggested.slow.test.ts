@@ -1,0 +1,69 @@
+import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
+import type { Client } from 'pg';
+import type { DumpOptions } from '../../../../../src/io/postgres/dumps/dump.ts';
+import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
+import { compareWithPgDump, dumpByRanges } from '../../../../support/postgres/ranged-dumps.ts';
+import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
+import { describeWithPostgres } from '../../../../support/postgres.ts';
+import { connectPostgres } from '../../../../support/sets/demo-network.ts';
+
+const SUGGESTED: Partial<DumpOptions> = { jobs: undefined, readSuggestedJobs: async () => 8 };
+
+describeWithPostgres('a dump without `dumpJobs`', () => {
+  let server: ThrowawayPostgres;
+  let node: Client;
+  let url: string;
+
+  beforeAll(async () => {
+    // Without the reserved ones and the node's, 26 are free.
+    server = await startTestPostgres({ settings: { max_connections: '30' } });
+    url = server.url('postgres');
+    node = await connectPostgres(url);
+    await node.query('CREATE TABLE events AS SELECT i, repeat(md5(i::text), 20) FROM generate_series(1, 1000) i');
+  });
+  afterEach(() => void jest.restoreAllMocks());
+  afterAll(async () => {
+    await node.end();
+    await server.stop();
+  });
+
+  test('takes at most a quarter of the free connections, and has the same content', async () => {
+    const { notes } = await compareWithPgDump(server, { url }, SUGGESTED);
+    expect(notes).toMatchObject({ dumpJobs: '3' });
+  });
+
+  test('uses one connection if that leaves too few, without a warning about `dumpJobs`', async () => {
+    const { notes } = await compareWithPgDump(server, { url }, { ...SUGGESTED, concurrent: { server: 1, role: 0 } });
+
+    expect(notes).toMatchObject({ suggestedJobsUnused: expect.stringContaining('a quarter') });
+    expect(Object.keys(notes).filter((name) => name.startsWith('dumpJobs'))).toEqual([]);
+  });
+
+  test('ignores the suggestion if `dumpJobs` is set, behind `via`, and for a small database', async () => {
+    const readSuggestedJobs = jest.fn(async () => 8);
+    const options = { jobs: undefined, readSuggestedJobs };
+
+    await dumpByRanges({ url }, { ...options, jobs: 1 });
+    await dumpByRanges({ url, via: `env PATH=${server.tools}:/bin` }, options);
+    await dumpByRanges({ url }, { ...options, rangeSizes: {} });
+    expect(readSuggestedJobs).not.toHaveBeenCalled();
+  });
+
+  test('suggests more connections after a long wait for one, and again after it has used them', async () => {
+    // The wait for each piece of the dump seems to take a minute, and storing it takes no time.
+    let nowMs = 0;
+    jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    const store: DumpOptions['store'] = async (dump) => {
+      for (const pieces = dump[Symbol.asyncIterator](); ; ) {
+        const next = pieces.next();
+        nowMs += 61_000;
+        if ((await next).done === true) return {} as never;
+      }
+    };
+
+    const first = await dumpByRanges({ url }, { jobs: undefined, store });
+    expect(first.notes).toMatchObject({ limitedBy: 'connection', suggestedJobs: '8' });
+    const second = await dumpByRanges({ url }, { ...SUGGESTED, store });
+    expect(second.notes).toMatchObject({ dumpJobs: '3', suggestedJobs: '8' });
+  });
+});
