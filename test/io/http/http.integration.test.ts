@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from '@jest/globals';
 import { createGuardedHttp, type HttpSettings } from '../../../src/io/http/http.ts';
@@ -197,6 +198,19 @@ describe('a host that does not answer as it should', () => {
       name: 'RequestTimedOut',
       message: expect.stringContaining('did not connect within 0.15 s'),
     });
+  });
+
+  test('the connect timeout begins after a slow look-up of the name', async () => {
+    await using server = await serveTcp(() => undefined);
+    let hasAnswered = false;
+    const resolve = async () => {
+      await sleep(400);
+      hasAnswered = true;
+      return [{ address: '127.0.0.1', family: 4 }];
+    };
+
+    const { message } = await failure(`https://slow.example:${server.port}/`, { connectMs: 150, resolve });
+    expect([hasAnswered, message]).toEqual([true, expect.stringContaining('did not connect within 0.15 s')]);
   });
 
   test('cancelling an HTTP call ends it at once, and throws the error that it was cancelled with', async () => {
