@@ -589,7 +589,7 @@ export interface NodeProps extends CommonNodeProps {
   readonly archive?: ArchiveProps;
   /**
    * The number of connections, up to 16, over which each dump or archive reads its large tables. Snapshots ignore it.
-   * @default 1
+   * @default 1, or up to 8 if one connection has limited the previous dump
    */
   readonly dumpJobs?: number;
 }

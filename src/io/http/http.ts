@@ -1,4 +1,5 @@
 import type { IncomingMessage, RequestOptions } from 'node:http';
+import type { LookupFunction } from 'node:net';
 import { isNativeError } from 'node:util/types';
 import { getErrorCode, LedgerholdError } from '../../core/errors.ts';
 import { MAX_HTTP_RESPONSE_BYTES } from '../../core/parsing/input-limits.ts';
@@ -23,7 +24,7 @@ import { getProcessProxy } from './process-proxy.ts';
 import type { Proxy } from './proxy.ts';
 
 export interface HttpSettings {
-  /** Limit until the connection is ready, including TLS. Default: 5,000. */
+  /** Limit from the look-up's answer until the connection is ready, including TLS. Default: 5,000. */
   readonly connectMs?: number;
   /** Limit for the whole call, including the body. Default: 30,000. */
   readonly totalMs?: number;
@@ -120,7 +121,7 @@ const loadHttpModule = (protocol: string) =>
 /** Resolves when status and headers have arrived. */
 async function sendRequest(
   url: URL,
-  options: RequestOptions,
+  options: RequestOptions & { readonly lookup: LookupFunction },
   body: string | undefined,
   endpointLabel: string,
   connectMs: number,
@@ -129,13 +130,23 @@ async function sendRequest(
   const secure = url.protocol === 'https:';
   const { request } = loadHttpModule(url.protocol);
   const responded = Promise.withResolvers<IncomingMessage>();
-  const call = request(url, options);
-  const timer = setTimeout(() => call.destroy(new RequestTimedOut(endpointLabel, 'connect', connectMs)), connectMs);
-  const clearConnectTimer = () => clearTimeout(timer);
-  const noteConnected = () => {
-    clearConnectTimer();
-    onConnected();
+
+  // glibc waits five seconds for a name server that is down, so only the limit of the whole call covers the look-up.
+  let isLookingUp = false;
+  const lookup: LookupFunction = (hostname, lookupOptions, callback) => {
+    isLookingUp = true;
+    options.lookup(hostname, lookupOptions, (...answer) => {
+      isLookingUp = false;
+      timer.refresh();
+      callback(...answer);
+    });
   };
+
+  const call = request(url, { ...options, lookup });
+  const timer = setTimeout(() => {
+    if (!isLookingUp) call.destroy(new RequestTimedOut(endpointLabel, 'connect', connectMs));
+  }, connectMs);
+  const clearConnectTimer = () => clearTimeout(timer);
   call.once('socket', (socket) => {
     // A reused socket is connected already. It would collect one listener for each call.
     if (socket.connecting) socket.once(secure ? 'secureConnect' : 'connect', noteConnected);
