@@ -147,6 +147,10 @@ async function sendRequest(
     if (!isLookingUp) call.destroy(new RequestTimedOut(endpointLabel, 'connect', connectMs));
   }, connectMs);
   const clearConnectTimer = () => clearTimeout(timer);
+  const noteConnected = () => {
+    clearConnectTimer();
+    onConnected();
+  };
   call.once('socket', (socket) => {
     // A reused socket is connected already. It would collect one listener for each call.
     if (socket.connecting) socket.once(secure ? 'secureConnect' : 'connect', noteConnected);
