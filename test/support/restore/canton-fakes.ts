@@ -99,6 +99,7 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
     restoreServer: async () => world().replaceData(),
     startServer: async () => world().doByHand('postgres-bank'),
     prepareServer: close,
+    checkTablespacesKnown: async () => ({ state: 'done' }),
     waitForPromotion: close,
     resumeArchiving: close,
   });

@@ -2,6 +2,7 @@ import { parseLsn } from '../../../../core/restore/lsn.ts';
 import { listReplayedLog, type ReplayedLog } from '../../../../io/postgres/wal/archive.ts';
 import { createPgBackRestClient } from '../../../../io/postgres/wal/backrest.ts';
 import type { Commit } from '../../../../io/postgres/wal/segment.ts';
+import { parseSegmentStart } from '../../../../io/postgres/wal/timelines.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { PlannedServer } from './log-stop.ts';
 
@@ -16,6 +17,8 @@ export interface Replay {
   readonly lastKept?: Commit | undefined;
   /** Why parts of the log are not known. */
   readonly unread: readonly string[];
+  /** Those of `unread` that PostgreSQL replays, if it can read them. */
+  readonly unreadBeforeStop: readonly string[];
 }
 
 /** A week of log has 10,000 files. */
@@ -35,17 +38,22 @@ async function scanReplay(ctx: Context, server: PlannedServer): Promise<Replay> 
   const { stanza, recovery, at, logEnd, plannedAt } = server;
   const client = createPgBackRestClient(server, ctx.childEnv);
   const log = await listReplayedLog(client, recovery, Date.parse(plannedAt), 'start');
-  if (typeof log === 'string') return { tablespaces: [], unread: [log] };
+  if (typeof log === 'string') return { tablespaces: [], unread: [log], unreadBeforeStop: [log] };
 
   const { stop, keepsLaterCommits } = recovery;
   const earliestStop = keepsLaterCommits === true && typeof stop === 'object' ? parseLsn(stop.lsn) : log.stopLsn;
   const endsReplay = ({ lsn, time }: Commit) => logEnd === undefined && lsn >= earliestStop && time > at;
 
+  // The record at a position was read, so the rest of its file, and every later one, does not matter.
+  const lastLsn = typeof stop === 'object' ? parseLsn(stop.lsn) : Number.POSITIVE_INFINITY;
+  const isBeforeStop = (name: string) => parseSegmentStart(name, log.segmentBytes) + log.segmentBytes <= lastLsn;
+
   const tablespaces: string[] = [];
   const unread: string[] = [];
+  const unreadBeforeStop: string[] = [];
   let lastKept: Commit | undefined;
 
-  for (const index of log.names.keys()) {
+  for (const [index, name] of log.names.entries()) {
     ctx.signal.throwIfAborted();
     const message = `reading the log of ${stanza}: file ${index + 1} of ${log.names.length}`;
     if (index % FILES_PER_REPORT === 0) ctx.report({ type: 'progress', message });
@@ -56,8 +64,11 @@ async function scanReplay(ctx: Context, server: PlannedServer): Promise<Replay> 
     tablespaces.push(...segment.tablespaces.filter(isReplayed).map(({ location }) => location));
     lastKept = segment.commits.findLast(isReplayed) ?? lastKept;
 
-    if (firstLater !== undefined) return { log, tablespaces, firstLater, lastKept, unread };
-    if (segment.unread !== undefined) unread.push(`${segment.unread} cannot be read`);
+    if (firstLater !== undefined) return { log, tablespaces, firstLater, lastKept, unread, unreadBeforeStop };
+    if (segment.unread === undefined) continue;
+
+    unread.push(`${segment.unread} cannot be read`);
+    if (isBeforeStop(name)) unreadBeforeStop.push(`${segment.unread} cannot be read`);
   }
-  return { log, tablespaces, lastKept, unread };
+  return { log, tablespaces, lastKept, unread, unreadBeforeStop };
 }

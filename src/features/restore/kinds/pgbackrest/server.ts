@@ -3,6 +3,7 @@ import { catchLedgerholdError, readOrElse } from '../../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../../core/names.ts';
 import type { ServiceControl } from '../../../../core/restore/deployments.ts';
 import { formatRecoveryOptions, type LoggedServer } from '../../../../core/restore/server-steps.ts';
+import { DONE, type StepCheck } from '../../../../core/restore/steps.ts';
 import type { PgBackRestNeeds } from '../../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../../core/text/shell-quote.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
@@ -30,7 +31,7 @@ import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
 import { assertServerWillStart, listLimitArgs, raiseLimits, type StartingServer } from './start.ts';
-import { listLoggedTablespaces } from './tablespaces.ts';
+import { checkLoggedTablespaces, listLoggedTablespaces } from './tablespaces.ts';
 
 /** A server that is restored in place. Its stanza, folder and commands come from the config. */
 export interface Server extends LoggedServer, ArchivedServer {
@@ -170,8 +171,7 @@ export async function restoreServer(server: Server, run: Run): Promise<void> {
   if (isRestored) return;
   if (isRunning) throw new ServerCommandFailed(stanza, `something has started PostgreSQL in ${data} again`);
 
-  // A restore test begins with an empty folder, and refuses a log that creates a tablespace.
-  const created = copy === undefined ? await listCreatedTablespaces(server, run, layout, needs) : [];
+  const created = mayCreateTablespaces(server, layout, needs) ? await listLoggedTablespaces(run.ctx, server) : [];
   const createLocations = created.map((location) => `mkdir -p -m 700 ${quote(location)}`);
   const written = { ...layout, tablespaces: [...layout.tablespaces, ...created] };
   const old = isInterrupted ? await listUnlinkedTablespaces(shell, written) : await listOldPlaces(shell, written);
@@ -196,14 +196,19 @@ export async function restoreServer(server: Server, run: Run): Promise<void> {
 }
 
 /** A restore from a backup must work without the archive. It replays only the log that was written during the backup. */
-async function listCreatedTablespaces(
-  server: Server,
-  { ctx }: RunState,
+function mayCreateTablespaces(
+  { seq, copy }: Server,
   layout: ServerLayout,
   needs: PgBackRestNeeds | undefined,
-): Promise<string[]> {
-  const hasNewOnes = needs?.tablespaces?.some((oid) => !layout.oids.includes(oid)) === true;
-  return server.seq === undefined || hasNewOnes ? listLoggedTablespaces(ctx, server) : [];
+): boolean {
+  // A restore test begins with an empty folder, and refuses a log that creates a tablespace.
+  if (copy !== undefined) return false;
+  return seq === undefined || needs?.tablespaces?.some((oid) => !layout.oids.includes(oid)) === true;
+}
+
+export async function checkTablespacesKnown(server: Server, run: RunState): Promise<StepCheck> {
+  const [layout, needs] = await Promise.all([readLayout(server, run), readNeeds(server, run)]);
+  return mayCreateTablespaces(server, layout, needs) ? checkLoggedTablespaces(run.ctx, server) : DONE;
 }
 
 /** Renames nothing unless it can rename everything. */

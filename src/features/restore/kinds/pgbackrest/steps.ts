@@ -11,6 +11,7 @@ import { assertStopChosen } from './clock-step.ts';
 import { assertDatabasesPresent } from './missing-databases.ts';
 import { readSoundArchive } from './plan/sound-archive.ts';
 import {
+  checkTablespacesKnown,
   explainServerEnd,
   isPromoted,
   prepareServer,
@@ -79,6 +80,15 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
     // It may have archived more commits meanwhile.
     restoredBy: [getId('stop'), 'points', getLogEndId(server)],
   };
+  const tablespacesKnown: RunCondition = {
+    ...toCondition(
+      'restore',
+      `the replay of ${stanza} writes into no old tablespace`,
+      checkTablespacesKnown,
+      START_OVER,
+    ),
+    id: `tablespaces-${part.node}-${part.component}`,
+  };
   const restored = toCondition('restore', `${data} has the restored files`, checkRestored, START_OVER);
   const running: RunCondition = {
     ...toCondition('start', `the restored server of ${stanza} runs`, checkStarted, READ_LOG),
@@ -118,7 +128,7 @@ export function buildStepsOfServer(server: Server): Readonly<Record<ServerStepNa
       ),
       phase,
       directions: restore.slice(1, 2),
-      requires: [stopped],
+      requires: [stopped, tablespacesKnown],
       test: aim(`restore the files of ${stanza}`, restoreServer),
     },
     start: {
