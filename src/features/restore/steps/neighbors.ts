@@ -1,3 +1,4 @@
+import { type LedgerholdError } from '../../../core/errors.ts';
 import {
   describeNeighborLoss,
   describeNeighbors,
@@ -9,11 +10,12 @@ import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { listWholeServerParts } from '../../../core/restore/targets.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { isServerFullError } from '../../../io/postgres/failures.ts';
+import { admitsNoClient, isRoleMissing, isServerFullError } from '../../../io/postgres/failures.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
+import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { Inspect, Inspection, RunCondition, RunState, Step } from '../contracts/recovery.ts';
-import { readOrWarn } from '../shared/unread.ts';
+import { isRefusedQuestion, isUnread, passUnlessUnread, readOrWarn } from '../shared/unread.ts';
 import {
   listHostedDatabases,
   listHostedServers,
@@ -107,7 +109,11 @@ async function inspectServer(run: RunState, server: WholeServer, planned: readon
 
 function requireNoNeighbors(servers: readonly WholeServer[], remedy: string): RunCondition[] {
   const read = async (run: RunState): Promise<StepCheck> => {
-    const text = (await mapConcurrent(servers, (server) => describeUnaccepted(run, server))).flat().join('; ');
+    const found = await mapConcurrent(servers, (server) => findUnaccepted(run, server));
+    const text = found.flatMap(({ neighbors }) => neighbors ?? []).join('; ');
+    const failures = found.flatMap(({ failure }) => failure ?? []);
+    if (text === '' && failures.length > 0) return reportUnlisted(run, failures);
+
     const isUnchecked = servers.some((server) => !run.notes.has(SEEN_NEIGHBORS, server.name));
     if (text === '') return { ...DONE, isUnchecked };
 
@@ -117,39 +123,54 @@ function requireNoNeighbors(servers: readonly WholeServer[], remedy: string): Ru
   return servers.length === 0 ? [] : [{ id: OTHER_DATABASES, title: NO_NEIGHBORS_TITLE, remedy, read }];
 }
 
+/** A wait helps only if the failure can end by itself. */
+function reportUnlisted({ isDryRun }: RunState, failures: readonly LedgerholdError[]): StepCheck {
+  const seen = passUnlessUnread(failures);
+  if (isDryRun !== true && failures.every(({ kind }) => kind === 'external' || kind === 'unknown')) return seen;
+  return cannotTell(`the server’s databases could not be listed: ${seen.detail}`);
+}
+
+/** A server that is lost, emptied or out of reach shows no neighbors. The plan and the outcome say so. */
+const isServerInUse = (failure: LedgerholdError): boolean =>
+  isServerFullError(failure) ||
+  (isUnread(failure instanceof DatabaseUnseen ? failure.cause : failure) &&
+    !admitsNoClient(failure) &&
+    !isRoleMissing(failure) &&
+    !isRefusedQuestion(failure));
+
+interface Unaccepted {
+  readonly neighbors?: string;
+  /** Why a server that answers has not listed its databases. */
+  readonly failure?: LedgerholdError;
+}
+
 const getCheckId = ({ name }: WholeServer): string => `${OTHER_DATABASES}-${name}`;
 
 /** Also notes, for the outcome, an accepted loss or a check that was not made. */
-async function describeUnaccepted(run: RunState, server: WholeServer): Promise<string[]> {
+async function findUnaccepted(run: RunState, server: WholeServer): Promise<Unaccepted> {
   const { notes } = run;
   const found = await server.queryNeighbors(run);
-  if (found === undefined) return [];
+  if (found === undefined) return {};
 
   // The last answer counts while the server is silent, as after the run has stopped it.
   if (found.unknown === undefined) notes.set(SEEN_NEIGHBORS, server.name, found.names);
   const names = notes.get(SEEN_NEIGHBORS, server.name);
-  // A server that is full has clients, and they may be those of others.
-  const { failure } = found;
-  if (
-    names === undefined &&
-    failure !== undefined &&
-    isServerFullError(failure) &&
-    !run.done?.includes(OTHER_DATABASES)
-  )
-    throw failure;
 
   const unchecked = `Make sure that ${server.name} has no other databases, because every database on it went back`;
   notes.set(UNMADE_CHECK, getCheckId(server), names === undefined ? unchecked : '');
-  if (names === undefined) return [];
+  if (names === undefined) {
+    const { failure } = found;
+    return failure !== undefined && isServerInUse(failure) ? { failure } : {};
+  }
 
   if (run.done?.includes(OTHER_DATABASES) === true) notes.set(ACCEPTED_NEIGHBORS, server.name, names);
   const accepted = notes.get(ACCEPTED_NEIGHBORS, server.name) ?? [];
   const asked = (await server.listAsked?.(run.ctx)) ?? [];
   if (names.some((name) => !accepted.includes(name) && !asked.includes(name)))
-    return [describeNeighbors(server.name, names)];
+    return { neighbors: describeNeighbors(server.name, names) };
 
   notes.set(KNOWN_LOSS, getCheckId(server), names.length === 0 ? '' : describeNeighborLoss(server.name, names));
-  return [];
+  return {};
 }
 
 /** A server that was lost shows its databases only when it is restored. Then their loss can only be reported. */

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { readRecoveryOutcome } from '../../../../src/core/restore/outcome.ts';
+import { DatabaseUnavailable, LoginRefused } from '../../../../src/io/postgres/errors.ts';
 import { loadCantonWorld } from '../../../support/restore/canton-fakes.ts';
 import { after } from '../../../support/restore/guards.ts';
 
@@ -33,6 +34,21 @@ describe.each([
     await using world = await createWorld();
     world.neighbors = ['sequencer'];
     expect((await world.run()).pending?.step.id).toBe('stop-sync');
+  });
+
+  test.each([
+    ['is full', new DatabaseUnavailable('sorry, too many clients already', 'Wait.')],
+    ['refuses the login', new LoginRefused('no pg_hba.conf entry for this host', 'Allow it.')],
+  ])('changes nothing while the server %s, until a person answers for it', async (_, failure) => {
+    await using world = await createWorld();
+    world.listServerDatabases = () => {
+      throw failure;
+    };
+
+    const { pending } = await world.run({ done });
+    expect([pending?.step.id, world.acts]).toEqual(['other-databases', []]);
+    expect(pending?.detail).toContain(failure.message);
+    expect((await world.run({ done: [...done, 'other-databases'] })).status).toBe('RECOVERED');
   });
 
   test('says beforehand that a lost server was not checked, and names its databases afterwards', async () => {

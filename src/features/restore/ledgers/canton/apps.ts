@@ -1,12 +1,11 @@
-import { type DatabaseReader, type DatabaseUsers, type Ingestion, ProbeRefused } from '../../../../core/aws/probe.ts';
-import { type LedgerholdError, readOrElse } from '../../../../core/errors.ts';
-import { DatabaseNotReadable } from '../../../../io/postgres/errors.ts';
+import { type DatabaseReader, type DatabaseUsers, type Ingestion } from '../../../../core/aws/probe.ts';
+import { readOrElse } from '../../../../core/errors.ts';
 import { groupAppsByParticipant } from '../../../../protocols/canton/ingestion.ts';
 import type { ReadingResult } from '../../../../protocols/shared/tables.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openDatabase } from '../../../shared/databases/database-readers.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
-import { isUnread, retryUnread } from '../../shared/unread.ts';
+import { isRefusedQuestion, isUnread, retryUnread } from '../../shared/unread.ts';
 
 /** A database of a recovered node. Unlike the node's `parts`, it may also have survived. */
 export interface NodeDatabase {
@@ -39,9 +38,6 @@ export function listParticipantApps({ config, parts }: RecoveredNode): Participa
 
 export const restoresParticipant = ({ parts }: RecoveredNode): boolean =>
   parts.some(({ role }) => role === 'participant');
-
-const isRefusedQuestion = (failure: LedgerholdError): boolean =>
-  failure instanceof DatabaseNotReadable || failure.cause instanceof ProbeRefused;
 
 /** Undefined if the database has no login, or is out of reach. Rejects if it refuses the login. */
 async function askDatabase<T>(
