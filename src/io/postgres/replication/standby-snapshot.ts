@@ -18,7 +18,7 @@ import type { Session } from '../sessions/session-port.ts';
 import {
   assertNotReplica,
   createSnapshotSession,
-  queryDatabaseNotesOrEmpty,
+  readDatabaseNotes,
   type SnapshotSession,
 } from '../sessions/snapshot.ts';
 import { GREETING_MINUTES, waitForAnswer } from '../sessions/timeout.ts';
@@ -146,7 +146,7 @@ async function openHost(connection: Connection, barrier: Barrier, options: Stand
     using _onAbort = addAbortListener(options.signal, () => void session.close());
     await awaitReplay(standby, barrier, options);
 
-    const { notes } = await queryDatabaseNotesOrEmpty(connection, options).catch(blameStandby);
+    const { notes } = await readDatabaseNotes(connection, options).catch(blameStandby);
     return toStandbySession(standby, createSnapshotSession(session, notes), barrier, options);
   } catch (error) {
     await session.close();

@@ -1,6 +1,6 @@
-import { ignoreError } from '../../../core/errors.ts';
+import { readOrElse } from '../../../core/errors.ts';
 import type { QueryFacts } from '../../../core/ports.ts';
-import { CaptureFailed } from '../../../core/sets/receipts.ts';
+import type { CaptureFailed } from '../../../core/sets/receipts.ts';
 import { ReplicaSource } from '../../../core/sets/waves.ts';
 import type { Connection } from '../connection.ts';
 import type { ToolOptions } from '../tools.ts';
@@ -54,7 +54,7 @@ export const openSnapshotWithoutNotes = async (
 
 /** Rejects like `openSnapshot`. */
 export async function openSnapshotSession(connection: Connection, options: ToolOptions): Promise<SnapshotSession> {
-  const { notes, primary } = await queryDatabaseNotesOrEmpty(connection, options);
+  const { notes, primary } = await readDatabaseNotes(connection, options);
   return connectForSnapshots(primary, options, notes);
 }
 
@@ -122,13 +122,23 @@ export async function assertNotReplica(session: Session, { database, host, port 
   throw new ReplicaSource(database, { instance: `${host}:${port}` });
 }
 
+/** The receipt's note that says why it lacks those about the database. */
+export const NOTES_UNREAD_NOTE = 'notesUnread';
+
 /** Uses its own session, because a backup must not fail only because these notes cannot be read. */
-export async function queryDatabaseNotesOrEmpty(
+export async function readDatabaseNotes(
   connection: Connection,
   options: ToolOptions,
 ): Promise<{ readonly notes: Record<string, string>; readonly primary: Connection }> {
-  await using session = await openSession(connection, options);
-  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a backup without these notes is better than none
-  const notes = await queryDatabaseNotesForReceipt(session).catch(ignoreError(CaptureFailed));
-  return { notes: notes ?? {}, primary: session.connection };
+  const read = async () => {
+    await using session = await openSession(connection, options);
+    const notes = await readOrElse(
+      () => queryDatabaseNotesForReceipt(session),
+      ({ message }): Record<string, string> => ({ [NOTES_UNREAD_NOTE]: message }),
+    );
+    return { notes, primary: session.connection };
+  };
+
+  const first = await read();
+  return NOTES_UNREAD_NOTE in first.notes ? read() : first;
 }
