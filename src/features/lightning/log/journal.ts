@@ -10,11 +10,12 @@ import {
   renameSync,
   writeSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { syncFolderSync } from '../../../io/system/replace-file.ts';
 import { TargetAway } from '../errors.ts';
+import type { Acknowledged } from './acknowledged.ts';
 import { decodeConsecutiveBatches, encodeBatch, type JournalEntry } from './batch.ts';
 import { markAllNodeLogsDistrusted } from './distrust.ts';
 import { sumLengths, writeAllAt } from './write-all.ts';
@@ -154,19 +155,28 @@ function openPreallocated(path: string, sizeBytes: number): number {
   return fd;
 }
 
-/** Replays both journal files into the logs, and returns the newest epoch. */
-function replayJournalIntoLogs(folder: string): number {
+/** Both journal files, and their entries in the order in which they were stored. */
+function readJournal(folder: string) {
   const files = [0, 1].map((n) => {
     const file = getJournalPath(folder, n);
     return { file, ...decodeConsecutiveBatches(existsSync(file) ? readFileSync(file) : Buffer.alloc(0)) };
   });
-  const epochs = files.map(({ batches }) => batches[0]?.epoch ?? 0);
-  const newest = Math.max(...epochs);
   const batches = files.flatMap((each) => each.batches).sort((a, b) => a.epoch - b.epoch || a.number - b.number);
-  writeEntriesToLogFiles(
-    folder,
-    batches.flatMap(({ entries }) => entries),
-  );
+  return { files, entries: batches.flatMap(({ entries }) => entries) };
+}
+
+/** The log's number and the position after a node's newest entry. Changes nothing, so the replica may be running. */
+export function readJournalEnd(folder: string, node: string): Omit<Acknowledged, 'version'> | undefined {
+  const newest = readJournal(folder).entries.findLast(({ file }) => dirname(file) === node);
+  if (newest === undefined || !existsSync(join(folder, newest.file))) return undefined;
+  return { number: Number.parseInt(basename(newest.file), 10), position: newest.position + newest.bytes.length };
+}
+
+/** Replays both journal files into the logs, and returns the newest epoch. */
+function replayJournalIntoLogs(folder: string): number {
+  const { files, entries } = readJournal(folder);
+  const newest = Math.max(...files.map(({ batches }) => batches[0]?.epoch ?? 0));
+  writeEntriesToLogFiles(folder, entries);
   for (const { file, batches, beyond } of files) {
     // Skips journal files without a gap. A file with no valid first batch is fine too if its remaining batches are
     // older than the other journal file: those are leftovers that the logs already contain.

@@ -7,7 +7,9 @@ import { createKeyFileSigner } from '../../../local/keys/key-file-signer.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openWritableVault, parseVaultLocation } from '../../shared/vaults.ts';
+import { TargetAway } from '../errors.ts';
 import { readAcknowledgedPosition } from '../log/acknowledged.ts';
+import { readJournalEnd } from '../log/journal.ts';
 import { readReachedVersionIfAhead } from '../replica/newer-version.ts';
 import type { EntryLink } from '../vault/entry.ts';
 import { maintainVault } from '../vault/maintain.ts';
@@ -63,9 +65,15 @@ export async function shipToVault(
     warn,
     signal,
   };
+  const isLogWhole = once !== true || (await waitForJournal(folder, node, signal));
   for (let newest: EntryLink | undefined; ; ) {
     try {
       newest = await maintainVault(maintenance, newest ?? (await findShippingResumePoint(maintenance, signedBy)));
+      if (!isLogWhole)
+        throw new TargetAway(
+          `${vault.url} lacks the newest changes of ${node}: they are only in the journal of the replica, which has not written them to its log`,
+          'Start `ledgerhold lightning replica` with this folder, and run this again. If it runs, check its disk.',
+        );
       if (once === true)
         return findNotRestorableResultIfBehind(node, maintenance.folder) ?? toShippedResult(node, vault.url, newest);
     } catch (error) {
@@ -76,6 +84,23 @@ export async function shipToVault(
     }
     await sleep(every * 1000, undefined, { signal });
   }
+}
+
+/** A running replica copies a change from its journal to the log within a tenth of a second. */
+const JOURNAL_POLL_MS = 50;
+const JOURNAL_POLLS = 100;
+
+/** Whether the log, from which we ship, gets all changes that the replica has acknowledged by now. */
+async function waitForJournal(folder: string, node: string, signal: AbortSignal): Promise<boolean> {
+  const end = readJournalEnd(folder, node);
+  if (end === undefined) return true;
+
+  for (let polls = 0; polls < JOURNAL_POLLS; polls += 1) {
+    const { number, position } = readAcknowledgedPosition(join(folder, node));
+    if (number > end.number || (number === end.number && position >= end.position)) return true;
+    await sleep(JOURNAL_POLL_MS, undefined, { signal });
+  }
+  return false;
 }
 
 function findNotRestorableResultIfBehind(node: string, folder: string): ShipResult | undefined {

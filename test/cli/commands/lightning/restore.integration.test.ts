@@ -92,11 +92,8 @@ async function ship(vault: string, version: number) {
   writeFileSync(join(cwd, 'identity.txt'), identity);
   writeFileSync(join(cwd, 'replica/key.pem'), replicaKey, { mode: 0o600 });
   const from = ['--node', 'shop', '--folder', 'replica'];
-  for (let shipped: unknown; shipped !== version; ) {
-    const result = await on('old', 'ship', ...from, '--vault', vault, '--recipient', recipient, '--once');
-    expect(result).toMatchObject({ code: 'SHIPPED' });
-    shipped = result['version'];
-  }
+  const result = await on('old', 'ship', ...from, '--vault', vault, '--recipient', recipient, '--once');
+  expect(result).toMatchObject({ code: 'SHIPPED', version });
 }
 
 const statusOf = (replica: ReplicaStatus) => toStatusResult(evaluateReplicaStatus(replica), ['--testnet']);
