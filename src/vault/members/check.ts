@@ -16,6 +16,9 @@ import {
   type MemberFault,
 } from '../../core/members/members.ts';
 import { toInstant } from '../../core/names.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { readCurrentRegistrationReceipts } from './deliveries.ts';
+import { findNewestDocumentSeq, RECEIPTS } from './documents.ts';
 import { type RegistryPorts, updateMember } from './members.ts';
 
 export interface CheckPorts extends RegistryPorts {
@@ -27,13 +30,33 @@ export interface CheckPorts extends RegistryPorts {
  * Tests a member's destination by using it, and records the result. Rejects with `MemberUnavailable`, with the reason
  * of `signal`, or with `MemberActRefused` if another destination was registered meanwhile.
  */
-export async function runDestinationCheck(ports: CheckPorts, member: Member): Promise<Member> {
+export async function runDestinationCheck(
+  ports: CheckPorts,
+  member: Member,
+  { looksForFiles = false } = {},
+): Promise<Member> {
   const destination = ports.openDestination(member);
   const faults = [...(await destination.check(ports.signal))];
   const reads = faults.length === 0 && (await probeReadAccess(destination, faults, ports.signal));
+  if (looksForFiles && reads) faults.push(...(await listLostFileFaults(ports, member)));
+
   const at = toInstant(ports.clock.now());
   const report = { at, faults, reads };
   return (await updateMember(ports, member.member, { what: 'check', since: member.since, report })).value;
+}
+
+/** Looks for every object that the receipts list. One fault is enough, because delivering again finds all. */
+async function listLostFileFaults(ports: CheckPorts, member: Member): Promise<MemberFault[]> {
+  if (member.destination?.kind === 'bucket') return [];
+
+  const newest = await findNewestDocumentSeq(ports.vault, RECEIPTS, member.member);
+  const keys = new Set<string>();
+  for await (const { value } of readCurrentRegistrationReceipts(ports.vault, member, newest))
+    for (const { key } of value.delivered) keys.add(key);
+
+  const loss = await findLostFile(ports, member, [...keys]);
+  if (loss instanceof MemberUnavailable) throw loss;
+  return loss === undefined ? [] : [loss.fault];
 }
 
 /** Tests whether the destination can be read. If the member's store refuses the request, appends to `faults`. */
@@ -72,12 +95,12 @@ export async function checkMemberOrMarkDegraded(
 }
 
 /**
- * Like `runDestinationCheck`, for a check that a person has asked for. If the store does not answer, that is recorded
- * before this rejects, and the check stays due: the last passed one must not stand for the present.
+ * Like `runDestinationCheck`, for a check that a person has asked for. It also looks for the delivered files. If the store
+ * does not answer, that is recorded before this rejects, and the check stays due: the last passed one must not stand for the present.
  */
 export async function runRequestedCheck(ports: CheckPorts, member: Member): Promise<Member> {
   try {
-    return await runDestinationCheck(ports, member);
+    return await runDestinationCheck(ports, member, { looksForFiles: true });
   } catch (error) {
     if (!(error instanceof MemberUnavailable)) throw error;
     const asked = (await updateMember(ports, member.member, { what: 'ask' })).value;
@@ -88,7 +111,7 @@ export async function runRequestedCheck(ports: CheckPorts, member: Member): Prom
 }
 
 /**
- * A delivery shows nothing about the files that were sent before it. This looks for some of them in a folder or store.
+ * A delivery shows nothing about the files that were sent before it. This looks for them in a folder or store.
  * Resolves to the error that a write would have thrown, or to undefined if they are there.
  */
 export async function findLostFile(
@@ -99,12 +122,13 @@ export async function findLostFile(
   if (member.destination?.kind === 'bucket') return undefined;
 
   const destination = openDestination(member);
+  const assertPresent = async (key: string) => {
+    // The bytes stay unread, because a member may archive its copy.
+    const bytes = await destination.read?.(key, signal ?? AbortSignal.any([]));
+    if (bytes === undefined) throw new MemberRefused(createMissingAtMemberFault(destination.url, key));
+  };
   try {
-    for (const key of deliveredKeys) {
-      // The bytes stay unread, because a member may archive its copy.
-      const bytes = await destination.read?.(key, signal ?? AbortSignal.any([]));
-      if (bytes === undefined) return new MemberRefused(createMissingAtMemberFault(destination.url, key));
-    }
+    await mapConcurrent(deliveredKeys, assertPresent);
     return undefined;
   } catch (error) {
     if (error instanceof MemberRefused || error instanceof MemberUnavailable) return error;

@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { glob, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { readMember } from '../../../src/vault/members/members.ts';
@@ -52,6 +52,25 @@ test.each([
   expect(await site.cli('verify', '--vault', COPY, '--public-key', 'public-key.pem')).toEqual(
     expect.objectContaining({ code: 'PROVEN' }),
   );
+});
+
+test('a check finds any lost file of a paused member, which gets no delivery', async () => {
+  const page = await openSiteConsole(site, serve.clock.now);
+  await site.cli('members', 'set', member, '--no-target');
+  expect(await page.act({ kind: 'check', member })).toMatchObject({ severity: 'ok' });
+
+  const [file = ''] = await Array.fromAsync(glob('chain/**/*.rlp*', { cwd: join(site.cwd, COPY) }));
+  await lose(file);
+
+  for (const kind of ['check', 'resume']) {
+    expect(await page.act({ kind, member })).toMatchObject({ severity: 'fail' });
+    expect(await page.readStanding(member)).toMatchObject({
+      copy: 'unconfirmed',
+      faults: [{ name: 'MISSING_AT_MEMBER', message: expect.stringContaining(file) }],
+    });
+  }
+  expect(await page.act({ kind: 'deliver-again', member })).toMatchObject({ severity: 'ok' });
+  expect(await page.act({ kind: 'check', member })).toMatchObject({ severity: 'ok' });
 });
 
 test('an idle serve does not check a member that has lost a file again and again', async () => {
