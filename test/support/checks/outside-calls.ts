@@ -20,7 +20,10 @@ export interface Failure extends OutsideCall {
 /** Tells the command's connections from those of a load that runs beside it. */
 const inCommand = new AsyncLocalStorage<true>();
 
-let watch: { readonly calls: OutsideCall[]; readonly failure: Failure | undefined; failed: number } | undefined;
+/** One failure, or a function that is asked at each call whether it fails. */
+type Failing = Failure | ((name: string) => boolean) | undefined;
+
+let watch: { readonly calls: OutsideCall[]; readonly failure: Failing; failed: number } | undefined;
 
 function shouldFail(name: string): boolean {
   if (watch === undefined) return false;
@@ -29,10 +32,21 @@ function shouldFail(name: string): boolean {
   const nth = calls.filter((each) => each.name === name).length + 1;
   calls.push({ name, nth });
 
-  const fails = name === failure?.name && (failure.isLasting ? nth >= failure.nth : nth === failure.nth);
+  const fails =
+    typeof failure === 'function'
+      ? failure(name)
+      : name === failure?.name && (failure.isLasting ? nth >= failure.nth : nth === failure.nth);
   if (fails) watch.failed += 1;
   return fails;
 }
+
+export const isVaultCall = (name: string): boolean => /^(read|list|stat) /.test(name);
+
+/** Each call fails once. One that is made again also fails for good. */
+export const listFailures = (calls: readonly OutsideCall[]): Failure[] => [
+  ...calls.map((call) => ({ ...call, isLasting: false })),
+  ...calls.filter(({ nth }) => nth === 2).map(({ name }) => ({ name, nth: 1, isLasting: true })),
+];
 
 function callVault(operation: string, { root }: { readonly root: string }, key: string): void {
   const name = `${operation} ${root.split('/').at(-1)}/${key}`;
@@ -59,17 +73,18 @@ jest.unstable_mockModule('../../../src/local/folder/folder-read.ts', () => ({ ..
 function nameRequest(chunk: unknown): string | undefined {
   const text = Buffer.from(chunk as string).toString('latin1');
   if (/^[A-Z]+ \S+ HTTP/.test(text)) return text.split(/[ ?]/, 2).join(' ');
-  if (text.includes('\0database\0')) return 'login';
+  const [, database] = text.split('\0database\0');
+  if (database !== undefined) return `login ${database.split('\0', 1)}`;
 
   // A query of PostgreSQL, or the body of a request.
   const isCall = /^[QP]\0|^[{[]|^Action=/.test(text);
   return isCall ? text.replace(/[^a-z]+/gi, ' ').slice(0, 120) : undefined;
 }
 
-/** Runs `work`, and lists its outside calls. A connection fails by being reset. `failed` counts the failed calls. */
-export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Failure) {
+/** Runs `work`, and lists its outside calls. A connection is refused, or reset at a call. `failed` counts the failed calls. */
+export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Failing) {
   const own = { calls: [], failure, failed: 0 };
-  const { write } = Socket.prototype;
+  const { write, connect } = Socket.prototype;
 
   // The fakes' servers run in this process too. Their sockets have a `server`, and pipes have no address.
   const isClient = (socket: Socket) =>
@@ -82,6 +97,15 @@ export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Fai
     return false;
   };
 
+  Socket.prototype.connect = function (this: Socket, ...args: unknown[]): Socket {
+    if (!inCommand.getStore() || !shouldFail('connect')) return Reflect.apply(connect, this, args);
+
+    const refusal = Object.assign(new Error('connect ECONNREFUSED 127.0.0.1'), { code: 'ECONNREFUSED' });
+    Reflect.set(this, 'connecting', true);
+    setImmediate(() => this.destroy(refusal));
+    return this;
+  };
+
   watch = own;
   try {
     const result = await inCommand.run(true, work);
@@ -89,5 +113,6 @@ export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Fai
   } finally {
     watch = undefined;
     Reflect.deleteProperty(Socket.prototype, 'write');
+    Socket.prototype.connect = connect;
   }
 }
