@@ -24,7 +24,7 @@ export function getFindingState({ alarm, severity }: Pick<HealthFinding, 'alarm'
   return isUndecided ? 'unknown' : 'fail';
 }
 
-/** A node that is stopped, or out of this machine's reach, only warns: its next backup reports it. */
+/** A check that this machine need not be able to run, as of a database in another network, only warns. */
 export const getNotCheckedState = ({ hasFailed }: Pick<NotChecked, 'hasFailed'>): State =>
   hasFailed === true ? 'unknown' : 'warn';
 

@@ -44,6 +44,7 @@ import { createJobRunner, type JobRunnerOptions, VAULT_TIMEOUT_SECONDS } from '.
 import { openLiveNodes } from './nodes/live-nodes.ts';
 import { ALL_CHECKS, createConfigCheckJobs } from './registry.ts';
 import { planRetiredChecks, type RetiredChecks } from './retired.ts';
+import { checkStateNotes } from './vault/state-notes.ts';
 import { createVaultReads, type VaultReads } from './vault-reads.ts';
 
 export interface AssessOptions extends Partial<JobRunnerOptions> {
@@ -170,7 +171,7 @@ export function createCheckRunner(
       );
       const lastAudits = losses.vaults.map(({ audit }) => audit);
       if (ctx !== undefined && includesRetired) retired = await planRetiredChecks(ctx, lastAudits, selected, inspector);
-      return toLossFindings(losses, now);
+      return [...toLossFindings(losses, now), ...(ctx === undefined ? [] : await checkStateNotes(ctx, selected))];
     };
     const jobs: CheckJob[] = [
       ...(ctx
@@ -199,7 +200,11 @@ export function createCheckRunner(
     const ofRetired = await runJobs(retired.jobs);
     const seconds = options.deadlineSeconds ?? VAULT_TIMEOUT_SECONDS;
     const withWaits = withTimeLimit(seconds, signal, () => addWaits(found, selected, waitPorts));
-    const results = markFailedReads([...((await withWaits.catch(ignoreError(CheckTimedOut))) ?? found), ...ofRetired]);
+    const results = markFailedReads([...((await withWaits.catch(ignoreError(CheckTimedOut))) ?? found), ...ofRetired], {
+      nodes: selected.map(({ name }) => name),
+      reachable: listNodesBackedUpHere(ctx, selected, maintenance),
+      isPatient: timeoutSeconds >= NODE_TIMEOUT_SECONDS,
+    });
     const hasRun = new Set(results.map(({ check }) => check.id));
     // Without a config, nothing says which of the other checks apply.
     const applicable = ctx
@@ -223,6 +228,18 @@ export function createCheckRunner(
   };
 }
 
+/** Leaves out those in maintenance, which may be stopped. */
+function listNodesBackedUpHere(
+  ctx: Context | undefined,
+  nodes: readonly CheckedNode[],
+  maintenance: readonly Maintenance[],
+): string[] {
+  if (ctx === undefined || ctx.config.vault.readOnly === true) return [];
+
+  const local = nodes.filter(({ schedule }) => schedule?.enabled === true && schedule.isOnAws !== true);
+  return local.map(({ name }) => name).filter((name) => !maintenance.some(({ node }) => node === name));
+}
+
 /** Without a config, a signed record that the schedule is off shows that a node is retired. */
 async function listUnscheduledNodes(
   nodes: readonly CheckedNode[],
@@ -235,6 +252,7 @@ async function listUnscheduledNodes(
 
   const names: string[] = [];
   for (const node of nodes.filter((each) => each.schedule === undefined && wasRead(each))) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the node then must be restorable
     const schedule = await inspector.readSchedule(node).catch(() => undefined);
     if (schedule?.enabled === false && schedule.chain === undefined) names.push(node.name);
   }
@@ -279,6 +297,7 @@ async function selectConfiguredNodes(
   const names = await mapConcurrent(selected, async (node) => {
     if (schedules === undefined) return node.name;
     const read = () => schedules.readSchedule(node);
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check of the schedule reads it too, and shows the failure
     const schedule = await withTimeLimit(VAULT_TIMEOUT_SECONDS, signal, read).catch(() => node.schedule);
     return schedule?.enabled === true ? node.name : undefined;
   });

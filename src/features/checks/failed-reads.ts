@@ -1,8 +1,11 @@
 import type { CheckFinding, CheckResult } from '../../core/checks/results.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
+import { CheckTimedOut } from '../../io/async/time-limit.ts';
 import { isDatabaseAbsent } from '../../io/postgres/absence.ts';
 import { DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword } from '../../io/postgres/errors.ts';
-import { isServerFailure } from '../../protocols/shared/answers.ts';
+import { isDatabaseGone } from '../../io/postgres/failures.ts';
+import { LightningSilent } from '../../protocols/lightning/errors.ts';
+import { isNodeAbsent, isServerFailure } from '../../protocols/shared/answers.ts';
 
 const DATABASE_FAILURES = [DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword];
 
@@ -10,12 +13,41 @@ const DATABASE_FAILURES = [DatabaseUnavailable, LoginRefused, PostgresToolFailed
 function isFailedRead(error: unknown): boolean {
   if (error instanceof VaultUnavailable) return true;
   if (DATABASE_FAILURES.some((Failure) => error instanceof Failure)) return !isDatabaseAbsent(error);
-  return isServerFailure(error);
+  return isServerFailure(error) && !isNodeAbsent(error);
 }
 
-const markFinding = (finding: CheckFinding): CheckFinding =>
-  isFailedRead(finding.failure ?? finding.error) ? { ...finding, hasFailed: true } : finding;
+/** What a run of the checks expects of the running nodes. */
+export interface Expectation {
+  /** The names of all checked nodes. */
+  readonly nodes: readonly string[];
+  /** Those that this machine backs up now, so that it must be able to reach them. */
+  readonly reachable: readonly string[];
+  /** Whether the nodes had as long to answer as a script gives them. A glance at `status` does not wait. */
+  readonly isPatient: boolean;
+}
+
+/** Whether the check has met silence at a node that must answer. */
+function isUnexpectedSilence({ check, subject }: CheckResult, finding: CheckFinding, expected: Expectation): boolean {
+  const error = finding.failure ?? finding.error;
+  const concerned = (finding.nodes ?? [finding.subject ?? subject]).filter((name) => expected.nodes.includes(name));
+  const mustAnswer = (names: readonly string[]) =>
+    names.length > 0 && names.every((name) => expected.reachable.includes(name));
+
+  if (isDatabaseGone(error)) return mustAnswer(concerned.length > 0 ? concerned : expected.nodes);
+  if (check.needs !== 'node' || !mustAnswer(concerned)) return false;
+
+  const isLate = error instanceof CheckTimedOut || (error === undefined && finding.problem === 'DATABASE_UNREAD');
+  return isLate ? expected.isPatient : isNodeAbsent(error) || error instanceof LightningSilent;
+}
 
 /** Marks the checks that would have run, had a read not failed. They raise no alarm, but never count as passed. */
-export const markFailedReads = (results: readonly CheckResult[]): CheckResult[] =>
-  results.map((result) => ({ ...result, findings: result.findings.map(markFinding) }));
+export function markFailedReads(results: readonly CheckResult[], expected: Expectation): CheckResult[] {
+  return results.map((result) => {
+    const findings = result.findings.map((finding) => {
+      const hasFailed =
+        isFailedRead(finding.failure ?? finding.error) || isUnexpectedSilence(result, finding, expected);
+      return hasFailed ? { ...finding, hasFailed } : finding;
+    });
+    return { ...result, findings };
+  });
+}

@@ -4,14 +4,16 @@ import { listProblems } from '../../../src/core/checks/problems.ts';
 import { toErrorFinding, toUnreadFinding } from '../../../src/core/checks/results.ts';
 import type { LedgerholdError } from '../../../src/core/errors.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
-import { markFailedReads } from '../../../src/features/checks/failed-reads.ts';
+import { type Expectation, markFailedReads } from '../../../src/features/checks/failed-reads.ts';
 import { CheckTimedOut } from '../../../src/io/async/time-limit.ts';
-import { DatabaseUnavailable, LoginRefused } from '../../../src/io/postgres/errors.ts';
+import { HostUnreachable } from '../../../src/io/http/http-errors.ts';
+import { DatabaseUnavailable, LoginRefused, NoSuchDatabase } from '../../../src/io/postgres/errors.ts';
+import { LightningSilent } from '../../../src/protocols/lightning/errors.ts';
 
 const now = new Date('2026-11-01T00:00:00Z');
 
 /** One check throws the error, and another shows it. */
-function assess(error: LedgerholdError) {
+function assess(error: LedgerholdError, { reachable = [], isPatient = true }: Partial<Expectation> = {}) {
   const results = [toErrorFinding(error), toUnreadFinding('a fact', error)].map((finding, n) => ({
     check: { id: `check-${n}`, title: `check ${n}`, needs: 'node' as const },
     subject: 'bank',
@@ -19,7 +21,12 @@ function assess(error: LedgerholdError) {
     findings: [finding],
   }));
   const recovery = [{ node: 'bank', restorable: 'yes' as const }];
-  return toAssessment({ now, results: markFailedReads(results), skipped: [], recovery });
+  return toAssessment({
+    now,
+    results: markFailedReads(results, { nodes: ['bank'], reachable, isPatient }),
+    skipped: [],
+    recovery,
+  });
 }
 
 test.each([
@@ -34,4 +41,16 @@ test.each([
 
   expect(assessment).toMatchObject({ state, needsAttention: state === 'unknown', findings: [] });
   expect(listProblems(assessment)).toMatchObject([{ main: { state }, preventedChecks: ['check 0', 'check 1'] }]);
+});
+
+test.each([
+  ['a stopped database', new DatabaseUnavailable('connect ECONNREFUSED 127.0.0.1:1', 'Start it.'), 'unknown'],
+  ['a lost database', new NoSuchDatabase('database "bank" does not exist', 'Restore it.'), 'unknown'],
+  ['a stopped node', new HostUnreachable('bank', 'ECONNREFUSED'), 'unknown'],
+  ['a stopped lightningd', new LightningSilent('lightning-rpc', 'ENOENT'), 'unknown'],
+  ['a time limit', new CheckTimedOut(20), 'warn'],
+])('%s passes only if the node is backed up elsewhere, and pages nobody', (_, error, atAGlance) => {
+  expect(assess(error, { reachable: ['bank'] })).toMatchObject({ state: 'unknown', findings: [] });
+  expect(assess(error, { reachable: ['bank'], isPatient: false }).state).toBe(atAGlance);
+  expect(assess(error).state).toBe('warn');
 });

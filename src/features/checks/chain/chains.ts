@@ -51,7 +51,7 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   });
   for (const each of validators) await addFindings(() => checkValidator(name, each, { genesis, height: head }, signal));
   // Without the monitor nothing else can be checked.
-  if (head === undefined) return findings;
+  if (head === undefined) return findings.map((each, at) => (at === 0 ? { ...each, nodes: [name] } : each));
   const height = head;
   let found: FoundEnd | undefined;
   await addFindings(async () => {

@@ -12,7 +12,6 @@ import {
   findChanges,
   getBackupInventory,
 } from '../../../core/rotation/inventory.ts';
-import { ignoreAbsentDatabase } from '../../../io/postgres/absence.ts';
 import { getBackupSynchronizers } from '../../../protocols/canton/synchronizers.ts';
 import { describeSynchronizerUpgradeSinceSet } from '../../../protocols/canton/upgrades.ts';
 import { queryLiveInventories } from '../../restore/survey/inventories.ts';
@@ -39,8 +38,7 @@ async function checkSynchronizers(ctx: CheckContext, prepared: PreparedNode): Pr
     const before = getBackupSynchronizers(last.value, component);
     if (before.length === 0) continue;
 
-    // The check of the positions names a database that is absent.
-    const read = await tryRead(() => database.readSynchronizers().catch(ignoreAbsentDatabase));
+    const read = await tryRead(() => database.readSynchronizers());
     if (read.failure !== undefined) {
       const text = `the synchronizers of ${node.name}/${component} are not compared: ${read.failure.message}`;
       unread.push(toUnreadDatabaseFinding(text, read.failure));

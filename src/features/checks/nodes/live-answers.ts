@@ -1,7 +1,6 @@
 import type { DatabaseReader } from '../../../core/aws/probe.ts';
 import { type LedgerholdError, readOrElse, tryRead } from '../../../core/errors.ts';
 import { withTimeLimit } from '../../../io/async/time-limit.ts';
-import { ignoreAbsentDatabase } from '../../../io/postgres/absence.ts';
 import type { SetNode } from '../../../protocols/schema/node-schema.ts';
 import type { Context } from '../../shared/context.ts';
 import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
@@ -17,7 +16,7 @@ export interface LiveQuestion<T> {
   readonly seconds?: number | undefined;
 }
 
-/** By component. A database that is absent is in neither: the check of the positions names it. */
+/** By component. */
 export interface LiveAnswers<T> {
   readonly answers: Map<string, T>;
   readonly failures: Map<string, LedgerholdError>;
@@ -42,7 +41,7 @@ export async function askLiveDatabases<T>(
     for (const { name, role } of asked) {
       const read = await tryRead(async () => {
         const database = databases.get(name);
-        return database && ask(database, role).catch(ignoreAbsentDatabase);
+        return database && ask(database, role);
       });
       pending.delete(name);
       if (read.failure !== undefined) failures.set(name, read.failure);

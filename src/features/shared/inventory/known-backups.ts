@@ -13,13 +13,14 @@ import type { Context } from '../context.ts';
 import { createStateStore } from '../state.ts';
 
 /** A node's newest backup by `getVaultId`, so that a new address is no loss. */
-const openStore = (ctx: LoadedConfig, node: string) =>
+export const openKnownBackups = (ctx: LoadedConfig, node: string) =>
   createStateStore<Readonly<Record<string, KnownBackup>>>(ctx, `newest-${node}.json`);
 
 /** The state folder may be another user's, or a crash may have cut the file. */
 const readStore = (ctx: LoadedConfig, node: string) =>
-  openStore(ctx, node)
+  openKnownBackups(ctx, node)
     .read()
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- `checkStateNotes` shows the failure
     .catch(() => undefined);
 
 /** The logs of manifests that these nodes write. */
@@ -51,7 +52,7 @@ export async function rememberNewestBackups(
     const head = await readHeadManifest(vault, getManifestLog({ kind }), name).catch(ignoreViolation);
     if (head === undefined) return;
     const newest = { name, kind, seq: head.value.seq, sha256: head.sha256 };
-    await openStore(ctx, name).write({ ...(await readStore(ctx, name)), [getVaultId(vault)]: newest });
+    await openKnownBackups(ctx, name).write({ ...(await readStore(ctx, name)), [getVaultId(vault)]: newest });
   };
   await mapConcurrent(nodes, (node) => runBestEffort(() => remember(node)));
 }

@@ -12,12 +12,13 @@ export type JobFailure = z.infer<typeof JobFailure>;
 /** The audit fails for a vault's address, and the copy for a retired node's name. */
 type Job = 'audit' | 'copy';
 
-const openStore = (ctx: LoadedConfig, job: Job) => createStateStore<unknown>(ctx, `${job}-failures.json`);
+export const openJobFailures = (ctx: LoadedConfig, job: Job) => createStateStore<unknown>(ctx, `${job}-failures.json`);
 
 /** Empty if the file is damaged, or closed to this user. */
 export async function readJobFailures(ctx: LoadedConfig, job: Job): Promise<ReadonlyMap<string, JobFailure>> {
-  const stored = await openStore(ctx, job)
+  const stored = await openJobFailures(ctx, job)
     .read()
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- `checkStateNotes` shows the failure
     .catch(() => undefined);
   return new Map(Object.entries(z.record(z.string(), JobFailure).safeParse(stored).data ?? {}));
 }
@@ -36,5 +37,5 @@ export async function noteJobFailures(
     return [subject, { message, remedy, since, lastAt: toInstant(ctx.clock.now()) }] as const;
   });
   // `serve` has warned already if the state folder cannot be written.
-  await runBestEffort(() => openStore(ctx, job).write(Object.fromEntries(failures)));
+  await runBestEffort(() => openJobFailures(ctx, job).write(Object.fromEntries(failures)));
 }
