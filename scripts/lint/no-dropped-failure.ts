@@ -8,6 +8,14 @@ const FAILURE_CLASS = /^(?:LedgerholdError|CaptureFailed|\w+Unavailable)$/;
 /** An expression below one of these only decides which way the code takes. */
 const TESTS = ['BinaryExpression', 'UnaryExpression', 'IfStatement'];
 
+/** A handler that has one of these passes an error on. */
+const RETHROWS = /\bthrow\b|\.throwIfAborted\(|\bPromise\.reject\(/;
+
+/** Without one of these, a `try` block only parses or computes. */
+const READS = /\bawait\b|Sync\(/;
+
+const RETURNS_VALUE = /\breturn\s+[^;]/;
+
 const SHOW_IT = 'Throw the failure, or show it in the result as "not checked".';
 
 /** A failed read must not pass for an answer. `src/core/errors.ts` has the helpers that this rule watches. */
@@ -67,8 +75,36 @@ export const noDroppedFailure: Rule = {
       if (isDropped && reads.some(isComparedWithFailureClass)) reportWithin(handler);
     };
 
+    const getCode = (node: Node): string =>
+      sourceCode
+        .getTokens(node)
+        .map(({ value }) => (value === 'return' || value === 'throw' || value === 'await' ? ` ${value} ` : value))
+        .join('');
+
+    /** Whether the value of a promise is used, and not only its end. */
+    const isUsed = ({ parent }: Node): boolean => {
+      if (parent?.type === 'AwaitExpression' || parent?.type === 'ChainExpression') return isUsed(parent);
+      return (
+        parent?.type !== 'ExpressionStatement' && !(parent?.type === 'UnaryExpression' && parent.operator === 'void')
+      );
+    };
+
+    /** A handler that answers for any error without looking at it. An empty block answers nothing. */
+    const isCatchAll = (handler: Node | undefined): boolean => {
+      if (handler?.type !== 'ArrowFunctionExpression' || !ignoresParameter(handler)) return false;
+      const code = getCode(handler.body);
+      return !RETHROWS.test(code) && (handler.body.type !== 'BlockStatement' || RETURNS_VALUE.test(code));
+    };
+
     return {
-      CatchClause: (node) => checkHandler(node, node.param),
+      TryStatement({ block, handler }) {
+        if (handler === null) return;
+        checkHandler(handler, handler.param);
+
+        const code = getCode(handler.body);
+        const isAnswer = handler.param === null && RETURNS_VALUE.test(code) && !RETHROWS.test(code);
+        if (isAnswer && READS.test(getCode(block))) reportWithin(handler);
+      },
       CallExpression(node) {
         const callee = sourceCode.getText(node.callee);
         const [first, second] = node.arguments;
@@ -79,6 +115,10 @@ export const noDroppedFailure: Rule = {
         if (callee === 'tryRead' && !keepsFailure(node)) context.report({ node, message: SHOW_IT });
         if (callee.endsWith('.catch') && first?.type === 'ArrowFunctionExpression')
           checkHandler(first, first.params[0]);
+
+        const onFailure = callee.endsWith('.catch') ? first : callee.endsWith('.then') ? second : undefined;
+        if (onFailure !== undefined && isCatchAll(onFailure) && isUsed(node))
+          context.report({ node: onFailure, message: SHOW_IT });
       },
     };
   },

@@ -86,6 +86,12 @@ const SAMPLES: Readonly<Record<string, readonly (readonly [line: string, rule?: 
     ['const h = await tryRead(read); export const i = h.failure ? h.failure.message : h.value;'],
     ['try { read(); } catch (error) { if (!(error instanceof LedgerholdError)) throw error; }', 'no-dropped-failure'],
     ['try { read(); } catch (error) { if (error instanceof LedgerholdError) warn(error.message); }'],
+    ['export const j = await read().catch(() => []);', 'no-dropped-failure'],
+    ['export const k = await read().then(Boolean, () => false);', 'no-dropped-failure'],
+    ['export async function l() { try { return await read(); } catch { return []; } }', 'no-dropped-failure'],
+    ['export function m() { try { return parse(); } catch { return undefined; } }'],
+    ['export const n = await read().catch(() => { throw new Unreadable(); });'],
+    ['await cleanUp().catch(() => undefined);'],
   ],
   'src/core/impure.ts': [
     ['export const time = Date.now();', 'no-restricted-properties'],

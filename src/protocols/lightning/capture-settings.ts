@@ -57,6 +57,7 @@ export async function captureSettings(
   const settings: StoredSettings = {
     format: 'ledgerhold/lightning-settings/1',
     plugin: isEncrypted ? plugin : plugin && { ...plugin, key: undefined },
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- most nodes have no such folder, and a restore looks in the usual place
     spools: await realpath(join(folder, 'ledgerhold-spool')).catch(() => undefined),
     files,
     args: toCommandLine(options),

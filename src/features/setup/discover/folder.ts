@@ -42,6 +42,7 @@ export async function discoverFolder(
     Object.entries(MARKS).flatMap(([name, mark]) =>
       name === (protocol ?? name) && existsSync(join(folder, mark)) ? { name, folder } : [],
     );
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the lines below refuse a folder without a node
   const below = (await readdir(given).catch(() => [])).flatMap((name) => find(join(given, name)));
   const [found, another] = find(given).length > 0 ? find(given) : below;
   if (found === undefined) {
@@ -82,6 +83,7 @@ function readRpcPort(folder: string, conf: NodeFiles): number | undefined {
 
 /** We skip the mark, but MultiChain reads it as a part of the first option's name. */
 async function explainByteOrderMark(folder: string): Promise<string | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only chooses the remedy of an error
   const text = await readFile(join(folder, 'multichain.conf'), 'utf8').catch(() => '');
   if (!text.startsWith('\uFEFF')) return undefined;
   return 'Its multichain.conf starts with a byte order mark, so MultiChain ignores the first line. Save the file as UTF-8 without BOM, and restart the node.';

@@ -115,6 +115,7 @@ export const requireOldNodeGone = (node: NewNode): RunCondition => ({
     const { handshakelocal: identity = '' } = (await node.readKeys(run)).runtime;
     const fence = await multichainFence.inspectBeforeStart?.(config, { identity, at: config.rpc }, ports);
     // A new node that is starting connects under the same address before it answers.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the recovery then refuses
     const isStarting = async () => node.folder !== undefined && isLocked(join(node.folder, '.lock')).catch(() => false);
     if (fence?.state === 'active' && !(await isStarting())) throw new OldNodeActive(config.name, fence.seen);
     return DONE;

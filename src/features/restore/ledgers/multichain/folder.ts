@@ -158,6 +158,7 @@ async function writeSeed(run: RunState, folder: string, seeds: readonly string[]
   const answers = await Promise.all(
     seeds.map(async (seed) => {
       const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(seed) ?? [];
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only chooses among the seeds
       return !isLive || isListening({ host, port: Number(port), timeout: SEED_TIMEOUT_MS }).catch(() => false);
     }),
   );
