@@ -57,6 +57,7 @@ export async function run(
 /** MEMBER_SUSPENDED pages for the first suspension. While it is raised, only this gauge can page for another. */
 async function reportSuspension(ports: DeliverMemberPorts, member: string): Promise<void> {
   ports.journal.note('suspended', { member });
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an unknown state pages, which is the safe side
   const isFurther = await wasAlarmRaised(ports, member).catch(() => true);
   if (isFurther) ports.gauges?.set('NewSuspensions', 1, { network: ports.network });
 }

@@ -23,6 +23,7 @@ export const handler = serve(startMissingBackups, run, (env, journal) => {
     answers: (url) =>
       createGuardedHttp({ origins: [], hosts: [new URL(url).hostname] })(url).then(
         ({ status }) => status < 500,
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- no answer is the answer, and the alarm stays
         () => false,
       ),
   };

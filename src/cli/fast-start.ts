@@ -50,6 +50,7 @@ export function createPrivateCacheFolder(home: string | undefined): string | und
     }
     return isPrivate(folder) ? folder : undefined;
   } catch {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the program runs without this cache
     return undefined;
   }
 }

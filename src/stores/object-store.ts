@@ -222,6 +222,7 @@ export function createObjectStore(
       return { bytes: await sending.catch(rejectTranslated) };
     },
     // The vault's role may lack the right.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds advice about costs
     hasEndlessVersions: () => call((sdk) => sdk.hasEndlessVersions(`${folder}sets/`)).catch(() => false),
   };
 }

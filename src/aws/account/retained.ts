@@ -147,6 +147,7 @@ export const discoverRetainedSecondVault = (
 export const tryFetchCaller = (region: string) =>
   createStsClient(region)
     .send(new GetCallerIdentityCommand({}))
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- no caller takes an unknown account for the expected one
     .catch(() => undefined);
 
 export const tryFetchCallerAccount = async (region: string) => (await tryFetchCaller(region))?.Account;

@@ -8,6 +8,7 @@ import {
 } from '@aws-sdk/client-s3';
 import { PASSED_KEY } from '../../core/storage/test-part.ts';
 import { VaultUnfit } from '../../core/vault.ts';
+import { isServerOutage } from '../../io/async/outages.ts';
 import { succeeds } from '../../io/async/succeeds.ts';
 import { createS3BucketContext, getListPrefix, type S3Bucket, type S3VaultOptions } from './bucket.ts';
 import { getNewObjectParams, tryCommitConditionalWrite } from './commit.ts';
@@ -45,7 +46,11 @@ export async function testCompatibilityIfNotAws(options: S3VaultOptions, retest 
   await assertPutIsWriteOnce(bucket);
   // Small backups work without uploads in parts, so only a retest demands them.
   const overwrite = uploadInPartsOnce(bucket, FIRST_TEST_KEY);
-  if (await (retest ? overwrite : overwrite.catch(() => false))) throw createVaultUnfitError(bucket, OVERWRITES);
+  const ignoreUnsupported = (error: unknown): false => {
+    if (retest || isServerOutage(error)) throw error;
+    return false;
+  };
+  if (await overwrite.catch(ignoreUnsupported)) throw createVaultUnfitError(bucket, OVERWRITES);
   if (retest) await uploadInPartsOnce(bucket, SECOND_TEST_KEY);
   else await putObjectOnce(bucket, SECOND_TEST_KEY, buildCanaryBody('whether listings have all there is'));
   await assertListingsComplete(bucket);

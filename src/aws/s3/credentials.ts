@@ -37,6 +37,7 @@ export function describeEnvironmentSession(url: string, { expiresAt }: Environme
 /** Undefined unless the client has a session that is written into a profile. The SDK knows the expiry of all others. */
 export async function describeProfileSession(url: string, client: S3Client): Promise<string | undefined> {
   // The first request reports credentials that cannot be loaded.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds advice
   const credentials = await client.config.credentials().catch(() => undefined);
   const isWritten = credentials !== undefined && 'CREDENTIALS_PROFILE' in Object(Reflect.get(credentials, '$source'));
   if (!isWritten || credentials.sessionToken === undefined || credentials.expiration !== undefined) return undefined;

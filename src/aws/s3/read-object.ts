@@ -132,6 +132,7 @@ async function openRange(
  */
 async function assertStoredCrc32(bucket: S3Bucket, key: string, version: VersionSelector, crc: number): Promise<void> {
   const request = new HeadObjectCommand({ ...getVersionParams(bucket, key, version), ChecksumMode: 'ENABLED' });
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller’s digest checks the bytes
   const head = await bucket.client.send(request).catch(() => undefined);
   const stored = head?.ChecksumType === 'FULL_OBJECT' ? head.ChecksumCRC32 : undefined;
 

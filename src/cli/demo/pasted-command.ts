@@ -39,6 +39,7 @@ function findRealPath(path: string): string | undefined {
   try {
     return realpathSync(path);
   } catch {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only shortens a printed command
     return undefined;
   }
 }

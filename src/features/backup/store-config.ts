@@ -63,17 +63,20 @@ async function encryptConfig(ctx: Context, root: object): Promise<ConfigContent[
  */
 export async function readMacKey({ config, path, secrets }: LoadedConfig): Promise<string> {
   const random = randomBytes(32).toString('hex');
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a random key only stores the config once more
   if (config.signing.keyFile !== undefined) return readTextFile(path(config.signing.keyFile)).catch(() => random);
   const folder = findStateFolders(path('.'), config.network, secrets.env).current;
   const file = join(folder, 'config-mac-key');
   return writeInStateFolder(folder, async () => {
     if (!existsSync(file)) await writeFileAtomically(file, random);
     return readTextFile(file);
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a random key only stores the config once more
   }).catch(() => random);
 }
 
 /** False if the page is not beside the config. */
 async function isRecoveryPageOutdated(ctx: Context): Promise<boolean> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds a reminder
   const page = await readTextFile(getRecoveryPagePath(ctx)).catch(() => undefined);
   const getFacts = (text: string) =>
     removeSpliceInstallations(text).split(`\n${REHEARSAL_HEADING}`, 1).join().replace(/\s/g, '');

@@ -51,6 +51,7 @@ export async function listConfiguredCheckedNodes(
   });
   const readSources = async (node: SetNode) => {
     // The `config` check reports why the addresses are not known.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check of the config shows the same failure
     const prepared = await live?.prepare(node).catch(() => undefined);
     return prepared ? listAllSourceAddresses(config, prepared) : listDeployedSourceAddresses(config, node);
   };

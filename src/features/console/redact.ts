@@ -13,6 +13,7 @@ export async function listKnownSecrets(env: Environment, loaded?: LoadedConfig):
   const values = AWS_SECRET_VARIABLES.map((name) => env[name] ?? '');
   if (loaded !== undefined) {
     for (const { secret } of findSecretReferences(loaded.config)) {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a secret that cannot be read is in no output
       if (secret.secretsManager === undefined) values.push(await readSecret(secret, loaded.secrets).catch(() => ''));
     }
   }

@@ -116,6 +116,7 @@ export function createConsoleService(
       const listed = jobs.list().map(withAdvice);
       const stateGeneration = generation;
       // The state, or a view, says why the source is unreachable.
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the page only reads its views again
       const [state, sourceVersion] = await Promise.all([source.readState(), source.readVersion().catch(() => null)]);
       const version = sha256(Buffer.from(JSON.stringify([stateGeneration, sourceVersion])));
       const actions = allowActions && person?.role !== 'viewer' ? Object.keys(source.actions) : [];

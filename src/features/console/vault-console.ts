@@ -74,6 +74,7 @@ function createVaultSource(
   let lastKnown: { nodes: readonly NodeActivityJson[]; keys: string[] } = { nodes: [], keys: [] };
 
   const readInventory = async () => {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- without a key, nothing is shown as verified
     const [known, keys] = await Promise.all([listKnownNodes(vault, configured), ctx.readTrustedKeys().catch(() => [])]);
     const names = known.map(({ name }) => name);
     const [trust, marks] = await Promise.all([resolveTrustedKeys(vault, keys), readChangeMarks(vault, names)]);

@@ -72,6 +72,7 @@ async function createFolderAndParents(folder: string): Promise<void> {
     async (error: NodeJS.ErrnoException) => {
       if (error.code === 'EEXIST' && (await lstat(folder)).isDirectory()) return false;
       const parent = dirname(folder);
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- creating the parent reports the failure
       if (error.code !== 'ENOENT' || (await lstat(parent).catch(() => undefined)) !== undefined) throw error;
       await createFolderAndParents(parent);
       return true;

@@ -19,6 +19,7 @@ export async function withOnceLock<T>(ctx: LoadedConfig, work: () => Promise<T>)
   const own = createLeaseHolderId();
   // A link gets its name and its content in one step.
   const isTaken = async () => (await symlink(own, path).catch(getErrorCode)) === 'EEXIST';
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- this lock only saves work, and the vault’s leases keep runs apart
   const readHolder = () => readlink(path).catch(() => '');
   const remove = () => rm(path).catch(() => {});
   for (let attempt = 0; process.platform === 'linux' && attempt < 2 && (await isTaken()); attempt += 1) {

@@ -92,6 +92,7 @@ const createExistsError = (file: string, remedy = 'Edit it, or name another with
   new FileExists(`${file} exists; it was left as it is`, remedy);
 
 export async function assertConfigAbsent(file: string, remedy?: string): Promise<void> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- writing the file reports the failure
   if (await lstat(file).then(Boolean, () => false)) throw createExistsError(file, remedy);
 }
 
@@ -125,7 +126,9 @@ async function findMissingLines(file: string, lines: readonly string[]): Promise
 
 /** Keeps the files of a new config apart from those of another in its folder: `b-` for b.yaml. Empty if it is alone. */
 export async function chooseFilePrefix(file: string): Promise<string> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- no existing file is overwritten, whatever its name
   const names = (await readdir(dirname(file)).catch(() => [])).filter((name) => /\.ya?ml$/.test(name));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- no existing file is overwritten, whatever its name
   const texts = await Promise.all(names.map((name) => readFile(join(dirname(file), name), 'utf8').catch(() => '')));
   return texts.some((text) => /^vault:/m.test(text)) ? `${getConfigName(file)}-` : '';
 }

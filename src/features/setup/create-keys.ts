@@ -57,6 +57,7 @@ export async function createSigningKeys(folder: string): Promise<KeyFile[]> {
 /** Resolves to undefined if the file has something else. */
 async function writePublicKey(folder: string, name: string, pem: string): Promise<KeyFile | undefined> {
   if (await writeIfAbsent(join(folder, name), pem)) return { name, isNew: true };
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the file then counts as another one
   const present = await readTextFile(join(folder, name)).catch(() => '');
   return present.replace(/\s/g, '') === pem.replace(/\s/g, '') ? { name, isNew: false } : undefined;
 }

@@ -203,6 +203,7 @@ export function formatConfig(
 /** Leaves out the files that exist with the same text. Rejects with `FileExists` if one has another. */
 async function omitPresentFiles(files: Discovery['files'], path: (name: string) => string) {
   for (const [name, text] of files) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the file is then refused
     if (existsSync(path(name)) && (await readTextFile(path(name), MAX_JSON_FILE_BYTES).catch(() => '')) !== text)
       throw new FileExists(`${path(name)} exists; it was left as it is`, 'Move it away, or use another folder.');
   }

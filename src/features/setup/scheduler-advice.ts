@@ -41,6 +41,7 @@ async function describeStart(ctx: Context, isNewMachine: boolean): Promise<strin
   if (isNewMachine && !existsSync(unit)) await writeServiceUnit(ctx, configFile, folders).catch(() => null);
 
   const start = `Start the scheduled backups, unless they run elsewhere: \`${ctx.formatCommand(['serve'])}\``;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only chooses the advice
   const text = await readTextFile(unit).catch(() => undefined);
   if (text === undefined) return start;
 

@@ -62,6 +62,7 @@ export async function writeServiceUnit(
     .slice(example.indexOf('[Unit]'))
     .replace(/^(\w+)=.*$/gm, (line, key: string) => (key in settings ? `${key}=${settings[key]}` : line));
   const file = getServiceUnitFile(configFile);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next lines warn of the file
   if ((await writeIfAbsent(file, unit)) || (await readFile(file, 'utf8').catch(() => '')) === unit) return file;
   const message = `${file} was left as it is. Check that it has ReadWritePaths=${settings['ReadWritePaths']}`;
   report({ type: 'warning', message });

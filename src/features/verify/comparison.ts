@@ -90,6 +90,7 @@ export async function verifyAgainstBaselines(
 }
 
 async function readPreviouslySeenManifests(file: string): Promise<Seen | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next lines refuse the path
   const folder = await stat(dirname(file)).catch(() => undefined);
   if (folder?.isDirectory() !== true) {
     throw new UsageError(`${dirname(file)} is not a folder`, 'Name a file in an existing folder.');
@@ -138,6 +139,7 @@ async function readOtherCopy(
   { network, trust }: { readonly network: NetworkName | undefined; readonly trust: Trust },
 ): Promise<OtherCopy> {
   const location = parseVaultLocation(address, ctx.resolvePath('.'));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next lines refuse the path
   const stats = location.folder === undefined ? undefined : await stat(location.folder).catch(() => undefined);
   if (location.folder !== undefined && stats === undefined) {
     throw new UsageError(

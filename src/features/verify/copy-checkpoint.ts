@@ -91,6 +91,7 @@ async function assertOutsideVault(file: string, { url }: Vault): Promise<void> {
 }
 
 async function assertSeparateFile(file: string, otherPaths: readonly string[]): Promise<void> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the path is then compared as it is
   const others = await Promise.all(otherPaths.map((path) => resolveRealPath(path).catch(() => path)));
   if (!others.includes(file)) return;
 

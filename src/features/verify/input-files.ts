@@ -69,6 +69,7 @@ export async function* readBlocksOfNamedFile(files: readonly InputFile[], file: 
 /** Lists the files in a folder, except hidden ones. Any other path is returned as it is. */
 async function expandInputPath(ctx: BaseContext, name: string): Promise<string[]> {
   const path = ctx.resolvePath(name);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- opening the file reports the failure
   const stats = await stat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) return [name];
   const files = (await readdir(path)).filter((file) => !file.startsWith('.'));

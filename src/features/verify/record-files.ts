@@ -236,6 +236,7 @@ const MAX_FETCHED_BYTES = 1 << 20;
 async function fetchOrStream(vault: Vault, record: ChainRecord): Promise<StoredBytes> {
   const key = getRecordChainFileKey(record);
   const isSmall = record.file.size <= MAX_FETCHED_BYTES;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the stream reads it again, and throws
   const fetched = isSmall ? await vault.get(key, MAX_FETCHED_BYTES).catch(() => undefined) : undefined;
 
   return fetched === undefined ? vault.read(key) : [fetched];

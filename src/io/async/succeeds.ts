@@ -2,5 +2,6 @@
 export const succeeds = (promise: Promise<unknown>): Promise<boolean> =>
   promise.then(
     () => true,
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the failure is the answer of a probe
     () => false,
   );

@@ -159,6 +159,7 @@ async function fetchToken(
   );
   const { status } = response;
   const where = server.issuer + new URL(auth.tokenUrl).pathname;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an answer without a token is thrown below
   const body: unknown = await response.json().catch(() => undefined);
   const granted = TokenResponse.safeParse(body);
   if (status !== 200 || !granted.success) throw toTokenError(where, auth.clientId, status, body);

@@ -56,6 +56,7 @@ export function createTokenCache({ store, isUnattended = false }: TokenCacheOpti
   async function findKeptToken({ kept: own }: Slot, id: string, key: Buffer, { refused, now }: TokenRequest) {
     if (isValid(own, now()) && own.value !== refused) return own;
 
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a new token is then fetched
     const stored = unseal(await store?.read(id).catch(() => undefined), key);
     const valid = [stored, own].filter((token) => isValid(token, now()));
     const [newest] = valid.toSorted((a, b) => b.requestedAt - a.requestedAt);

@@ -79,6 +79,7 @@ export const parseMajorVersion = (version: string): number => Number.parseInt(ex
 
 async function listSystemToolFolders(): Promise<string[]> {
   const perRoot = SYSTEM.map(async ({ folder, versions }) => {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the search goes on, and fails if it finds no program
     const names = (await readdir(folder).catch(() => [])).filter((name) => versions.test(name));
     const parseVersion = (name: string) => Number(versions.exec(name)?.[1]);
     return names.sort((a, b) => parseVersion(b) - parseVersion(a)).map((name) => join(folder, name, 'bin'));
@@ -88,6 +89,7 @@ async function listSystemToolFolders(): Promise<string[]> {
 
 /** Follows links to the version's own folder, which has all of its programs. */
 async function resolveToolFolderSymlinks(folder: string, programs: readonly string[]): Promise<string | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the search goes on, and fails if it finds no program
   const paths = await Promise.all(programs.map((program) => realpath(join(folder, program)).catch(() => '')));
   // Debian's wrapper chooses a version by its own rules. The real programs are found anyway.
   if (paths.some((path) => path === '' || basename(path) === 'pg_wrapper')) return undefined;
@@ -111,6 +113,7 @@ async function readToolVersion(folder: string, programs: readonly string[]): Pro
     }
     return versionCache.get(key);
   } catch {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the search goes on, and fails if it finds no program
     return undefined;
   }
 }

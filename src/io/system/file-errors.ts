@@ -73,3 +73,10 @@ const describeCause = (cause: unknown): string => (types.isNativeError(cause) ? 
 export function ignoreMissingFile(error: unknown): undefined {
   if (getErrorCode(error) !== 'ENOENT') throw error;
 }
+
+/** Like `ignoreMissingFile`, but throws `FileUnreadable`. A file in place of a folder on the path counts as missing. */
+export const ignoreMissingOrThrowUnreadable =
+  (file: string) =>
+  (cause: unknown): undefined => {
+    if (!['ENOENT', 'ENOTDIR'].includes(getErrorCode(cause) ?? '')) throw new FileUnreadable(file, { cause });
+  };

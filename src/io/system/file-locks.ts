@@ -29,6 +29,7 @@ async function mayHaveFileOpen(pid: string, path: string): Promise<boolean> {
   const folder = `/proc/${pid}/fd`;
   try {
     for (const name of await readdir(folder)) {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the descriptor was closed after the listing
       if ((await readlink(`${folder}/${name}`).catch(() => '')) === path) return true;
     }
     return false;

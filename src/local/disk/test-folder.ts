@@ -89,16 +89,19 @@ export async function removeAbandonedTestFolders(parent: string): Promise<string
 /** Ignores the tests of other vaults: on the same schedule, they would keep this one from ever being tested. */
 export async function isOtherProcessTesting(parent: string, vaultUrl: string): Promise<boolean> {
   const running = (await listOtherTests(parent)).filter(({ isRunning }) => isRunning);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- at worst, two tests run at once
   const urls = running.map(({ folder }) => readFile(join(folder, VAULT_FILE), 'utf8').catch(() => undefined));
   return (await Promise.all(urls)).includes(vaultUrl);
 }
 
 async function listOtherTests(parent: string): Promise<{ folder: string; isRunning: boolean }[]> {
   const tests = [];
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a folder that cannot be read is never deleted
   for (const entry of await readdir(parent, { withFileTypes: true }).catch(() => [])) {
     if (!entry.isDirectory() || !entry.name.startsWith(PREFIX)) continue;
     const folder = join(parent, entry.name);
     const file = join(folder, HOLDER_FILE);
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a folder that cannot be read is never deleted
     const [holder, stats] = await Promise.all([readFile(file, 'utf8'), stat(file)]).catch(() => []);
     if (holder === undefined || stats === undefined || holder === ownHolder) continue;
     // A process that is seen to live may only be suspended, or have another time.

@@ -29,6 +29,7 @@ export async function listFolderKeys(tree: FolderTree, folderKey: string): Promi
   const known = readings.get(tree) ?? new Map<string, Promise<Reading>>();
   readings.set(tree, known);
   const pending = known.get(folderKey);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the folder is then read again
   const earlier = pending && (await pending.catch(() => undefined));
   if (earlier?.version !== undefined && earlier.version === (await readVersion(tree, folderKey))?.version)
     return earlier.keys;
@@ -60,7 +61,9 @@ async function readFolder(tree: FolderTree, folderKey: string): Promise<Reading>
 
 /** Opens the folder, because NFS may answer a plain `stat` from its cache. Undefined if it cannot be opened. */
 async function readVersion({ root }: FolderTree, folderKey: string) {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the folder is then read again
   const folder = await open(join(root, folderKey)).catch(() => undefined);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the folder is then read again
   const stats = await folder?.stat().catch(() => undefined);
   await folder?.close();
   return stats && { version: `${stats.ino} ${stats.ctimeMs} ${stats.mtimeMs}`, changedAt: stats.ctimeMs };

@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { getErrorCode, getErrorMessage, readOrElse } from '../../core/errors.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { findNearestExistingPath, isSameFileSystem } from '../disk/disk.ts';
 import { translateDiskErrors } from '../disk/disk-errors.ts';
@@ -10,15 +11,28 @@ type Mounts = Readonly<Record<string, string>>;
 
 const getMountsPath = (stateDir: string): string => join(stateDir, 'mounts.json');
 
-/** An unreadable file counts as empty: then each vault is opened as if for the first time. */
-const readRecordedMountPoints = async (stateDir: string): Promise<Mounts> =>
-  (await createJsonStore<Mounts>(getMountsPath(stateDir))
-    .read()
-    .catch(() => undefined)) ?? {};
+/** Empty if the state folder is another user's. Rejects with `VaultUnavailable` if the file is damaged. */
+async function readRecordedMountPoints(stateDir: string): Promise<Mounts> {
+  const file = getMountsPath(stateDir);
+  try {
+    return (await createJsonStore<Mounts>(file).read()) ?? {};
+  } catch (cause) {
+    if (['EACCES', 'ENOTDIR'].includes(getErrorCode(cause) ?? '')) return {};
+    throw new VaultUnavailable(
+      `it is not known whether the vault’s disk is mounted: ${getErrorMessage(cause)}`,
+      `Make sure that it is, and remove ${file}.`,
+      { cause },
+    );
+  }
+}
 
 /** Records the mount point of `vaultDir` in `stateDir`, unless both are on one disk or `stateDir` is read-only. */
 export async function recordMountPoint(stateDir: string, vaultDir: string): Promise<void> {
-  const mounts = await readRecordedMountPoints(stateDir);
+  const mounts = await readOrElse(
+    () => readRecordedMountPoints(stateDir),
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a damaged file is replaced
+    (): Mounts => ({}),
+  );
   const mount = await findMountPoint(vaultDir);
   if (mount === (mounts[vaultDir] ?? (await findMountPoint(stateDir)))) return;
   await createJsonStore<Mounts>(getMountsPath(stateDir))

@@ -9,8 +9,10 @@ const MAX_BYTES = 16_384;
 export async function findAgeIdentityFiles(folders: Iterable<string>): Promise<string[]> {
   const found: string[] = [];
   for (const folder of folders) {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller asks for a key that is not found
     for (const name of await readdir(folder).catch(() => [])) {
       const path = join(folder, name);
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller asks for a key that is not found
       if (await containsAgeSecretKey(path).catch(() => false)) found.push(path);
     }
   }

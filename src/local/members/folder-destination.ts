@@ -114,6 +114,7 @@ async function checkMemberFolder(
   canary: string,
   wasSound: boolean,
 ): Promise<MemberFault[]> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next line reports a fault
   const stats = await lstat(path).catch(() => undefined);
   if (stats?.isDirectory() !== true) return [createMissingFolderFault(path)];
   const vault = createTreeVault(tree);

@@ -31,6 +31,7 @@ export async function findSpoolSpace(): Promise<SpoolSpace> {
   const folder = tmpdir();
   const freeBytes = await statfs(folder).then(
     ({ bavail, bsize }) => bavail * bsize,
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- each member then reads from the vault
     () => 0,
   );
 

@@ -40,6 +40,7 @@ export class SpooledDownload {
 
     try {
       for (;;) {
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the reader continues from the vault
         const chunk = await this.#readChunk(offset).catch(() => undefined);
         if (chunk === undefined) break;
         if (chunk.length === 0) return;

@@ -26,6 +26,7 @@ export function createSignedCheckpointStore(
   );
   return {
     read: async () => {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- everything is then verified again
       const stored = await file.read().catch(() => undefined);
       const parsed = Checkpoint.safeParse(stored?.checkpoint);
       if (!parsed.success || typeof stored?.signature !== 'string') return undefined;

@@ -71,6 +71,7 @@ function canAccess(path: string, mode: number): boolean {
     accessSync(path, mode);
     return statSync(path).isDirectory();
   } catch {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the failure is the answer
     return false;
   }
 }
@@ -92,6 +93,7 @@ export async function writeInStateFolder<T>(folder: string, write: () => Promise
 /** What root writes into a service's folder must stay usable for the service. `file`: the path, if it is open. */
 export async function matchOwnerOfParent(path: string, file?: FileHandle): Promise<void> {
   if (process.getuid?.() !== 0) return;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the file then keeps its owner
   const { uid, gid } = await stat(dirname(path)).catch(() => ({ uid: 0, gid: 0 }));
   // Some file systems have no owners.
   if (uid !== 0) await (file?.chown(uid, gid) ?? lchown(path, uid, gid)).catch(() => {});

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type CheckFinding, toFailFinding, toWarnFinding } from '../../core/checks/results.ts';
 import { formatSetId } from '../../core/names.ts';
 import { formatBytes } from '../../core/text/format-bytes.ts';
-import { ignoreMissingFile } from '../../io/system/file-errors.ts';
+import { ignoreMissingFile, ignoreMissingOrThrowUnreadable } from '../../io/system/file-errors.ts';
 import type { NodeCheck } from '../contracts/ledger.ts';
 import { NodeInfo, readOrThrow } from './captures.ts';
 import { describeNewFundings } from './channel-backups.ts';
@@ -48,7 +48,8 @@ export const databaseCheck: NodeCheck<LightningNode> = {
   title: 'Lightning database',
   run: async (node, { signal, newestSet }) => {
     const { name, folder } = node;
-    const current = identifyReplica(await readFile(join(folder, SETTINGS_FILE), 'utf8').catch(() => ''));
+    const file = join(folder, SETTINGS_FILE);
+    const current = identifyReplica((await readFile(file, 'utf8').catch(ignoreMissingOrThrowUnreadable(file))) ?? '');
     const newest = await newestSet();
     if (newest === undefined) return findOptionalPlugin(node, signal);
 
@@ -115,11 +116,8 @@ export const spoolCheck: NodeCheck<LightningNode> = {
     const spool = join(folder, 'ledgerhold-spool');
     const names = (await readdir(spool, { recursive: true }).catch(ignoreMissingFile)) ?? [];
     // The plugin may delete a spool file between the listing and the `stat`.
-    const readSpoolFileSizeOrZero = (file: string) =>
-      stat(join(spool, file)).then(
-        ({ size }) => size,
-        () => 0,
-      );
+    const readSpoolFileSizeOrZero = async (file: string) =>
+      (await stat(join(spool, file)).catch(ignoreMissingOrThrowUnreadable(spool)))?.size ?? 0;
     const sizes = await Promise.all(names.filter((each) => each.endsWith('.log')).map(readSpoolFileSizeOrZero));
     const size = sizes.reduce((sum, each) => sum + each, 0);
     if (size === 0) return [{ level: 'ok', text: `${name}: no changes are waiting to be sent to its replica` }];

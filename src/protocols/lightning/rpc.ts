@@ -81,6 +81,7 @@ async function openSocket(
   const attempt = createConnection({ path: defaultPath, signal });
   const isConnected = await once(attempt, 'connect').then(
     () => true,
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the second attempt reports its failure
     () => false,
   );
   if (isConnected) return { path: defaultPath, socket: attempt };

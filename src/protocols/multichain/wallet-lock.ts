@@ -78,6 +78,7 @@ export async function withUnlockedWallet<T>(
   });
   unlockQueues.set(
     url,
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller gets the failure, and this only orders the queue
     queued.catch(() => undefined),
   );
   return await queued;

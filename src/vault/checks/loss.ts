@@ -204,6 +204,7 @@ export async function describeLosses(
   const nodes = listNodesOfLosses(losses);
   const what = nodes.length === 0 ? 'records' : `backups of ${formatNames(nodes)}`;
   const stored = Object.keys(audit?.nodes ?? {}).map((prefix) => parseNodeLog(prefix).name);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only refines a time in the advice
   const asOf = await findTimeBefore(vault, [...new Set([...nodes, ...stored])], since).catch(() => new Date(since));
   const before = quoteShellArg(`${address}${address.includes('?') ? '&' : '?'}asOf=${asOf.toISOString()}`);
   return {

@@ -122,6 +122,7 @@ export async function findNewestNumber(vault: Vault, numbered: NumberedKeys, pre
   newestFound.set(vault, searches);
   const earlier = searches.get(numbered.prefix);
   const search = async () => {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the search then begins at an earlier number
     const start = Math.max(0, ((await earlier?.catch(() => undefined)) ?? previousNewest) - 1);
     const later = await findNewestAfter(vault, numbered, start);
     // Nothing after the start: the vault has gone back.
@@ -140,6 +141,7 @@ export const recallNewestNumber = async (vault: Vault, { prefix }: NumberedKeys)
   (await newestFound
     .get(vault)
     ?.get(prefix)
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the search then begins at an earlier number
     ?.catch(() => 0)) ?? 0;
 
 /** Resolves to `start` if no document follows it. */

@@ -79,6 +79,7 @@ function createIdleGuard(url: string, { timer, stuck }: IdleTimeoutState) {
     const timeout = new AbortController();
     const pending = { waitingSince: timer.now() };
     const answer = work(timeout.signal, pending);
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller gets the failure from `answer`
     const answered = answer.then(() => false).catch(() => false);
     const timedOut = await Promise.race([answered, waitForIdleTimeout(pending, end.signal)]);
     end.abort();

@@ -14,6 +14,7 @@ export async function lookUpError(name: string): Promise<{ readonly kind: ErrorK
 
 /** The text is only displayed, so an installation without the manual works too. */
 async function readRemedy(name: string): Promise<string | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the text is only displayed
   const page = await readFile(join(MANUAL_FOLDER, 'errors.md'), 'utf8').catch(() => '');
   const row = page.split('\n').find((line) => line.startsWith(`| \`${name}\` |`));
   return row?.split('|')[3]?.trim();

@@ -125,6 +125,7 @@ async function deriveFromContents(
 /** Lets a restore test decrypt a record without a private key. Undefined unless this machine has stored it, and has that file still. */
 export async function openWithOriginal(ctx: LoadedConfig, record: StoredNodeFile): Promise<ByteFilter | undefined> {
   const { path, id, encoding } = record;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the test then needs the private key, and says so
   const original = await readContents(ctx.path(path), id !== undefined).catch(() => undefined);
   if (original === undefined || encoding !== 'age') return undefined;
   const { mac, secret } = await deriveFromContents(ctx, path, original.contents);

@@ -48,6 +48,7 @@ export const publicKeyCopyCheck: Check = {
   run: async (ctx) => {
     const { keyFile } = ctx.config.signing;
     // Any machine can fetch the public key of a KMS key. `signingCheck` reports a key file that cannot be used.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the check of the signing key shows the same failure
     const signer = keyFile === undefined ? undefined : await openSigner(ctx).catch(() => undefined);
     if (keyFile === undefined || signer === undefined) return [];
     if ((await findSigningKeyMismatch(ctx, ctx.vault)) !== undefined) return [];

@@ -11,6 +11,7 @@ export async function checkPasswordCommandsUnderUnit(ctx: CheckContext): Promise
     .flatMap((login) => login?.password?.command ?? []);
   if (commands.length === 0) return [];
   const file = getServiceUnitFile(ctx.resolvePath(ctx.configFile));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds advice about the unit that `init` wrote
   const unit = await readFile(file, 'utf8').catch(() => '');
   if (!/^ProtectSystem=strict/m.test(unit)) return [];
   const writable = [...unit.matchAll(/^ReadWritePaths=(.*)/gm)].map(([, paths]) => paths).join(' ');

@@ -28,6 +28,7 @@ async function readSchedules(reader: VaultReader): Promise<ViewData<'overview'>[
   const entries = await mapConcurrent(reader.configured?.config.nodes ?? [], async (node) => {
     if (!isChainNode(node)) return [[node.name, node.enabled ? getIntervalSeconds(node) : null] as const];
     // The checks say why a chain's settings cannot be read.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the page shows no interval
     const settings = await readSchedule(reader, node.name).catch(() => null);
     return settings === null ? [] : [[node.name, settings.enabled ? getChainIntervalSeconds(settings) : null] as const];
   });

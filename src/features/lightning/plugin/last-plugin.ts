@@ -30,6 +30,7 @@ export function createLastPluginCheck(): () => boolean {
       const fds = readdirSync(`/proc/${process.ppid}/fd`).filter((fd) => Number(fd) > 2);
       return !fds.some((fd) => pipes.has(readOrEmpty(() => readlinkSync(`/proc/${process.ppid}/fd/${fd}`))));
     } catch {
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the guards then stay armed
       return false;
     }
   };

@@ -28,6 +28,7 @@ export class Writers {
     });
     this.#admissionQueues.set(
       node,
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller gets the failure, and this only orders the queue
       admission.catch(() => undefined),
     );
     return admission;

@@ -12,6 +12,7 @@ export function readLastVaultCheckResult(folder: string, expectedVaultUrl?: stri
     const check = JSON.parse(readFileSync(join(folder, VAULT_CHECK_FILE), 'utf8')) as LightningVaultCheck;
     return expectedVaultUrl === undefined || check.url === expectedVaultUrl ? check : undefined;
   } catch {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the vault is then checked again
     return undefined;
   }
 }

@@ -155,6 +155,7 @@ function canMoveData(file: string, service: string): boolean {
     const keys = Object.keys(settings).filter((key) => !['ports', 'networks', 'restart'].includes(key));
     return keys.length > 0 || Object.values(volumes ?? {}).some((each) => Object.keys(each ?? {}).length > 0);
   } catch {
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a file that cannot be read counts as an override
     return true;
   }
 }

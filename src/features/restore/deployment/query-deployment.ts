@@ -13,6 +13,7 @@ const TIMEOUT_MS = 5_000;
 /** The output of a program; undefined if it is not installed, fails or does not answer. */
 async function tryRunProgram(environment: Environment, ...argv: readonly string[]): Promise<string | undefined> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- callers say that they cannot tell, or leave out advice
   const end = await runProgram({ argv, environment }, { signal }).catch(() => undefined);
   return end?.status === 0 ? end.stdout.toString() : undefined;
 }
@@ -51,6 +52,7 @@ const parseSpliceImageTag = (images: string): string | undefined =>
   /\/(?:canton-participant|validator-app):([\w][\w.-]*)/.exec(images)?.[1];
 
 /** Undefined if the file cannot be read. */
+// oxlint-disable-next-line ledgerhold/no-dropped-failure -- callers say that they cannot tell, or leave out advice
 const tryReadText = (path: string): Promise<string | undefined> => readFile(path, 'utf8').catch(() => undefined);
 
 /** The systemd unit of `ledgerhold serve`, if this machine has it under the name in `examples/systemd`. */

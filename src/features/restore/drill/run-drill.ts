@@ -102,6 +102,7 @@ async function namesOlderBackup(vault: Vault, { set = 'latest', node, isFresh }:
 /** Makes the folder for restored data absolute. Rejects with `UsageError` if it is not a folder. */
 export async function resolveDrillFolder(ctx: BaseContext, dir: string): Promise<string> {
   const path = ctx.resolvePath(dir);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the next lines refuse the folder
   const found = await stat(path).catch(() => undefined);
   if (found?.isDirectory() === true) return path;
   throw new UsageError(`${path} is not a readable folder`, 'Create it, or name another one with --dir.');

@@ -68,6 +68,7 @@ export async function unpackSecretFolder(
 async function removeStaleTemporaryFiles(path: string): Promise<void> {
   const folder = dirname(path);
   const start = `${basename(path)}.unfinished-`;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only cleans up
   const names = await readdir(folder).catch(() => []);
   for (const name of names) if (name.startsWith(start)) await rm(join(folder, name), { force: true, recursive: true });
 }
@@ -80,6 +81,7 @@ export async function assertFolderAbsentOrEmpty(path: string): Promise<void> {
 const isEmptyFolder = (path: string): Promise<boolean> =>
   readdir(path).then(
     (names) => names.length === 0,
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the folder is then refused
     () => false,
   );
 

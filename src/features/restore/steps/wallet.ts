@@ -113,6 +113,7 @@ export async function setAside(
 /** Under `sudo`, what `work` writes into a node's folder goes to the owner of the folder around it, or the node could not start. */
 export async function withFolderOwner(folder: string, work: () => Promise<void>): Promise<void> {
   if (process.getuid?.() !== 0) return work();
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- root fails only for a path that does not exist yet
   let top = await realpath(folder).catch(() => folder);
   while (!existsSync(dirname(top))) top = dirname(top);
   const before = await listRootsFiles(top);
@@ -125,6 +126,7 @@ export async function withFolderOwner(folder: string, work: () => Promise<void>)
 
 /** By inode and time of birth, parents first. Follows no link. */
 async function listRootsFiles(path: string, found = new Map<string, string>()): Promise<Map<string, string>> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- root fails only for a path that does not exist yet
   const stats = await lstat(path).catch(() => undefined);
   if (stats?.uid === 0) found.set(`${stats.ino} ${stats.birthtimeMs}`, path);
   if (stats?.isDirectory() === true)

@@ -46,6 +46,7 @@ export function createAuditJob(ctx: ServeContext, recordFailure?: FailureRecorde
 
   return async (signal: AbortSignal): Promise<boolean> => {
     const now = ctx.clock.now().getTime();
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the audit then runs
     const idle = await store.read().catch(() => undefined);
     if (idle?.vaults === vaults && idle.from <= now && now < idle.until) return false;
     // A long listing would otherwise take 130 MB more, for pages that are garbage at once.

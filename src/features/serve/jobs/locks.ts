@@ -26,6 +26,7 @@ export function createLockRenewal(ctx: ServeContext): (signal: AbortSignal) => P
     let hasNews = false;
     for (const vault of vaults) {
       // Without the file, every lock is set again.
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the job then runs
       states ??= { ...(await store.read().catch(() => undefined)) };
       const before = states[vault.id];
       const intervalMs = before?.failure === undefined ? getRenewalIntervalMs(vault.policy) : RETRY_MS;

@@ -27,6 +27,7 @@ export function createPeriodicJob<T>(
 
   return async (signal) => {
     const at = ctx.clock.now().getTime();
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the job then runs
     last ??= await store.read().catch(() => undefined);
     if (last?.setup === setup && last.at <= at && at < last.at + intervalMs) return last.result;
 

@@ -55,6 +55,7 @@ export async function runNodeLoop(
 /** Creates the question, asked during the sleep after a slot's work, whether there is a reason to work again at once. */
 function createWakeCheck(node: ServedNode, due: Date, end: SlotResult, { steps }: ServePorts): WakeCheck {
   // If the vault does not answer, the run reports that.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the run reads it again
   if (isPostponed(end)) return async () => !(await steps.isInMaintenance?.(node.name).catch(() => false));
   if (end.state === 'done') return async () => (await node.findExtraSlot?.(due)) !== undefined;
   if (end.state === 'running' || end.run !== undefined) return async () => false;

@@ -190,6 +190,7 @@ async function inspectNode({ signal }: DiscoveryContext, url: string, fallback: 
   const [genesisHash = ''] = await node.fetchHashes([0], signal);
   const connection = { name: host, rpc, retry };
   // A proxy may refuse this call, and backups do not need it.
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the genesis is still compared with block 0
   const id = await callOne(connection, { method: 'eth_chainId', params: [] }, signal).catch(() => ({}));
   return { client, node, genesisHash, chainId: 'result' in id ? id.result : undefined };
 }

@@ -23,6 +23,7 @@ const NETWORK_FILE_SYSTEMS = new Set([0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x
 
 /** Whether a folder is on a network file system. False if unknown, which at worst causes a needless warning. */
 export async function isNetworkMount(folder: string): Promise<boolean> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- at worst it causes a needless warning
   const found = await statfs(folder).catch(() => undefined);
   return found !== undefined && NETWORK_FILE_SYSTEMS.has(found.type);
 }

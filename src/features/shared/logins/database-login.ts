@@ -93,6 +93,7 @@ export async function runPasswordCommand(
   };
   const environment = { ...env, DB_HOST: host, DB_PORT: String(port), DB_USER: user };
   const signal = AbortSignal.timeout(timeoutSeconds * 1000);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- `fail` throws
   const end = await runProgram({ argv: splitShellWords(command), environment, cwd }, { signal }).catch(() =>
     fail(`has not ended after ${timeoutSeconds} s`),
   );

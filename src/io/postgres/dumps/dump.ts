@@ -21,7 +21,7 @@ import {
   TableChanged,
   UnsupportedDump,
 } from '../errors.ts';
-import { openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
+import { NOTES_UNREAD_NOTE, openSnapshot, type Snapshot } from '../sessions/snapshot.ts';
 import { extractVersion } from '../tool-folder.ts';
 import type { ToolOptions } from '../tools.ts';
 import { assertTablesUnchanged, checkSchemasUnchanged, explainDumpFailure } from './outdated-snapshot.ts';
@@ -48,6 +48,8 @@ export function listUnreadDumps(facts: Readonly<Record<string, string>>): string
       return `${component} is stored unchecked, and only pg_restore can restore it: ${why}. Update Ledgerhold`;
     if (name.endsWith(`.${SCHEMAS_UNCHECKED_NOTE}`))
       return `${component} is stored, but not checked for a schema or enum value that was renamed during the dump: ${why}. If a migration ran, back up again`;
+    if (name.endsWith(`.${NOTES_UNREAD_NOTE}`))
+      return `${component} is stored without the record of its owner, roles and extensions, so a restore cannot check that the server has them: ${why}. Back up again`;
     return [];
   });
 }

@@ -18,6 +18,7 @@ export async function listCachedToolFolders(environment: NodeJS.ProcessEnv): Pro
   const caches = [getCacheFolder(environment)];
   if (environment['LEDGERHOLD_CACHE'] === undefined) caches.push(SHARED_CACHE);
   const folders = [...new Set(caches)].map(async (cache) =>
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the search goes on, and fails if it finds no program
     (await readdir(cache).catch(() => [])).flatMap((name) => {
       const [, major] = /^(?:server|programs)-(\d+)/.exec(name) ?? [];
       return major === undefined ? [] : [{ folder: join(cache, name, 'bin'), name, major: Number(major) }];

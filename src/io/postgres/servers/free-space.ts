@@ -21,6 +21,7 @@ export async function queryFreeSpace(
   if (!host.startsWith('/') && !/^(?:localhost|127\..*|::1)$/.test(host)) return undefined;
   // If the server runs in a container, its pid may belong to an unrelated process on this machine.
   if (folder === process && !(await hasPostmasterPidWithPort(folder, port))) return undefined;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- callers say that the free space is not known
   const found = await statfs(folder).catch(() => undefined);
   return found === undefined ? undefined : found.bavail * found.bsize;
 }
@@ -35,6 +36,7 @@ export async function queryLogGrowth(session: Session, loadedBytes: number): Pro
 
 /** Whether the folder belongs to the PostgreSQL server on `port`, according to line 4 of its `postmaster.pid`. */
 async function hasPostmasterPidWithPort(folder: string, port: number): Promise<boolean> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- callers say that the free space is not known
   const lines = await readFile(join(folder, 'postmaster.pid'), 'utf8').catch(() => '');
   return lines.split('\n')[3] === String(port);
 }

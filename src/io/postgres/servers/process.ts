@@ -81,6 +81,7 @@ async function waitUntilReady(
   signal?: AbortSignal,
   readyText = '',
 ): Promise<boolean> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the server then does not count as ready
   const read = (path: string) => readFile(join(folder, path), 'utf8').catch(() => '');
   for (let waited = 0; waited < timeoutMs && signal?.aborted !== true && supervisor.exitCode === null; waited += 10) {
     const pidFile = await read('data/postmaster.pid');

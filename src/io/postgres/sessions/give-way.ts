@@ -43,8 +43,10 @@ export async function watchForWaiter(
   { database }: Connection,
   signal: AbortSignal,
 ): Promise<CaptureFailed | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an abort ends the watch
   while (await setTimeout(POLL_MS, true, { signal }).catch(() => false)) {
     // `pg_dump` has its own connection, and may well finish without this one.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- only the courtesy to a waiting session ends
     const rows = await findWaiter(session).catch(() => undefined);
     if (rows === undefined) break;
     const [pid, application, table] = rows[0] ?? [];

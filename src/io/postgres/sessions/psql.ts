@@ -104,6 +104,7 @@ export async function openPsqlSession(connection: Connection, options: ToolOptio
 async function isDatabaseMissing(connection: Connection, options: ToolOptions): Promise<boolean> {
   if (connection.database === 'template1') return false;
   const database = connection.database === 'postgres' ? 'template1' : 'postgres';
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the first login’s own error is reported
   const session = await openPsqlSession({ ...connection, database }, options).catch(() => undefined);
   if (session === undefined) return false;
   try {

@@ -39,6 +39,7 @@ export async function openTcpSession(connection: Connection): Promise<Session> {
     // The timeout is for an unreachable server, which would never confirm the close.
     close: () =>
       waitAtMost(
+        // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only closes the connection
         client.end().catch(() => undefined),
         CLOSE_TIMEOUT_MS,
       ),

@@ -209,6 +209,7 @@ async function assertReadable(file: string, name: string): Promise<void> {
 
 /** Each file is read more than once, so it must be a regular file. A missing file is reported when it is opened. */
 async function assertRegularFile(file: string, name: string): Promise<void> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- opening the file reports the failure
   const stats = await stat(file).catch(() => undefined);
   if (stats === undefined || stats.isFile()) return;
   throw new OtherForm(

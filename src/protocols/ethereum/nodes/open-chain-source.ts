@@ -78,6 +78,7 @@ const hasIpHost = (url: string): boolean => isIP(URL.parse(url)?.hostname.replac
 /** Returns an empty list for a hostname that cannot be resolved here, such as one that only a proxy knows. */
 async function resolveUrlToIpUrls(url: string, resolve: Resolve): Promise<(string | undefined)[]> {
   const target = new URL(url);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a name that only a proxy knows cannot be compared
   const addresses = await resolve(target.hostname).catch(() => []);
   return addresses.map(({ address, family }) => {
     target.hostname = family === 6 ? `[${address}]` : address;

@@ -146,6 +146,7 @@ export async function withRestartGuard<T>(
   const before = await readFolderFingerprints(state.folder);
   const hasRestarted = async (): Promise<boolean> => {
     // A file that vanishes during the scan also counts as a change.
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it then counts as a change
     const after = await readFolderFingerprints(state.folder).catch(() => []);
     return after.join('\n') !== before.join('\n') || (await isDataFolderLocked(state));
   };

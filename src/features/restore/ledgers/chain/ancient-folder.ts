@@ -75,6 +75,7 @@ async function listData(folder: string): Promise<string[]> {
 }
 
 const isClaimed = async (folder: string, datadir: string): Promise<boolean> =>
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a folder that is not known to be ours is refused
   (await readFile(join(folder, CLAIM_FILE), 'utf8').catch(() => undefined)) === datadir;
 
 /**

@@ -42,6 +42,7 @@ export async function askClient(
     argv: container === undefined ? argv : buildDockerRun({ image: container.image }, argv),
     environment: { ...environment, ...given },
   };
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the version is then unknown, and the import runs the same program
   const end = await runProgram(command, { signal: AbortSignal.timeout(VERSION_TIMEOUT_MS) }).catch(() => undefined);
   const stdout = end?.stdout.toString() ?? '';
   if (end === undefined || end.status === 0) return { binary, version: number.exec(stdout)?.[1] };

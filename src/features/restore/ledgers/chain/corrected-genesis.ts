@@ -62,6 +62,7 @@ async function openObservedChain(
   file: string,
   { vault, records }: ImportedBlocks,
 ): Promise<ObservedChain | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the client reports a genesis that cannot be read
   const rules = readGenesisRules(client, await readTextFile(file, MAX_JSON_FILE_BYTES).catch(() => ''));
   const node = records.at(-1)?.node;
   return rules === undefined || node === undefined ? undefined : { vault, node, rules };
@@ -102,6 +103,7 @@ async function readAllHeaders(
 ): Promise<HeaderFindings | undefined> {
   const file = join(work, 'header-findings.json');
   const rules = chain.rules.digest;
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the headers are then read again
   const kept = KeptFindings.safeParse(tryParseJson(await readFile(file, 'utf8').catch(() => ''))).data;
 
   const to = records.at(-1)?.end.number ?? 0;

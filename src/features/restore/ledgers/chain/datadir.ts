@@ -8,6 +8,7 @@ import { GenesisUse } from '../../../../core/chain/genesis-use.ts';
 import { getErrorCode } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
 import type { ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
+import { ignoreMissingOrThrowUnreadable } from '../../../../io/system/file-errors.ts';
 import { createFile, writeFileAtomically } from '../../../../io/system/replace-file.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { describeDatabaseFormat } from '../../../../protocols/ethereum/restore/storage.ts';
@@ -44,6 +45,7 @@ const Mark = z.object({
 });
 export type Mark = z.infer<typeof Mark>;
 
+// oxlint-disable-next-line ledgerhold/no-dropped-failure -- a key that cannot be read is never deleted
 const readTextIfAny = (path: string): Promise<string | undefined> => readFile(path, 'utf8').catch(() => undefined);
 
 const NO_DATABASE = 'nothing';
@@ -51,7 +53,9 @@ const BLOCK_FOLDERS = Object.values(CLIENT_COMMANDS).flatMap(({ database }) => d
 
 /** The mark outlasts `rm -r DATADIR/*`, and then says only that the directory is ours. */
 export async function readMark(datadir: string): Promise<Mark> {
-  const mark = Mark.safeParse(tryParseJson((await readTextIfAny(join(datadir, MARK_FILE))) ?? '')).data ?? {};
+  const file = join(datadir, MARK_FILE);
+  const text = await readFile(file, 'utf8').catch(ignoreMissingOrThrowUnreadable(file));
+  const mark = Mark.safeParse(tryParseJson(text ?? '')).data ?? {};
   return mark.folder === undefined || existsSync(join(datadir, mark.folder)) ? mark : { database: NO_DATABASE };
 }
 

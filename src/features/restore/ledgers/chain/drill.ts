@@ -236,6 +236,7 @@ async function buildTestJob(history: ValidHistory, options: ChainDrillOptions): 
     file: join(dir, 'plan.json'),
     // The first step says what is wrong with the file.
     genesis:
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the test then fails at its first step
       file === undefined ? tryParseJson(storedGenesis ?? '') : await readGenesisJson(file).catch(() => undefined),
     paths: { binary, container, args, datadir: join(dir, 'datadir'), genesis: 'GENESIS' },
     needsTessera: false,

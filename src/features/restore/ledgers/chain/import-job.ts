@@ -99,6 +99,7 @@ export async function applyGenesis(chain: ChainClient, genesis: string): Promise
 /** The genesis file in a form that clients read. A converted copy is written to the temporary folder. */
 async function ensurePlainUtf8Genesis({ places, work }: ChainRestore): Promise<string> {
   const file = join(work, 'genesis.json');
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the client reports a genesis that cannot be read
   const bytes = await readFile(places.genesis).catch(() => undefined);
   const text = bytes === undefined ? '' : decodeText(bytes);
   // No client reads a byte-order mark or UTF-16. A missing file is reported by the client.

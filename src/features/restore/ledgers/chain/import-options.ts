@@ -30,6 +30,7 @@ export function locateConfigFile({ client, places, environment }: NodeOptions): 
 /** Undefined if it cannot be read here. A wrapper around the client may still have it. */
 export async function tryReadConfigFile(chain: NodeOptions): Promise<string | undefined> {
   const file = locateConfigFile(chain);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the client gets the file as it is, and a comparison says that it is unread
   return file === undefined ? undefined : readFile(file, 'utf8').catch(() => undefined);
 }
 

@@ -71,6 +71,7 @@ export function locateNodeFiles(
 
 /** Undefined if the file cannot be read, or is no key. */
 export const readKeyFileId = async ({ keyPath, id }: NodeIdentity): Promise<string | undefined> =>
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- an unknown id is left to a person
   deriveNodeId(await readFile(keyPath, 'utf8').catch(() => ''), id);
 
 /** Whether the node would start with its own key and files. */

@@ -94,6 +94,7 @@ function listClientHazards(
 
 /** Restore tests use the vault's genesis, so none has tried a file that was edited since the last backup. */
 async function listGenesisHazards({ genesis }: ClientSettings, stored: string | undefined): Promise<string[]> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the import refuses a genesis that cannot be read
   const text = genesis === undefined ? '' : await readTextFile(genesis, MAX_JSON_FILE_BYTES).catch(() => '');
   if (stored === undefined || tryParseJson(text) === undefined) return [];
   if (isDeepStrictEqual(JSON.parse(toPublicGenesis(text)), tryParseJson(stored))) return [];

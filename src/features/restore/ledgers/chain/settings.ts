@@ -159,6 +159,7 @@ export async function provideGenesisFile(
 ): Promise<string | undefined> {
   if (storedGenesis === undefined) return genesis;
   const path = join(folder, `genesis-${sha256(Buffer.from(storedGenesis)).slice(0, 8)}.json`);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- writing the file reports the failure
   if ((await readFile(path, 'utf8').catch(() => undefined)) !== storedGenesis) await writeNewFile(path, storedGenesis);
   report({ type: 'progress', message: `the genesis from the vault is in ${path}` });
   return path;

@@ -44,6 +44,7 @@ export const WALLET_ARG = '--wallet=';
 export async function readWalletOption(run: RunState, target: LightningTarget): Promise<string | undefined> {
   const { args = [], files = {} } = (await readStoredSettings(run, target)) ?? {};
   const given = args.findLast((arg) => arg.startsWith(WALLET_ARG))?.slice(WALLET_ARG.length);
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the second read throws its failure
   const { options } = await loadLightningdConfig(run.ctx, listFolderArgs(target.folder, args), run.root).catch(() =>
     readConfig(run, target),
   );

@@ -167,6 +167,7 @@ export const getDefaultPlanFolder = ({ config }: Context, now: Date): string =>
 
 /** Rejects with `UsageError` if the path is taken. */
 export async function assertFolderAbsent(ctx: Context, folder: string): Promise<void> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- creating the folder reports the failure
   const found = await lstat(ctx.resolvePath(folder)).catch(() => undefined);
   if (found !== undefined) throw createFolderExistsError(folder);
 }

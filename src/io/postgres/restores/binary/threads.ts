@@ -19,6 +19,7 @@ const idle = new Map<Worker, NodeJS.Timeout>();
  * caller still has the text. Once it has resolved, no thread uses the task's buffers.
  */
 export const encodeOnThread = (task: EncodeTask): Promise<number | undefined> =>
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the caller then sends the text
   threadLimit(() => runTask(takeThread(), task)).catch(() => undefined);
 
 function runTask(thread: Worker, task: EncodeTask): Promise<number | undefined> {
