@@ -171,7 +171,10 @@ export function createCheckRunner(
       );
       const lastAudits = losses.vaults.map(({ audit }) => audit);
       if (ctx !== undefined && includesRetired) retired = await planRetiredChecks(ctx, lastAudits, selected, inspector);
-      return [...toLossFindings(losses, now), ...(ctx === undefined ? [] : await checkStateNotes(ctx, selected))];
+      return [
+        ...(await toLossFindings(losses, now)),
+        ...(ctx === undefined ? [] : await checkStateNotes(ctx, selected)),
+      ];
     };
     const jobs: CheckJob[] = [
       ...(ctx

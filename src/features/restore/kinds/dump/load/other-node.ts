@@ -1,8 +1,9 @@
-import { readOrElse } from '../../../../../core/errors.ts';
+import { type LedgerholdError, readOrElse } from '../../../../../core/errors.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { Facts } from '../../../../../core/sets/facts.ts';
 import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
 import type { Vault } from '../../../../../core/vault.ts';
+import { DatabaseNotReadable } from '../../../../../io/postgres/errors.ts';
 import { queryDatabaseFacts } from '../../../../../io/postgres/restore.ts';
 import { ForeignDatabase } from '../../../../../protocols/readers/position-reader.ts';
 import { listVaultSubfolderNames } from '../../../../../vault/logs/manifests.ts';
@@ -20,6 +21,8 @@ const REMEDY =
 export interface SetAsideOptions {
   readonly vault: Vault;
   readonly maySetAside?: AskSetAside | undefined;
+  /** Called if the login may replace the database, but not read whose it is. The database is only renamed. */
+  readonly onOwnerUnread?: (failure: LedgerholdError) => void;
 }
 
 /**
@@ -37,7 +40,13 @@ export async function assertTargetNotForeignDatabase(
   if (protocol === undefined || (await server.queryOwnership(target.database)) === undefined) return;
   const { positions } = protocol;
   const read = () => queryDatabaseFacts(source, target.database, positions.queries, tools);
-  const facts = await retryUnread({}, read).catch(ignoreLostData);
+  const facts = await readOrElse(
+    () => retryUnread({}, read),
+    (failure): undefined => {
+      if (failure instanceof DatabaseNotReadable) options?.onOwnerUnread?.(failure);
+      else ignoreLostData(failure);
+    },
+  );
   if (facts === undefined) return;
   const reading = positions.read(component.role, facts);
   if (reading.status === 'refused') assertNoOtherRole(destination, protocol, facts);

@@ -97,7 +97,9 @@ export async function restoreDatabasesOfSet(
   const open = await listUnfinishedTargets(destinations);
   for (const [destination, { names }] of open) {
     await assertOwnership(destination);
-    await assertTargetNotForeignDatabase(destination, set, options);
+    const onOwnerUnread = ({ message }: Error) =>
+      options.onWarning?.(`not checked: which node the old ${destination.target.database} belongs to (${message})`);
+    await assertTargetNotForeignDatabase(destination, set, { ...options, onOwnerUnread });
     await assertNoClients(destination, names);
   }
   const readiness = await requireRestoreReadiness(listPendingRestores(open, set), options);
