@@ -118,7 +118,7 @@ async function playHealthy<W extends World>(recovery: SweptRecovery<W>, failure?
   return end(`it never ends: ${told.slice(-3).join(' → ')}`);
 }
 
-/** A refusal must also stand when the command is repeated. */
+/** A refusal must also stand when the command is repeated. The last repeat makes the same calls as the one before. */
 const REFUSALS = 3;
 
 /** An operator who does and confirms the `usual` steps of this recovery, knows of no danger, and repeats the command. */
@@ -144,7 +144,9 @@ async function playRefused<W extends World>(
 
   const done: string[] = [];
   const asked: string[] = [];
+  let distinctCalls: readonly string[] = [];
   for (let refusals = 0; refusals < REFUSALS; ) {
+    distinctCalls = [...calls.made];
     const result = await runCommand(world, calls, { done: [...done], onStep });
     if (result === undefined || recovery.hasStarted(world))
       return { calls: calls.made, asked, fault: 'the node was started' };
@@ -159,7 +161,7 @@ async function playRefused<W extends World>(
     done.push(id);
   }
   const fault = failure === undefined && !hasHappened ? 'the run did not get to the danger' : undefined;
-  return { calls: calls.made, asked, fault };
+  return { calls: distinctCalls, asked, fault };
 }
 
 const toDisposable = <W extends World>(world: W): W & AsyncDisposable =>
