@@ -5,6 +5,7 @@ import type { Config } from '../../src/config/schema.ts';
 import { ECS_STOP_TAG, listEcsServices } from '../../src/core/restore/deployments.ts';
 import type { CommonNodeProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import { toEksConfig } from './eks-deployment.ts';
 import { findCommonPrefix } from './fleet-grants.ts';
 import { estimateCharacters, type Permission } from './restore-grants.ts';
 
@@ -24,6 +25,7 @@ export function listServiceConstructs({ name, deployment }: CommonNodeProps): IB
 /** A node's `deployment` as the config has it. Throws `PropsInvalid`. */
 export function toDeploymentConfig(node: CommonNodeProps): object | undefined {
   const { name, deployment } = node;
+  if (deployment?.eks !== undefined) return { ...deployment, eks: toEksConfig(name, { ...deployment.eks }) };
   if (deployment?.ecs === undefined) return deployment;
   const clusters = listServiceConstructs(node).map(({ cluster }) => cluster);
   // Two imports of one cluster can have different tokens.

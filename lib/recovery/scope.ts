@@ -23,7 +23,7 @@ export function buildRecoveryScope(config: Config): RecoveryScope {
     captures: Object.fromEntries(
       Object.entries(getCaptureSources(config)).filter(([name]) => nodes.some((node) => node.name === name)),
     ),
-    nodes: nodes.flatMap(({ deployment }) => (deployment?.ecs ? [{ deployment }] : [])),
+    nodes: nodes.flatMap(({ deployment }) => ((deployment?.ecs ?? deployment?.eks) ? [{ deployment }] : [])),
     secretArns: [...new Set(nodes.flatMap(listRecoverySecretArns))],
   };
 }

@@ -23,6 +23,7 @@ import { advanceRecovery, type WorkflowReport } from '../../src/core/restore/wor
 import { buildNotification } from '../../src/core/restore/workflow-notification.ts';
 import { sha256 } from '../../src/io/crypto/digest.ts';
 import { buildEcsPermissions } from '../operator/ecs-deployment.ts';
+import { hasEksNode } from '../operator/eks-deployment.ts';
 import { grantOperator } from '../operator/grants.ts';
 import { PublishedConfig } from '../operator/published-config.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
@@ -99,6 +100,7 @@ function grantRecovery(role: Role, storage: Storage, { captures, nodes, secretAr
   const constructs = grants?.databases.flatMap(({ construct }) => construct ?? []);
   grantOperator(role, storage, 'restore', {
     ecs: buildEcsPermissions(role, nodes),
+    hasEks: hasEksNode(nodes),
     databases: listGrantedDatabases(captures, constructs),
     logins,
     secretArns: secretArns.filter((arn) => ![...logins].some(({ secretFullArn }) => secretFullArn === arn)),

@@ -1,9 +1,10 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
+import { type EksFunctionPlan, planEksFunctions } from '../../src/config/aws/eks.ts';
 import { PAGER_ONLY } from '../../src/config/aws/problems.ts';
 import type { Config } from '../../src/config/schema.ts';
 import type { getStackName } from '../../src/core/aws/deployed-names.ts';
-import { addRemarks, toRemark } from '../app/remarks.ts';
+import { addRemarks, type Remark, toRemark } from '../app/remarks.ts';
 import { ChainBackup } from '../chain/backup.ts';
 import { buildDrillsProps, Drills } from '../drills/drills.ts';
 import { buildDrillTasksProps, DrillTasks } from '../drills/tasks.ts';
@@ -13,9 +14,10 @@ import { Delivery } from '../members/delivery.ts';
 import { buildDeliveryProps, buildMemberApiProps } from '../members/list.ts';
 import { UpgradedMemberApi } from '../members/upgraded-api.ts';
 import type { GrantContext } from '../operator/grants.ts';
+import { EksFunction } from '../recovery/eks-function.ts';
 import { markVaultAdopted } from '../refusals.ts';
 import { buildReportsProps, Reports } from '../reports/reports.ts';
-import { buildBackupProps, buildChainProps } from './backup-props.ts';
+import { buildBackupProps, buildChainProps, type GroupProps } from './backup-props.ts';
 import { GroupBackup, type GroupBackupProps } from './group-backup.ts';
 
 /** A construct that can be added and removed alone, if it has a stack of its own. */
@@ -48,16 +50,15 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   };
   const placeGroup = (group: number, node?: string) =>
     place({ kind: { group }, id: 'LedgerBackup', title: 'backup of', node });
-  // Whoever gives a topic has subscribed to it elsewhere.
-  const remarks = (first.remarks ?? []).flatMap((remark) => {
-    if (remark.id !== 'ledgerhold:notifies-nobody' || (own.alarmTopic ?? own.pagerTopic) === undefined) return [remark];
-    return own.alarmTopic === undefined ? [toRemark(PAGER_ONLY)] : [];
-  });
+  const remarks = adaptToOwnTopics(first.remarks ?? [], own);
   const recovery = first.recovery && { ...first.recovery, grants: options.grants };
   const main = new GroupBackup(...placeGroup(1), { ...first, remarks, own, document, recovery });
   const shared = { storage: main.storage, watch: main.watch };
-  for (const props of others)
-    new GroupBackup(...placeGroup(props.group, props.nodes?.[0]?.run.node), { ...props, ...shared });
+  const groups = others.map((props) => {
+    const group = new GroupBackup(...placeGroup(props.group, props.nodes?.[0]?.run.node), { ...props, ...shared });
+    return { group, props };
+  });
+  addEksFunctions(restoreTokens(planEksFunctions(config)), main, groups);
   for (const props of restoreTokens(buildChainProps(config))) {
     const { node } = props.chain;
     const part = { kind: { chain: node }, id: 'ChainBackup', title: `the chain ${node} of`, node };
@@ -88,4 +89,23 @@ export function createParts(config: Config, options: PartsOptions): GroupBackup 
   const { keyArn } = main.storage.envelopeKey;
   if (drills && Stack.of(drills) !== Stack.of(main) && Token.isUnresolved(keyArn)) Stack.of(main).exportValue(keyArn);
   return main;
+}
+
+/** Whoever gives a topic has subscribed to it elsewhere. */
+const adaptToOwnTopics = (remarks: readonly Remark[], own: NonNullable<PartsOptions['own']>): Remark[] =>
+  remarks.flatMap((remark) => {
+    if (remark.id !== 'ledgerhold:notifies-nobody' || (own.alarmTopic ?? own.pagerTopic) === undefined) return [remark];
+    return own.alarmTopic === undefined ? [toRemark(PAGER_ONLY)] : [];
+  });
+
+/** Each function is in the stack of its node's group. */
+function addEksFunctions(
+  plans: readonly EksFunctionPlan[],
+  main: GroupBackup,
+  others: readonly { readonly group: GroupBackup; readonly props: GroupProps }[],
+): void {
+  for (const plan of plans) {
+    const own = others.find(({ props }) => props.nodes?.some(({ run }) => run.node === plan.node));
+    new EksFunction(own?.group ?? main, plan);
+  }
 }

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Sha256 } from '../core/names.ts';
 import { NotACron, toCron } from '../core/time/cron.ts';
 import { findDrillTaskProblems } from './aws/drill-tasks.ts';
+import { findEksProblems } from './aws/eks.ts';
 import { findProbeProblems } from './aws/probes.ts';
 import { awaitsTakeOver } from './aws/second-account.ts';
 import { isChainNode } from './order.ts';
@@ -44,6 +45,7 @@ function* findDeploymentProblems(config: Config): Generator<PathProblem> {
   yield* findNonCronIntervalProblems(config);
   if (awaitsTakeOver(config)) yield [['vault'], NOT_TAKEN_OVER];
   yield* findProbeProblems(config);
+  yield* findEksProblems(config);
   yield* findDrillTaskProblems(config);
 }
 

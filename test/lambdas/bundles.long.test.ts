@@ -82,6 +82,7 @@ const environment = {
   SECURITY_GROUP: 'sg-isolated',
   DRILL_READER: 'reader',
   PROBED_NODE: '{"network":"acme","node":"one","protocol":"canton","databases":[]}',
+  EKS_SCOPE: '{"cluster":"ledger","namespace":"validator","deployments":["participant"]}',
   RDS_CA_FILE: 'ca.pem',
   SECOND_ROLE: 'arn:aws:iam::222222222222:role/keeper',
   INTERMEDIATE_KEY: '',

@@ -85,6 +85,8 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['After a blue/green switchover, or if you have put a node back yourself', 'accept-rollback --node validator-1'],
   ],
   'accept-no-pruning': [['Leave pruning off after a recovery', 'accept-no-pruning --node validator-1']],
+  'start-block manifest': [['Print what you apply to the cluster once', 'start-block manifest --node validator-1']],
+  'start-block release': [['Let a node start after an abandoned recovery', 'start-block release --node validator-1']],
   drill: [['Test a restore of the newest backup', `drill ${IDENTITY}`]],
   'postgres install': [['For servers of PostgreSQL 16', 'postgres install 16']],
   history: [

@@ -3,6 +3,7 @@ import type { CaptureSources } from '../../core/aws/capture-sources.ts';
 import type { SetNode, VpcPlacement } from '../nodes.ts';
 import { isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
+import { omitArchives } from '../sets/archives.ts';
 import { type BackupNode, getBackupNodes } from '../sets/backup-nodes.ts';
 import { type FargateNode, getCaptureSources, getFargateNodes } from './capture-sources.ts';
 import { type ProbeDeployment, planProbe } from './probes.ts';
@@ -20,13 +21,15 @@ export interface NodeGroup {
 
 /**
  * Resources for nodes. CloudFormation allows 500 in a stack; the vault, the steps and their alarms need less than 150.
- * A node needs up to 10 (its schedule and alarms), 6 more with dump tasks, 4 with a probe, and up to 2 for each component.
+ * A node needs up to 10 (its schedule and alarms), 6 more with dump tasks, 4 with a probe, 5 on EKS, and up to 2 for
+ * each component.
  */
 const MAX_NODE_RESOURCES = 350;
-const estimateStackResourceCount = (group: NodeGroup): number =>
+const estimateStackResourceCount = (group: NodeGroup, nodes: Config['nodes']): number =>
   group.nodes.reduce((sum, { run }) => sum + 10 + 2 * run.components.length, 0) +
   6 * Object.keys(group.fargate).length +
-  4 * group.probes.length;
+  4 * group.probes.length +
+  5 * omitArchives(nodes).filter(({ name, deployment }) => deployment?.eks && name in group.captures).length;
 
 /**
  * Divides nodes, in the order of the config, into groups that fit into a stack and a Lambda's environment. Only nodes
@@ -69,14 +72,14 @@ const mergeGroups = (group: NodeGroup, { nodes, captures, vpc, fargate, probes }
 /** The variable that `aws.serverSideEncryption` adds to the environment, with the ARN of a key. */
 const ENCRYPTION_BYTES = 110;
 
-function fitsInStack({ network, aws }: Config, group: NodeGroup): boolean {
+function fitsInStack({ network, aws, nodes }: Config, group: NodeGroup): boolean {
   const reservedBytes = aws?.serverSideEncryption === undefined ? 0 : ENCRYPTION_BYTES;
   const { captures, fargate } = group;
   const vpcs = Object.fromEntries(Object.entries(fargate).map(([node, { vpc }]) => [node, vpc]));
   return (
     computeCaptureEnvironmentBytes(network, captures, vpcs) + reservedBytes <= ENVIRONMENT_LIMIT &&
     estimateEnvironmentBytes(captures, Object.keys(fargate).length) <= ROUGH_LIMIT &&
-    estimateStackResourceCount(group) <= MAX_NODE_RESOURCES
+    estimateStackResourceCount(group, nodes) <= MAX_NODE_RESOURCES
   );
 }
 

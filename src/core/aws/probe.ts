@@ -180,9 +180,12 @@ export const ProbeRefused = defineCaptureFailure('ProbeRefused', 'refused');
 
 const MAX_FUNCTION_NAME_LENGTH = 64;
 
-/** The name of a node's probe in Lambda. If it would be too long, a digest replaces the node's name. */
-export function getProbeName(network: string, node: string, digest: Digest): string {
-  const prefix = `${getNamePrefix(network)}Probe_`;
+export const getProbeName = (network: string, node: string, digest: Digest): string =>
+  getNodeFunctionName('Probe', network, node, digest);
+
+/** The name in Lambda of a function that serves one node. If it would be too long, a digest replaces the node's name. */
+export function getNodeFunctionName(kind: 'Probe' | 'Eks', network: string, node: string, digest: Digest): string {
+  const prefix = `${getNamePrefix(network)}${kind}_`;
   if (prefix.length + node.length <= MAX_FUNCTION_NAME_LENGTH) return prefix + node;
   return (prefix + digest(new TextEncoder().encode(node))).slice(0, MAX_FUNCTION_NAME_LENGTH);
 }

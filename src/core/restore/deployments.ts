@@ -1,6 +1,8 @@
 import { quoteShellArg, quoteShellPath } from '../text/shell-quote.ts';
 import { type ComposeProject, formatCompose, isStartedDirectly } from './compose-call.ts';
 import type { Command } from './plan.ts';
+import { FIELD_MANAGER, getBlockKey } from './start-block.ts';
+import type { WorkloadScope } from './workloads.ts';
 
 interface StartAndStop {
   readonly start: string;
@@ -16,12 +18,29 @@ export interface SystemdUnits {
   readonly holdDir?: string | undefined;
 }
 
-interface KubernetesWorkloads {
+interface Deployments {
   readonly namespace: string;
   readonly deployments: readonly string[];
+  /** Default: their names decide. */
+  readonly apps?: readonly string[] | undefined;
+  /** The operator declares that no GitOps controller resets their replicas. */
+  readonly replicasIgnored?: boolean | undefined;
+}
+
+export interface KubernetesWorkloads extends Deployments {
   readonly context?: string | undefined;
   readonly postgres?: readonly string[] | undefined;
 }
+
+export interface EksWorkloads extends Deployments {
+  readonly cluster: string;
+  /** These three locate the function that calls the cluster. */
+  readonly network: string;
+  readonly node: string;
+  readonly region?: string | undefined;
+}
+
+export type ClusterWorkloads = KubernetesWorkloads | EksWorkloads;
 
 export interface EcsServices {
   readonly cluster: string;
@@ -34,6 +53,7 @@ export interface EcsServices {
 export interface Deployment {
   readonly compose?: ComposeProject;
   readonly kubernetes?: KubernetesWorkloads;
+  readonly eks?: EksWorkloads;
   readonly ecs?: EcsServices;
   readonly systemd?: SystemdUnits;
   readonly commands?: StartAndStop & { readonly dir: string; readonly postgres?: StartAndStop | undefined };
@@ -58,11 +78,12 @@ export interface NodeControl extends ServiceControl {
 
 /** `composeEnvironment`: what `docker compose` needs to start only PostgreSQL. Undefined for a node without databases. */
 export function buildNodeControl(
-  { compose, kubernetes, ecs, systemd, commands }: Deployment,
+  { compose, kubernetes, eks, ecs, systemd, commands }: Deployment,
   composeEnvironment?: Variables,
 ): NodeControl | undefined {
   if (compose !== undefined) return buildComposeControl(compose, composeEnvironment);
   if (kubernetes !== undefined) return buildKubernetesControl(kubernetes);
+  if (eks !== undefined) return buildEksControl(eks);
   if (ecs !== undefined) return buildEcsControl(ecs);
   return systemd === undefined ? commands && buildCommandControl(commands) : buildSystemdControl(systemd);
 }
@@ -108,44 +129,115 @@ export const formatKubectl = ({ context, namespace }: Pick<KubernetesWorkloads, 
 const LIST_PODS = `get pods '--field-selector=status.phase!=Failed,status.phase!=Succeeded' -o 'jsonpath={range .items[*]}{.metadata.ownerReferences[*].kind}/{.metadata.ownerReferences[*].name} {.metadata.name}{"\\n"}{end}'`;
 
 /** Ten times the default grace period. The pod of a lost machine never ends by itself. */
-const POD_WAIT_SECONDS = 300;
+export const POD_WAIT_SECONDS = 300;
+
+/** A symbol, so that the call is neither written to a plan nor read from one. */
+export const DEPLOYMENT_CALL = Symbol('deployment call');
+
+export interface EcsCall {
+  readonly verb: 'stop' | 'start';
+  readonly service: string;
+  readonly ecs: EcsServices;
+}
+
+export interface ClusterCall {
+  readonly verb: 'stop' | 'await-stop' | 'start';
+  readonly names: readonly string[];
+  readonly workloads: ClusterWorkloads;
+}
+
+/** A recovery makes the call. `run` is the equivalent for a person. */
+export interface CalledCommand extends Command {
+  readonly [DEPLOYMENT_CALL]: EcsCall | ClusterCall;
+}
+
+export const isCalledCommand = (command: Command): command is CalledCommand => DEPLOYMENT_CALL in command;
+
+export const isClusterApp = ({ apps }: Deployments, name: string): boolean =>
+  apps?.includes(name) ?? isAppService(name);
+
+/** All Deployments of a node, its apps last. */
+export function toWorkloadScope(node: Deployments): WorkloadScope {
+  const names = [...new Set([...node.deployments, ...(node.apps ?? [])])];
+  const { nodes = [], apps = [] } = Object.groupBy(names, (name) => (isClusterApp(node, name) ? 'apps' : 'nodes'));
+  return { namespace: node.namespace, deployments: [...nodes, ...apps] };
+}
+
+type WorkloadKind = 'deployment' | 'statefulset';
+
+const formatScale = (kubectl: string, kind: WorkloadKind, names: readonly string[], replicas: number): string =>
+  `${kubectl} scale --replicas=${replicas} ${names.map((name) => quoteShellArg(`${kind}/${name}`)).join(' ')}`;
+
+function buildPodWait(kubectl: string, kind: WorkloadKind, names: readonly string[]): Command {
+  // A ReplicaSet has the name of its Deployment, and a hash.
+  const owner =
+    kind === 'deployment' ? `ReplicaSet/(${names.join('|')})-[a-z0-9]+` : `StatefulSet/(${names.join('|')})`;
+  // If kubectl fails, that must not count as "no pods".
+  const gone = `pods=$(${kubectl} ${LIST_PODS}) && ! pods=$(printf '%s\\n' "$pods" | grep -E ${quoteShellArg(`^${owner} `)})`;
+  const limit = `n=$((n+1)); [ $n -lt ${POD_WAIT_SECONDS} ] || { echo "not gone: $pods" >&2; exit 1; }`;
+  return { run: `(n=0; until ${gone}; do ${limit}; sleep 1; done)`, why: 'wait until its pods are gone' };
+}
+
+/** `describe` gives a person's commands for the stop and the start of some Deployments. */
+function controlWorkloads(
+  workloads: ClusterWorkloads,
+  describe: (names: readonly string[], what: string) => Record<'stop' | 'start', Command>,
+): NodeControl {
+  const control = (names: readonly string[], what: string): ServiceControl => {
+    const withCall = (command: Command, verb: ClusterCall['verb']): CalledCommand => ({
+      ...command,
+      [DEPLOYMENT_CALL]: { verb, names, workloads },
+    });
+    const { stop, start } = describe(names, what);
+    const wait = buildPodWait(formatKubectl(workloads), 'deployment', names);
+    return { stop: [withCall(stop, 'stop'), withCall(wait, 'await-stop')], start: [withCall(start, 'start')] };
+  };
+  return controlServices(toWorkloadScope(workloads).deployments, control, (name) => isClusterApp(workloads, name));
+}
 
 function buildKubernetesControl(node: KubernetesWorkloads): NodeControl {
   const kubectl = formatKubectl(node);
-  const control = (kind: 'deployment' | 'statefulset', names: readonly string[], what: string): ServiceControl => {
-    const all = names.map((name) => quoteShellArg(`${kind}/${name}`)).join(' ');
-    // A ReplicaSet has the name of its Deployment, and a hash.
-    const owner =
-      kind === 'deployment' ? `ReplicaSet/(${names.join('|')})-[a-z0-9]+` : `StatefulSet/(${names.join('|')})`;
-    // If kubectl fails, that must not count as "no pods".
-    const gone = `pods=$(${kubectl} ${LIST_PODS}) && ! pods=$(printf '%s\\n' "$pods" | grep -E ${quoteShellArg(`^${owner} `)})`;
-    const limit = `n=$((n+1)); [ $n -lt ${POD_WAIT_SECONDS} ] || { echo "not gone: $pods" >&2; exit 1; }`;
-    return {
-      stop: [
-        { run: `${kubectl} scale --replicas=0 ${all}`, why: `stop ${what}` },
-        { run: `(n=0; until ${gone}; do ${limit}; sleep 1; done)`, why: 'wait until its pods are gone' },
-      ],
-      start: [{ run: `${kubectl} scale --replicas=1 ${all}`, why: `start ${what}` }],
-    };
-  };
+  const describe = (kind: WorkloadKind, names: readonly string[], what: string) => ({
+    stop: { run: formatScale(kubectl, kind, names, 0), why: `stop ${what}` },
+    start: { run: formatScale(kubectl, kind, names, 1), why: `start ${what}` },
+  });
+  const control = controlWorkloads(node, (names, what) => describe('deployment', names, what));
+  if (node.postgres === undefined) return control;
+
+  const { stop, start } = describe('statefulset', node.postgres, 'PostgreSQL');
   return {
-    ...controlServices(node.deployments, (names, what) => control('deployment', names, what)),
-    postgres: node.postgres && control('statefulset', node.postgres, 'PostgreSQL'),
+    ...control,
+    postgres: { stop: [stop, buildPodWait(kubectl, 'statefulset', node.postgres)], start: [start] },
   };
+}
+
+/** The command with which a person sets or lifts start blocks. */
+export function formatBlockCommand(node: ClusterWorkloads, verb: 'set' | 'lift', names: readonly string[]): string {
+  const changes = names.map((name) => quoteShellArg(`${getBlockKey(name)}${verb === 'set' ? '=1' : '-'}`));
+  // Flux would remove an annotation that has kubectl's own field manager.
+  const options = verb === 'set' ? ` --overwrite --field-manager=${FIELD_MANAGER}` : '';
+  return `${formatKubectl(node)} annotate namespace ${quoteShellArg(node.namespace)}${options} ${changes.join(' ')}`;
+}
+
+function buildEksControl(eks: EksWorkloads): NodeControl {
+  const kubectl = formatKubectl(eks);
+  const where = `with a kubectl for the cluster ${eks.cluster}`;
+  return controlWorkloads(eks, (names, what) => {
+    const scaleTo = (replicas: number): string => formatScale(kubectl, 'deployment', names, replicas);
+    // Without the scaling to 0, a ReplicaSet whose pods were refused waits for minutes before its next try.
+    const start = [scaleTo(0), formatBlockCommand(eks, 'lift', names), 'sleep 2', scaleTo(1)];
+    return {
+      stop: {
+        run: `${formatBlockCommand(eks, 'set', names)} && ${scaleTo(0)}`,
+        why: `block and stop ${what}, ${where}`,
+      },
+      start: { run: start.join(' && '), why: `lift the block, and start ${what}, ${where}` },
+    };
+  });
 }
 
 /** The tag in which a stopped ECS service keeps what its start must put back. */
 export const ECS_STOP_TAG = 'ledgerhold:before-recovery';
-
-/** A symbol, so that the call is neither written to a plan nor read from one. */
-export const ECS_CALL = Symbol('ECS call');
-
-/** A recovery makes the call with the AWS SDK. `run` is the equivalent for a person. */
-export interface EcsCommand extends Command {
-  readonly [ECS_CALL]: { readonly verb: 'stop' | 'start'; readonly service: string; readonly ecs: EcsServices };
-}
-
-export const isEcsCommand = (command: Command): command is EcsCommand => ECS_CALL in command;
 
 export const listEcsServices = ({ services, apps = [] }: EcsServices): string[] => [...new Set([...services, ...apps])];
 
@@ -155,15 +247,15 @@ export const isEcsApp = ({ apps }: EcsServices, service: string): boolean =>
 function buildEcsControl(ecs: EcsServices): NodeControl {
   const region = ecs.region === undefined ? '' : ` --region ${ecs.region}`;
   const update = `aws ecs update-service${region} --cluster ${ecs.cluster}`;
-  const stop = (service: string): EcsCommand => ({
+  const stop = (service: string): CalledCommand => ({
     run: `${update} --service ${service} --desired-count 0`,
     why: `stop ${service}; suspend its autoscaling first, and wait until its tasks have stopped`,
-    [ECS_CALL]: { verb: 'stop', service, ecs },
+    [DEPLOYMENT_CALL]: { verb: 'stop', service, ecs },
   });
-  const start = (service: string): EcsCommand => ({
+  const start = (service: string): CalledCommand => ({
     run: `${update} --service ${service} --desired-count 1`,
     why: `start ${service}, with its earlier number of tasks if it had more; then resume its autoscaling`,
-    [ECS_CALL]: { verb: 'start', service, ecs },
+    [DEPLOYMENT_CALL]: { verb: 'start', service, ecs },
   });
   return controlServices(
     listEcsServices(ecs),

@@ -85,6 +85,11 @@ export interface RecoveryStep<Reader = unknown, Actor = Reader> {
    * must still hold of the steps up to there is a condition of later ones.
    */
   readonly requires?: readonly Condition<Reader, Actor>[] | undefined;
+  /**
+   * Read like `requires`, and also during the action, where a failure is contained. They do not decide after which step
+   * a run continues.
+   */
+  readonly watches?: readonly Condition<Reader, Actor>[] | undefined;
   /** Without it, the run's `--timeout` limits the wait for this step. */
   readonly timeLimit?: StepTimeLimit<Reader> | undefined;
   /** A restore test carries it out too. Without this, the test records it as left out. */

@@ -1,5 +1,7 @@
 import * as z from 'zod';
 import { REGION_NAME } from '../../core/aws/partitions.ts';
+import { MAX_BLOCKED_NAME_LENGTH } from '../../core/restore/start-block.ts';
+import { ProbePlacement } from './node-fields.ts';
 import { defineExactlyOneSchema } from './values.ts';
 
 const startAndStop = {
@@ -8,6 +10,20 @@ const startAndStop = {
 };
 
 const EcsName = z.string().regex(/^[\w-]{1,255}$/, { error: 'write the name that ECS shows, not an ARN' });
+
+const defineKubernetesName = (pattern: RegExp, example: string) =>
+  z
+    .string()
+    .max(MAX_BLOCKED_NAME_LENGTH, { error: `write at most ${MAX_BLOCKED_NAME_LENGTH} characters` })
+    .regex(pattern, { error: `write only the name, such as ${example}` });
+
+export const NamespaceName = defineKubernetesName(/^[a-z0-9](?:[-a-z0-9]*[a-z0-9])?$/, 'validator');
+export const DeploymentName = defineKubernetesName(/^[a-z0-9](?:[-.a-z0-9]*[a-z0-9])?$/, 'participant');
+
+const replicasIgnored = z
+  .boolean()
+  .optional()
+  .describe('Declares that Argo CD or Flux ignores their replicas, so that no start block is needed');
 
 /** How the node is deployed. `restore run` stops and starts it this way. */
 export const Deployment = defineExactlyOneSchema({
@@ -27,11 +43,32 @@ export const Deployment = defineExactlyOneSchema({
     namespace: z.string(),
     deployments: z.array(z.string()).min(1).describe('Deployments to scale to 0 before a restore, and to 1 after it'),
     context: z.string().optional(),
+    replicasIgnored,
     postgres: z
       .array(z.string())
       .min(1)
       .optional()
       .describe('StatefulSets of its PostgreSQL, with one pod each. Stopped while their volumes are replaced'),
+  }),
+  eks: z.strictObject({
+    cluster: z
+      .string()
+      .regex(/^[0-9A-Za-z][\w-]{0,99}$/, { error: 'write the name that EKS shows, not an ARN' })
+      .describe('In the account and Region of the stack'),
+    namespace: NamespaceName,
+    deployments: z
+      .array(DeploymentName)
+      .min(1)
+      .max(16)
+      .describe('Deployments to stop before a restore, and to start after it'),
+    apps: z.array(DeploymentName).max(16).optional().describe('Deployments of its apps, which start after the others'),
+    replicasIgnored,
+    subnets: ProbePlacement.shape.subnets
+      .optional()
+      .describe('Private subnets that reach the cluster’s endpoint and the EKS API. Default: those of `probe`'),
+    securityGroups: ProbePlacement.shape.securityGroups
+      .optional()
+      .describe('Security groups from which the cluster accepts HTTPS. Default: those of `probe`'),
   }),
   ecs: z.strictObject({
     cluster: EcsName,

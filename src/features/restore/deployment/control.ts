@@ -38,8 +38,8 @@ export async function assertDeploymentsUsable(
   const commands = steps.filter(({ action }) => action === 'commands');
   const isByHand = commands.length === 0 || commands.some(({ id }) => done.includes(id));
   for (const node of nodes) {
-    for (const { level, text, remedy = '' } of await listDeploymentObstacles(ctx, node)) {
-      if (level === 'fail' && !isByHand)
+    for (const { level, text, remedy = '', leavesToPerson } of await listDeploymentObstacles(ctx, node)) {
+      if (level === 'fail' && !isByHand && leavesToPerson !== true)
         throw new DeploymentUnusable(`${node} cannot be stopped and started: ${text}`, remedy);
       ctx.report({ type: 'warning', message: `${node}: ${text}. ${remedy}` });
     }

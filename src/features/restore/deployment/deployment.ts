@@ -17,6 +17,8 @@ export interface Service {
 export interface Obstacle extends ProblemFinding<string> {
   /** Another user or machine may not have it, so `doctor` only warns. */
   readonly isLocal?: boolean;
+  /** A recovery continues, and leaves the stop and the start to a person. */
+  readonly leavesToPerson?: boolean;
 }
 
 /**

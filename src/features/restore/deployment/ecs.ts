@@ -1,16 +1,15 @@
 import { translateAwsError } from '../../../aws/clients/translate-error.ts';
 import type { EcsCluster } from '../../../aws/deployment/ecs-services.ts';
 import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import type { LedgerholdError } from '../../../core/errors.ts';
 import {
-  ECS_CALL,
   ECS_STOP_TAG,
-  type EcsCommand,
+  type EcsCall,
   type EcsServices,
   isEcsApp,
   listEcsServices,
 } from '../../../core/restore/deployments.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import { StepFailed } from '../shared/run-errors.ts';
 import { DeploymentUnreadable, type LiveDeployment, type Obstacle, type Service } from './deployment.ts';
 
 const openCluster = async (ecs: EcsServices): Promise<EcsCluster> =>
@@ -71,13 +70,15 @@ async function readState(cluster: EcsCluster, name: string): Promise<Service['st
   return hasTasks ? 'changing' : 'down';
 }
 
-/** Stops or starts a service. Rejects with `StepFailed`. `step`: the id by which a person can stand in. */
-export async function runEcsCommand(command: EcsCommand, step?: string): Promise<void> {
-  const { verb, service, ecs } = command[ECS_CALL];
+/** Stops or starts a service. */
+export async function runEcsCall(
+  { verb, service, ecs }: EcsCall,
+  toError: (reason: string) => LedgerholdError,
+): Promise<void> {
   const cluster = await openCluster(ecs);
   try {
     await cluster[verb](service);
   } catch (error) {
-    throw translateAwsError(error, { toError: ({ reason }) => new StepFailed(command.run, reason, step) });
+    throw translateAwsError(error, { toError: ({ reason }) => toError(reason) });
   }
 }

@@ -1,11 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { parseEnv } from 'node:util';
-import { type Deployment, formatKubectl } from '../../../core/restore/deployments.ts';
+import { type Deployment, formatKubectl, toWorkloadScope } from '../../../core/restore/deployments.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { runProgram } from '../../../io/process/program.ts';
 import { splitShellWords } from '../../../io/process/shell-words.ts';
 import type { Environment } from '../../shared/context.ts';
+import type { Asker } from './deployment.ts';
+import { openEksWorkloads } from './eks.ts';
 
 /** A hanging daemon must not block a plan. */
 const TIMEOUT_MS = 5_000;
@@ -31,15 +33,20 @@ export async function readComposeSettings(
   return { variables, ...(tag === undefined || tag === '' ? {} : { imageTag: tag }) };
 }
 
-/** The version of Splice that the deployment would start. Undefined if it does not say. */
+/** The version of Splice that the deployment would start. Undefined if it does not say. Rejects if EKS cannot be read. */
 export async function readInstalledSplice(
-  { compose, kubernetes }: Deployment,
-  env: Environment,
+  { compose, kubernetes, eks }: Deployment,
+  ctx: Asker,
 ): Promise<string | undefined> {
+  const env = ctx.childEnv;
   // Not that of the containers, which may be left from a failed upgrade.
   if (compose !== undefined) return env['IMAGE_TAG'] ?? (await readBundleVersion(compose.dir));
+  if (eks !== undefined) {
+    const states = await (await openEksWorkloads(ctx, eks)).read();
+    return parseSpliceImageTag(states.flatMap(({ images }) => images).join(' '));
+  }
   if (kubernetes === undefined) return undefined;
-  const list = `${formatKubectl(kubernetes)} get deployment ${kubernetes.deployments.map(quoteShellArg).join(' ')} -o 'jsonpath={..image}'`;
+  const list = `${formatKubectl(kubernetes)} get deployment ${toWorkloadScope(kubernetes).deployments.map(quoteShellArg).join(' ')} -o 'jsonpath={..image}'`;
   return parseSpliceImageTag((await tryRunProgram(env, ...splitShellWords(list))) ?? '');
 }
 

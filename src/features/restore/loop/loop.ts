@@ -4,13 +4,15 @@ import { COMMANDS_STATE, DUE_AGAIN, type LoopCheckpoint } from '../../../core/re
 import type { Command } from '../../../core/restore/plan.ts';
 import { findOutcome, type RunRecord, type StepOutcome } from '../../../core/restore/run-record.ts';
 import type { ListedStep, StepCheck } from '../../../core/restore/steps.ts';
-import { notDone, toListedStep } from '../../../core/restore/steps.ts';
+import { byHand, notDone, toListedStep } from '../../../core/restore/steps.ts';
 import { yieldIfDue } from '../../shared/system/invocation.ts';
-import type { Recovery, Run, Step } from '../contracts/recovery.ts';
+import type { Recovery, Run, RunCondition, Step } from '../contracts/recovery.ts';
 import type { Journal } from '../records/journal.ts';
+import { StepLeftToPerson } from '../shared/run-errors.ts';
 import { findObstacle, selectFailedConditions, type Watch } from './conditions.ts';
 import { endStep, type PendingStep, type StepEnd, type TurnResult } from './result.ts';
 import { checkStep, type WaitOptions, waitForStep } from './wait.ts';
+import { runWatched } from './watched-action.ts';
 
 type Place = { readonly step: ListedStep; readonly number: number; readonly of: number };
 
@@ -188,22 +190,27 @@ function findValidOutcome({ id, phase, action }: Step, { run, journal }: Turn): 
 const isOurAction = ({ id, action }: Step, { done }: Turn): boolean =>
   typeof action === 'function' || (action === 'commands' && done?.includes(id) !== true);
 
+const listConditions = ({ requires = [], watches = [] }: Step): RunCondition[] => [...requires, ...watches];
+
 async function actIfSafe(step: Step, turn: Turn): Promise<TurnResult> {
-  const obstacle = await findObstacle(step.requires ?? [], turn);
+  const obstacle = await findObstacle(listConditions(step), turn);
   if (obstacle?.kind !== 'hand-over') return obstacle ?? runAction(step, turn);
 
-  return runStep(leaveToPerson(step, [obstacle.direction, ...(step.directions ?? [])]), turn);
+  return handOver(step, obstacle.direction, turn);
 }
 
+const handOver = (step: Step, reason: Command, turn: Turn): Promise<TurnResult> =>
+  runStep(leaveToPerson(step, [reason, ...(step.directions ?? [])]), turn);
+
 async function continueAction(step: Step, turn: Turn): Promise<TurnResult> {
-  const failed = await selectFailedConditions(step.requires ?? [], turn);
+  const failed = await selectFailedConditions(listConditions(step), turn);
   return (await findObstacle(failed, turn)) ?? runAction(step, turn);
 }
 
 /** For a step that a person does, or that happens by itself. */
 async function waitForOthers(step: Step, first: StepCheck, turn: Turn): Promise<TurnResult> {
   // What guards only our own action does not hold a person up.
-  const conditions = (step.requires ?? [])
+  const conditions = listConditions(step)
     .filter((each) => each.leavesToPerson !== true)
     .map((each) => ({ ...each, isPartial: false }));
   const look = () => findObstacle(conditions, turn);
@@ -218,7 +225,16 @@ async function runAction(step: Step, turn: Turn): Promise<TurnResult> {
   // An invocation acts only after it has written the record.
   await (run.ctx.invocation === undefined ? journal.assertOwn() : journal.save());
   turn.onAct();
-  await (typeof step.action === 'function' ? step.action(run) : runCommands(step, turn));
+
+  const { action, watches = [] } = step;
+  try {
+    await runWatched(() => (typeof action === 'function' ? action(run) : runCommands(step, turn)), watches, run);
+  } catch (error) {
+    if (!(error instanceof StepLeftToPerson) || action !== 'commands') throw error;
+
+    checkpoint.action = undefined;
+    return handOver(step, byHand(`do this step yourself, because ${error.message}`, error.remedy), turn);
+  }
   checkpoint.action = { attempts, hasSucceeded: true };
   return waitForEffect(step, turn);
 }
@@ -226,7 +242,8 @@ async function runAction(step: Step, turn: Turn): Promise<TurnResult> {
 async function waitForEffect(step: Step, turn: Turn): Promise<TurnResult> {
   if (step.check === undefined) return endStep('ran');
 
-  const watched = (step.requires ?? []).filter(({ isWatched }) => isWatched === true);
+  const { requires = [], watches = [] } = step;
+  const watched = [...requires.filter(({ isWatched }) => isWatched === true), ...watches];
   const look = () => findObstacle(watched, turn);
 
   const first = await checkStep(step, turn.run);

@@ -1,4 +1,4 @@
-import { isEcsCommand } from '../../../core/restore/deployments.ts';
+import { isCalledCommand } from '../../../core/restore/deployments.ts';
 import { PROVEN_BACKUP } from '../../../core/restore/notes/databases.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -9,7 +9,7 @@ import { applyRestore } from '../apply/apply.ts';
 import { prepareSetJob } from '../apply/set-job.ts';
 import type { Run } from '../contracts/recovery.ts';
 import type { ApplyRequest, SetJob } from '../contracts/target.ts';
-import { runEcsCommand } from '../deployment/ecs.ts';
+import { runDeploymentCall } from '../deployment/calls.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
 import { LOCKED_OUT } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
@@ -67,8 +67,8 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
     },
     execute: async (commands, step) => {
       for (const command of commands) {
-        if (isEcsCommand(command)) {
-          await runEcsCommand(command, step);
+        if (isCalledCommand(command)) {
+          await runDeploymentCall(ctx, command, step);
           continue;
         }
         const { run } = command;

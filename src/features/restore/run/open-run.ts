@@ -23,6 +23,7 @@ import {
 import { assertNotRunning, selectOpenRuns } from '../records/open-recovery.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
+import { watchScaledNodes } from '../steps/stay-down.ts';
 import { noteChanges } from '../survey/changes.ts';
 import { describeChoice, type PlanRequest } from './choose-plan.ts';
 import { type LoadedPlan, openVaultOfPlan, toUndoDigest } from './plans.ts';
@@ -181,7 +182,7 @@ async function buildSteps(
   const source = { ctx, vault: await openVaultOfPlan(ctx, plan), identity, options };
 
   const recovery = await (kind === 'undo' ? buildUndo(source, loaded) : buildRecovery(source, plan, file, nodePlans));
-  return fill?.addStep(recovery) ?? recovery;
+  return watchScaledNodes(fill?.addStep(recovery) ?? recovery);
 }
 
 /** The node in whose log the records are. Throws unless the config has every node of the recovery. */

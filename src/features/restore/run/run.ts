@@ -33,6 +33,7 @@ import { type OpenedRun, type OpenRequest, openRun } from './open-run.ts';
 import { type LoadedPlan, loadPlan, openVaultOfPlan, packPlan, withScratchFolder } from './plans.ts';
 import { runRecordedSteps } from './progress.ts';
 import { keepNewNames, replacePlan, reviseNames } from './replan.ts';
+import { warnOfStartBlocks } from './start-block.ts';
 
 /** How long to wait for one command, or for the node. */
 export const DEFAULT_TIMEOUT_SECONDS = 1800;
@@ -224,6 +225,7 @@ export async function abandonRecovery(
   const open = await findOpenRun(ctx, choice);
   if (open === undefined) throw new UsageError('no recovery is unfinished', 'Leave --abandon out to start one.');
   const record = await closeRecovery(ctx, open, takeOver);
+  await warnOfStartBlocks(ctx, record.nodes);
   const loaded = await readOrWarn(ctx, 'which keys and packages the restored backup lacks', () =>
     loadPlan(ctx, open.run.file),
   );

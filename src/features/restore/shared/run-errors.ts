@@ -8,6 +8,9 @@ export const StepFailed = defineError('StepFailed', 'external', (command: string
   `Correct the cause, or the command in the config. Then run this again: it continues with that step.${step === undefined ? '' : ` If you have done it another way, or the node to stop is gone, add --done ${step}.`}`,
 ]);
 
+/** The commands of a step cannot do it from here. The loop shows them to a person. */
+export const StepLeftToPerson = defineError('StepLeftToPerson', 'external');
+
 export const RecoveryRunning = defineError('RecoveryRunning', 'refused', (node: string, by: string, at: string) => [
   `${by} is recovering ${node}, and was last seen at ${at}`,
   isExecutionArn(by)

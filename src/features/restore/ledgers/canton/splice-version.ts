@@ -1,3 +1,4 @@
+import { tryRead } from '../../../../core/errors.ts';
 import { isOlderVersion } from '../../../../core/parsing/versions.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
@@ -30,7 +31,10 @@ async function checkInstalledVersion(
   { deployment, config }: RecoveredNode,
   backup: VersionedBackup,
 ): Promise<StepCheck> {
-  const installed = (await readInstalledSplice(deployment, ctx.childEnv))?.replace(/^v/, '');
+  const read = await tryRead(() => readInstalledSplice(deployment, ctx));
+  if (read.failure !== undefined) return cannotTell(read.failure.message);
+
+  const installed = read.value?.replace(/^v/, '');
   if (installed === undefined) return cannotTell('the deployment does not say its version');
   if (installed === backup.version) return DONE;
 

@@ -26,6 +26,7 @@ export async function buildSpliceNeeds(
   plan: DatabasePlan,
 ): Promise<LedgerNeeds> {
   const { name, deployment } = node;
+  const cluster = deployment.kubernetes ?? deployment.eks;
   const needs = await buildParticipantNeeds(source, node, plan, { isScheduleSetByApp: true });
   const backup = await readUnlessVaultLost(
     () => source.vault,
@@ -39,7 +40,7 @@ export async function buildSpliceNeeds(
       ...needs.notices,
       ...(restoresParticipant(node) ? [buildPaymentNotice(node), buildWalletNotice(node)] : []),
     ],
-    databases: deployment.kubernetes === undefined || !hasServer ? [] : [buildHelmDatabaseStep(node)],
+    databases: cluster === undefined || !hasServer ? [] : [buildHelmDatabaseStep(node)],
     readiness: [buildReadinessStep(node, source.checksOnly === true), ...needs.readiness],
     listFindings: async (run) =>
       mergeFindings([
@@ -55,7 +56,7 @@ export async function buildSpliceNeeds(
     facts: [
       `The ${node.sets.length === 0 ? 'newest ' : ''}backup of ${name} is from Splice ${backup.version}: start it with that version, or with a newer one if the network requires it.`,
     ],
-    version: (deployment.compose ?? deployment.kubernetes) === undefined ? [] : [buildVersionStep(node, backup)],
+    version: (deployment.compose ?? cluster) === undefined ? [] : [buildVersionStep(node, backup)],
   };
 }
 

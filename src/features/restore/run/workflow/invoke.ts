@@ -21,7 +21,7 @@ import { isOpenRun, type RunEntry } from '../../records/journal.ts';
 import { withScratchFolder } from '../plans.ts';
 import { abandon, carryOut, findOwnRun, type Job, runDryRun, toResumeInput } from './execution.ts';
 import { describeFailure, formatReport } from './report.ts';
-import { keepOnlyEcsDeployments, listUnaskedNodes } from './scope.ts';
+import { keepAskableDeployments, listUnaskedNodes } from './scope.ts';
 import { suggestDryRun } from './suggestion.ts';
 
 type Event = InputOf<typeof advanceRecovery>;
@@ -124,9 +124,9 @@ async function openJob(
   const loaded = await load();
   unaskedNodes.push(...listUnaskedNodes(loaded));
   return {
-    ctx: { ...createContext(base, keepOnlyEcsDeployments(loaded)), invocation },
+    ctx: { ...createContext(base, keepAskableDeployments(loaded)), invocation },
     deployed: loaded.config,
-    reloadContext: async () => createContext(base, keepOnlyEcsDeployments(await load())),
+    reloadContext: async () => createContext(base, keepAskableDeployments(await load())),
     assess,
     staySeconds,
   };

@@ -1,4 +1,5 @@
 import { isRecoveredByWorkflow } from '../../../../config/aws/recovery.ts';
+import type { DeploymentConfig } from '../../../../protocols/schema/node-schema.ts';
 import type { LoadedConfig } from '../../../shared/config.ts';
 import { NotSupportedYet, requireNamedOrOnlyNode } from '../../../shared/config.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -13,17 +14,18 @@ export function assertRecoveredByWorkflow(ctx: Context, names: readonly string[]
   );
 }
 
-/** A Lambda has no shell and no kubectl, so every deployment but ECS becomes a person's work. */
-export function keepOnlyEcsDeployments(loaded: LoadedConfig): LoadedConfig {
+/** A Lambda has no shell and no kubectl, so it reaches only ECS and EKS. */
+const isAskable = ({ ecs, eks }: DeploymentConfig): boolean => (ecs ?? eks) !== undefined;
+
+/** Every other deployment becomes a person's work. */
+export function keepAskableDeployments(loaded: LoadedConfig): LoadedConfig {
   const nodes = loaded.config.nodes.map((node) => {
     const { deployment, ...rest } = node;
-    return deployment?.ecs === undefined ? rest : node;
+    return deployment !== undefined && isAskable(deployment) ? node : rest;
   });
   return { ...loaded, config: { ...loaded.config, nodes } };
 }
 
-/** The nodes whose deployment `keepOnlyEcsDeployments` leaves to a person. */
+/** The nodes whose deployment `keepAskableDeployments` leaves to a person. */
 export const listUnaskedNodes = ({ config }: LoadedConfig): string[] =>
-  config.nodes.flatMap(({ name, deployment }) =>
-    deployment === undefined || deployment.ecs !== undefined ? [] : name,
-  );
+  config.nodes.flatMap(({ name, deployment }) => (deployment === undefined || isAskable(deployment) ? [] : name));

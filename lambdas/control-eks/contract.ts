@@ -1,0 +1,12 @@
+import { ProbeResponse } from '../../src/core/aws/probe.ts';
+import { EksRequest } from '../../src/core/restore/eks-function.ts';
+import { defineStep } from '../../src/core/step.ts';
+
+/** Reads, stops and starts the Deployments of one node on EKS. `EKS_SCOPE`: an `EksScope` as JSON. */
+export const controlEks = defineStep({
+  name: 'control-eks',
+  env: ['EKS_SCOPE'],
+  input: EksRequest,
+  output: ProbeResponse,
+  errors: [],
+});

@@ -1,0 +1,55 @@
+import { Connections, type IConnectable, type ISecurityGroup, Port } from 'aws-cdk-lib/aws-ec2';
+import { Construct } from 'constructs';
+import type { Config } from '../../src/config/schema.ts';
+import { getEksFunctionName } from '../../src/core/restore/eks-function.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
+import { formatArn } from '../permissions/grants.ts';
+import type { CommonNodeProps, EksDeploymentProps } from '../props.ts';
+import { PropsInvalid } from '../props-invalid.ts';
+
+function getClusterName(node: string, { cluster }: EksDeploymentProps): string {
+  // In older releases of the CDK, `eks.ICluster` has no `clusterRef`.
+  const name: unknown = Construct.isConstruct(cluster) ? (cluster.clusterRef ?? cluster).clusterName : cluster;
+  if (typeof name === 'string') return name;
+  throw new PropsInvalid(`\`deployment.eks\` of ${node} has no cluster`, 'Give `cluster` as a construct, or its name.');
+}
+
+function listIds(node: string, prop: string, given: unknown, field: string): string[] | undefined {
+  if (given === undefined) return undefined;
+
+  const ids: unknown[] = [given].flat().map((each) => Object(each)[field]);
+  if (ids.every((id) => typeof id === 'string')) return ids;
+  throw new PropsInvalid(
+    `\`deployment.eks.${prop}\` of ${node} is not a list of constructs`,
+    'Import ids with `Subnet.fromSubnetId` or `SecurityGroup.fromSecurityGroupId`.',
+  );
+}
+
+/** A node's `deployment.eks` as the config has it. Throws `PropsInvalid`. */
+export const toEksConfig = (node: string, eks: EksDeploymentProps): object => ({
+  ...eks,
+  cluster: getClusterName(node, eks),
+  subnets: listIds(node, 'subnets', eks.subnets, 'subnetId'),
+  securityGroups: listIds(node, 'securityGroups', eks.securityGroups, 'securityGroupId'),
+});
+
+/** Opens a private endpoint to the node's function, if the app knows the cluster's security groups. */
+export function openClusterEndpoint({ name, deployment }: CommonNodeProps, inherited: readonly ISecurityGroup[]): void {
+  const { cluster, securityGroups = inherited } = { ...deployment?.eks };
+  const { connections } = Object(cluster) as Partial<IConnectable>;
+  if (connections === undefined || !Array.isArray(securityGroups)) return;
+
+  const groups = securityGroups.filter((each) => Construct.isConstruct(each)) as ISecurityGroup[];
+  new Connections({ securityGroups: groups }).allowTo(
+    connections,
+    Port.tcp(443),
+    `Ledgerhold stops and starts ${name}`,
+  );
+}
+
+export const hasEksNode = (nodes: readonly Pick<Config['nodes'][number], 'deployment'>[]): boolean =>
+  nodes.some(({ deployment }) => deployment?.eks !== undefined);
+
+/** Matches the functions of a network's nodes on EKS, in all its stacks. */
+export const formatEksFunctionPattern = (scope: Construct, network: string): string =>
+  formatArn(scope, 'lambda', `function:${getEksFunctionName(network, '*', sha256)}`);

@@ -1,0 +1,61 @@
+import { tryOrUndefined } from '../../../core/errors.ts';
+import { formatKubectl, type KubernetesWorkloads } from '../../../core/restore/deployments.ts';
+import { FIELD_MANAGER } from '../../../core/restore/start-block.ts';
+import { ClusterRefused, ClusterUnavailable } from '../../../core/restore/workloads.ts';
+import { quoteShellArg } from '../../../core/text/shell-quote.ts';
+import { type Annotations, type KubernetesApi, parseResources, type Resource } from '../../../io/kubernetes/api.ts';
+import { type Answer, type Asker, askShell } from './deployment.ts';
+
+export const KUBECTL_ACCESS =
+  'Use an account that may get and scale them, and list pods. In the Helm chart, set `rbac.scale: true`.';
+
+export interface KubectlApi extends KubernetesApi {
+  get(kind: 'deployment' | 'namespace' | 'statefulset', name: string): Promise<Resource[] | undefined>;
+  mayScaleStatefulSet(name: string): Promise<boolean>;
+}
+
+/** kubectl handles the plugins, client certificates and proxies of a kubeconfig. */
+export function createKubectlApi(ctx: Asker, node: KubernetesWorkloads): KubectlApi {
+  const ask = (...args: readonly string[]): Promise<Answer> =>
+    askShell(ctx, `${formatKubectl(node)} ${args.map((arg) => quoteShellArg(arg)).join(' ')}`);
+  const patch = (target: string, change: object, ...options: readonly string[]): Promise<Answer> =>
+    ask('patch', target, '--type=merge', `--patch=${JSON.stringify(change)}`, ...options);
+  const annotate = (annotations: Annotations, ...options: readonly string[]): Promise<Answer> =>
+    patch(`namespace/${node.namespace}`, { metadata: { annotations } }, `--field-manager=${FIELD_MANAGER}`, ...options);
+
+  return {
+    get: async (kind, name) => {
+      const answer = await ask('get', `${kind}/${name}`, '-o', 'json');
+      return !answer.isOk && answer.error.includes('(NotFound)') ? undefined : parseOutput(answer);
+    },
+    listPods: async () => parseOutput(await ask('get', 'pods', '-o', 'json')),
+    scale: async (names, replicas) =>
+      assertOk(await ask('scale', `--replicas=${replicas}`, ...names.map((name) => `deployment/${name}`))),
+    annotate: async (annotations) => assertOk(await annotate(annotations)),
+    tryScale: async (name, replicas, manager) => {
+      const options = ['--subresource=scale', '--dry-run=server', `--field-manager=${manager}`];
+      return findRefusal(await patch(`deployment/${name}`, { spec: { replicas } }, ...options));
+    },
+    tryAnnotate: async (annotations) => findRefusal(await annotate(annotations, '--dry-run=server')),
+    mayScaleStatefulSet: async (name) =>
+      (await ask('auth', 'can-i', 'patch', `statefulset/${name}`, '--subresource=scale')).isOk,
+  };
+}
+
+const findRefusal = ({ isOk, error }: Answer): string | undefined => (isOk ? undefined : error);
+
+function assertOk({ isOk, error }: Answer): void {
+  if (isOk) return;
+
+  const message = `kubectl cannot be asked: ${error}`;
+  if (error.includes('Forbidden')) throw new ClusterRefused(message, KUBECTL_ACCESS);
+  throw new ClusterUnavailable(message, 'Run this where kubectl reaches the node’s cluster.');
+}
+
+function parseOutput(answer: Answer): Resource[] {
+  assertOk(answer);
+
+  const resources = tryOrUndefined(() => parseResources(answer.output || '{ "items": [] }'));
+  if (resources !== undefined) return resources;
+  throw new ClusterUnavailable('the answer of kubectl cannot be read', 'Install a current kubectl.');
+}
