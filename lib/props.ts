@@ -1,6 +1,7 @@
 import type { Duration, Stack } from 'aws-cdk-lib';
-import type { IConnectable, ISecurityGroup, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2';
+import type { IConnectable, ISecurityGroup, ISubnet, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2';
 import type { IBaseService } from 'aws-cdk-lib/aws-ecs';
+import type { IClusterRef } from 'aws-cdk-lib/aws-eks';
 import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { IDatabaseCluster, IDatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import type { IBucket } from 'aws-cdk-lib/aws-s3';
@@ -268,6 +269,12 @@ export interface DeploymentProps {
    */
   readonly kubernetes?: Settings & { readonly namespace: string; readonly deployments: readonly string[] };
   /**
+   * The Deployments on EKS that a function of the stack stops and starts. The recovery workflow and `grantRestore` may
+   * invoke it.
+   * @default - none
+   */
+  readonly eks?: EksDeploymentProps;
+  /**
    * The ECS services that are scaled to 0 and back. `grantRestore` allows that.
    * @default - none
    */
@@ -287,6 +294,36 @@ export interface DeploymentProps {
    * @default - none
    */
   readonly systemd?: Settings;
+}
+
+/** A node's Deployments on EKS. The construct creates the access entry, and you apply `ledgerhold start-block manifest`. */
+export interface EksDeploymentProps {
+  /** The cluster or its name. It is in the stack's account and Region, and allows access entries. */
+  readonly cluster: IClusterRef | string;
+  /** The namespace of the Deployments. */
+  readonly namespace: string;
+  /** The Deployments of the node itself, such as its participant. */
+  readonly deployments: readonly string[];
+  /**
+   * The Deployments of its apps, which start after the others.
+   * @default - those of `deployments` whose names are not those of a Canton node
+   */
+  readonly apps?: readonly string[];
+  /**
+   * Declares that Argo CD or Flux ignores their replicas, so that no start block is needed.
+   * @default - false
+   */
+  readonly replicasIgnored?: boolean;
+  /**
+   * Private subnets that reach the cluster's endpoint and the EKS API.
+   * @default - those of the node's probe, or else of its `vpc`
+   */
+  readonly subnets?: readonly ISubnet[];
+  /**
+   * Security groups from which the cluster accepts HTTPS. The construct adds that rule to an `eks.ICluster`.
+   * @default - those of the node's probe, or else of its `vpc`
+   */
+  readonly securityGroups?: readonly ISecurityGroup[];
 }
 
 /** A node's services, which are all in one ECS cluster. */

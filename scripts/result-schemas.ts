@@ -65,6 +65,10 @@ export {
   RecoveryRunJson as RecoveryRunResult,
 } from '../src/features/restore/run/json.ts';
 export { ResumedBackupsJson as ResumedBackupsResult } from '../src/features/restore/run/resume.ts';
+export {
+  BlockManifestJson as BlockManifestResult,
+  BlockReleaseJson as BlockReleaseResult,
+} from '../src/features/restore/run/start-block.ts';
 export { RecoveryWorkflowJson as RecoveryWorkflowResult } from '../src/features/restore/run/workflow/client.ts';
 export { ServeJson as ServeResult } from '../src/features/serve/json.ts';
 export { NotifyTestJson as NotifyTestResult } from '../src/features/serve/notifications/send-test.ts';

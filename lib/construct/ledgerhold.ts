@@ -20,6 +20,7 @@ import { withConfigFile } from '../app/read-config.ts';
 import { addRemarks } from '../app/remarks.ts';
 import { createSecondVaultStack, type SecondVaultStack } from '../copies/second-vault-stack.ts';
 import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
+import { hasEksNode } from '../operator/eks-deployment.ts';
 import { type GrantContext, grantOperator } from '../operator/grants.ts';
 import { listGrantedDatabases } from '../operator/restore-grants.ts';
 import { listRestoreLogins } from '../operator/restore-logins.ts';
@@ -112,6 +113,7 @@ export class Ledgerhold extends Construct implements IConnectable {
       const other = isChain(node) ? undefined : stacks.get(node.name);
       const probe = isChain(node) ? undefined : networks.placeProbe(node);
       const ofArchive = isChain(node) ? undefined : networks.placeArchive(node);
+      networks.connectCluster(node);
       const group = other && { stackGroup: other.node.addr.slice(0, 40) };
       return {
         ...(vpc && { vpc }),
@@ -141,6 +143,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     const { config, listRemarks } = trackUsedKeys(parsed.config);
     const grants = {
       ecs: buildEcsPermissions(this, parsed.restoreTokens(parsed.config.nodes)),
+      hasEks: hasEksNode(parsed.config.nodes),
       hasWorkflow: parsed.config.aws?.recoveryWorkflow === true,
       logins,
       databases: listGrantedDatabases(parsed.restoreTokens(getCaptureSources(parsed.config)), databases),
@@ -220,7 +223,7 @@ export class Ledgerhold extends Construct implements IConnectable {
 
   /**
    * Like `grantBackup`, and allows decrypting backups, signing records, and restoring and renaming the nodes' databases.
-   * It also allows reading their secrets and those of `positions` and of dumped databases, scaling their ECS services,
+   * It also allows reading their secrets and those of `positions` and of dumped databases, scaling them on ECS or EKS,
    * starting and stopping the recovery workflow, and reading the dashboard, the logs, and both vaults with their
    * versions. It cannot deploy.
    */

@@ -5,6 +5,7 @@ import {
   CfnVPNGatewayRoutePropagation,
   Connections,
   type IConnectable,
+  type ISecurityGroup,
   type ISubnet,
   type IVpc,
   Port,
@@ -24,6 +25,7 @@ import { getErrorMessage } from '../../src/core/errors.ts';
 import { hasMembersWithAwsAccount } from '../members/list.ts';
 import { listMissingEndpoints } from '../network/api-routes.ts';
 import { listCaptureVpcEndpoints, listChainVpcEndpoints } from '../network/private-network.ts';
+import { openClusterEndpoint } from '../operator/eks-deployment.ts';
 import type { CommonNodeProps, Database, NodeProps } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { addRefusal } from '../refusals.ts';
@@ -57,6 +59,7 @@ function getPlacementBesideDatabases(node: NodeProps, own: Placement): Placement
 export class NodeNetworks extends Construct {
   readonly connections: Connections = new Connections();
   readonly #groups = new Map<IVpc, SecurityGroup>();
+  readonly #givenGroups = new Map<string, readonly ISecurityGroup[]>();
   readonly #places = new Map<string, { readonly vpc: IVpc; readonly subnets: readonly ISubnet[] }>();
 
   /** Opens what the node connects to. Returns undefined if it has no VPC. Throws `PropsInvalid`. */
@@ -84,6 +87,12 @@ export class NodeNetworks extends Construct {
     return this.#place(toArchiveName(name), placement, `Ledgerhold archives ${name}`);
   }
 
+  /** Opens the node's cluster on EKS to its function. Call it after the node and its probe are placed. */
+  connectCluster(node: CommonNodeProps): void {
+    const inherited = this.#givenGroups.get(`the probe of ${node.name}`) ?? this.#givenGroups.get(node.name);
+    openClusterEndpoint(node, inherited ?? []);
+  }
+
   #place(name: string, { vpc, vpcSubnets, securityGroups, connectsTo }: Placement, ruleText: string): VpcPlacement {
     if (typeof vpc?.selectSubnets !== 'function')
       throw new PropsInvalid(
@@ -99,6 +108,7 @@ export class NodeNetworks extends Construct {
       );
     const groups = [...(securityGroups ?? [this.#getGroup(vpc)])];
     this.connections.addSecurityGroup(...groups);
+    this.#givenGroups.set(name, groups);
     for (const target of connectsTo ?? [])
       for (const port of listPorts(name, target))
         new Connections({ securityGroups: groups }).allowTo(target, port, ruleText);

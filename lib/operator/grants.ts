@@ -36,6 +36,7 @@ import { listIamLoginArns } from '../sets/rds-logins.ts';
 import type { SecondPlace } from '../storage/second-vault-location.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EcsPermissions } from './ecs-deployment.ts';
+import { formatEksFunctionPattern } from './eks-deployment.ts';
 import {
   findArnCharacters,
   listConfigFilePatterns,
@@ -78,6 +79,8 @@ export interface GrantContext {
   readonly iamLoginUrls?: readonly string[];
   /** The network has the recovery workflow. */
   readonly hasWorkflow?: boolean;
+  /** A node has a function that stops and starts it on EKS. */
+  readonly hasEks?: boolean;
   /** The grantee is that workflow, which never starts a thaw. */
   readonly isUnattended?: boolean;
   /** The constructs whose logs a person who restores may read. */
@@ -399,6 +402,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
     restore: [
       [['states:StartExecution'], ofWorkflow('stateMachine')],
       [['states:StopExecution'], ofWorkflow('execution', ':*')],
+      [['lambda:InvokeFunction'], context.hasEks === true ? [formatEksFunctionPattern(storage, network)] : []],
       [['kms:Decrypt'], [envelopeKey.keyArn]],
       [['kms:Decrypt'], secretKeys, via('secretsmanager')],
       [['rds-db:connect'], listIamLoginArns(storage, context.iamLoginUrls ?? [])],

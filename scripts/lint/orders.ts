@@ -49,6 +49,7 @@ export const ORDERS: Readonly<Record<string, readonly string[]>> = {
     'crypto',
     'compression',
     'http',
+    'kubernetes',
     'volumes',
     'postgres',
   ],

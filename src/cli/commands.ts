@@ -49,6 +49,11 @@ export const COMMAND_GROUPS: Readonly<Record<string, readonly CommandEntry[]>> =
       'preview a backup’s order and cost; for a restore, see `restore plan`',
       () => import('./commands/sets/plan.ts'),
     ),
+    entry(
+      'start-block',
+      'set up or lift the block that keeps a node on Kubernetes down during a recovery',
+      () => import('./commands/restore/start-block.ts'),
+    ),
     entry('notify', 'send a test notification', () => import('./commands/notify.ts')),
     entry(
       'postgres',
@@ -170,6 +175,7 @@ const HARMLESS_COMMANDS = [
   'restore test',
   'drill',
   'rotation status',
+  'start-block manifest',
   'nodes list',
   'members list',
   'members receipts',

@@ -5,6 +5,7 @@ import { isChainNode, isSetNode } from '../order.ts';
 import type { Config } from '../schema.ts';
 import { getCaptureSources } from './capture-sources.ts';
 import type { TaskNode } from './drill-tasks.ts';
+import { planEksFunctions } from './eks.ts';
 
 /** IAM is a global service, so its endpoint's name has no Region. */
 const IAM_ENDPOINT = 'com.amazonaws.iam';
@@ -38,6 +39,7 @@ export function getFunctionNeeds(config: Config): RouteNeeds {
     sts: copiesSnapshots || hasMembers || recovers,
     ecs: sources.some((source) => 'dump' in source) || scalesServices,
     'application-autoscaling': scalesServices,
+    eks: planEksFunctions(config).some(({ placement }) => placement === undefined),
     cloudformation: recovers,
   });
   const remote = recovers ? [IAM_ENDPOINT] : [];

@@ -53,6 +53,7 @@ import type { LiveNodes } from './nodes/live-nodes.ts';
 import { oldNodesCheck } from './nodes/old-nodes.ts';
 import { pruningCheck } from './nodes/pruning.ts';
 import { replicasCheck } from './nodes/replicas.ts';
+import { startBlockCheck } from './nodes/start-block.ts';
 import { backgroundRateCheck } from './schedule-fit/background-rate.ts';
 import { scheduleFitCheck } from './schedule-fit/check.ts';
 import { memberCopiesCheck, secondVaultCheck } from './vault/copies.ts';
@@ -80,6 +81,9 @@ const hasArchive = (node: AnyNode): boolean =>
 export const hasLightningReplica = (node: AnyNode): boolean =>
   isSetNode(node) && getSetLedger(node.protocol).getReplicationFolder?.(node) !== undefined;
 const comparesPositions = (node: AnyNode): boolean => isSetNode(node) && getProtocol(node.protocol).laws.length > 0;
+
+const runsOnKubernetes = ({ deployment }: AnyNode): boolean =>
+  (deployment?.kubernetes ?? deployment?.eks) !== undefined;
 
 const hasNode =
   (matches: (node: AnyNode) => boolean) =>
@@ -168,6 +172,7 @@ export const CHECKS: readonly ListedCheck[] = [
   { ...chainsCheck, needs: 'node', forEach: isChainNode },
   { ...validatorsCheck, needs: 'node', forEach: isChainNode },
   { ...deploymentCheck, needs: 'probe', forEach: ({ deployment }) => deployment !== undefined },
+  { ...startBlockCheck, needs: 'node', forEach: runsOnKubernetes },
   { ...notificationsCheck, needs: 'probe', appliesTo: ({ notify, aws }) => notify !== undefined || aws === undefined },
   { ...diskCheck, needs: 'probe', appliesTo: ({ vault }) => vault.folder !== undefined },
   { ...machineCheck, needs: 'probe' },
