@@ -1,7 +1,7 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { reserveFreePorts } from '../../../src/io/process/supervised-program.ts';
@@ -10,17 +10,27 @@ import { ROOT, TOOLS_PATH } from './tools.ts';
 
 export type ApiServer = Awaited<ReturnType<typeof startApiServer>>;
 
+interface ApiServerOptions {
+  /** Each gets a user, whose token is in `tokens`. */
+  readonly groups?: readonly string[];
+  /** Further options of kube-apiserver. */
+  readonly options?: Readonly<Record<string, string>>;
+}
+
 /** Starts etcd and Kubernetes' API server with RBAC on loopback. There is no kubelet and no controller. */
-export async function startApiServer(folder: string) {
+export async function startApiServer(folder: string, { groups = [], options = {} }: ApiServerOptions = {}) {
   const [client, peer, port] = await reserveFreePorts(3);
   const at = (name: string) => join(folder, name);
   const adminToken = randomUUID();
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   await writeFile(at('accounts.pem'), privateKey.export({ type: 'pkcs1', format: 'pem' }));
-  await writeFile(at('tokens.csv'), `${adminToken},admin,admin,system:masters\n`);
+  const tokens = new Map(groups.map((group) => [group, randomUUID()]));
+  const users = [...tokens].map(([group, token], index) => `${token},user-${index},user-${index},${group}\n`);
+  await writeFile(at('tokens.csv'), [`${adminToken},admin,admin,system:masters\n`, ...users]);
+  const url = `https://127.0.0.1:${port}`;
   /** Resolves to the environment of a client with this token. */
   const logIn = async (token: string) => {
-    const cluster = { server: `https://127.0.0.1:${port}`, 'certificate-authority': at('certs/apiserver.crt') };
+    const cluster = { server: url, 'certificate-authority': at('certs/apiserver.crt') };
     const file = at(`${randomUUID()}.kubeconfig`);
     await writeFile(
       file,
@@ -37,10 +47,10 @@ export async function startApiServer(folder: string) {
     return { PATH: TOOLS_PATH, HOME: folder, KUBECONFIG: file };
   };
   const env = await logIn(adminToken);
-  const start = (program: string, options: object): ChildProcess =>
+  const start = (program: string, flags: object): ChildProcess =>
     spawn(
       program,
-      Object.entries(options).map(([name, value]) => `--${name}=${value}`),
+      Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
       { env, stdio: 'ignore' },
     );
   const etcd = `http://127.0.0.1:${client}`;
@@ -65,6 +75,7 @@ export async function startApiServer(folder: string) {
       'service-account-signing-key-file': at('accounts.pem'),
       'service-cluster-ip-range': '10.0.0.0/24',
       'disable-admission-plugins': 'ServiceAccount,StorageObjectInUseProtection',
+      ...options,
     }),
   ];
   const ended = Promise.all(servers.map((server) => once(server, 'exit')));
@@ -89,7 +100,8 @@ export async function startApiServer(folder: string) {
     await stop();
     throw error;
   });
-  return { env, run, logIn, stop };
+  const ca = await readFile(at('certs/apiserver.crt'), 'utf8');
+  return { env, run, logIn, stop, url, ca, adminToken, tokens };
 }
 
 /** A definition with the names of the CSI snapshotter's, which accepts any fields. */

@@ -1,0 +1,259 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
+import { buildNodeControl, type NodeControl } from '../../../../src/core/restore/deployments.ts';
+import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
+import type { Command } from '../../../../src/core/restore/plan.ts';
+import { checkDeploymentDown } from '../../../../src/features/restore/deployment/control.ts';
+import { askShell } from '../../../../src/features/restore/deployment/deployment.ts';
+import { listDeploymentObstacles } from '../../../../src/features/restore/deployment/open.ts';
+import { createRun } from '../../../../src/features/restore/run/actions.ts';
+import type { Context } from '../../../../src/features/shared/context.ts';
+import { createHttpsApi } from '../../../../src/io/kubernetes/https-api.ts';
+import { hasPolicy, isBlocked } from '../../../../src/io/kubernetes/start-block.ts';
+import { createWorkloads } from '../../../../src/io/kubernetes/workloads.ts';
+import { generateSigningKeyFile } from '../../../../src/local/keys/key-file-signer.ts';
+import { runCli } from '../../../support/cli/cli.ts';
+import { loadTestContext } from '../../../support/context.ts';
+import { type ApiServer, startApiServer } from '../../../support/deploy/api-server.ts';
+import { describeWithPrograms } from '../../../support/deploy/describe.ts';
+import {
+  CLUSTER_PROGRAMS,
+  DEPLOYMENTS,
+  defineDeployment,
+  NAMESPACE,
+  startToyCluster,
+  type ToyCluster,
+} from '../../../support/deploy/toy-cluster.ts';
+import { pollUntilDefined } from '../../../support/processes.ts';
+
+const GROUP = 'ledgerhold-recovery:lab:bank';
+const SCOPE = { namespace: NAMESPACE, deployments: DEPLOYMENTS };
+const EKS = { cluster: 'ledger', ...SCOPE };
+const APPS = `/apis/apps/v1/namespaces/${NAMESPACE}`;
+
+describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', () => {
+  let folder = '';
+  let api: ApiServer;
+  let cluster: ToyCluster;
+  let ctx: Context;
+
+  const kubectl = (words: string) => api.run(['kubectl', ...words.split(' ')]);
+  const cli = (...args: string[]) => runCli(args, { cwd: folder, env: api.env });
+  const openApi = (token = api.tokens.get(GROUP) ?? '') =>
+    createHttpsApi({ url: api.url, ca: api.ca, signToken: async () => token }, NAMESPACE);
+  const execute = (commands: readonly Command[] = []) =>
+    createRun(ctx, { timeoutSeconds: 600, reloadContext: async () => ctx }, {}, createNotes()).execute(commands);
+  const control = buildNodeControl({ kubernetes: SCOPE }) as NodeControl;
+
+  async function writeConfig(file: string, deployment: object): Promise<void> {
+    const components = { participant: { postgres: { url: 'postgres://node@127.0.0.1:1/participant' } } };
+    const nodes = [{ name: 'bank', protocol: 'canton', deployment, components }];
+    const rest = {
+      network: 'lab',
+      vault: { folder: './vault' },
+      encryption: 'none',
+      signing: { keyFile: './key.pem' },
+    };
+    await writeFile(join(folder, file), JSON.stringify({ ...rest, nodes }));
+  }
+
+  async function install(...args: string[]): Promise<void> {
+    await writeFile(join(folder, 'manifest.yaml'), (await cli('start-block', 'manifest', ...args)).stdout);
+    await api.run(['kubectl', 'apply', '-f', join(folder, 'manifest.yaml')]);
+    const isInForce = async () => (await hasPolicy(openApi(api.adminToken), 'participant')) || undefined;
+    await pollUntilDefined(isInForce, 'the policy', 200);
+  }
+
+  /** Waits until the API server has refused a pod of the Deployment's newest ReplicaSet. */
+  const waitForRefusal = (name: string) =>
+    pollUntilDefined(
+      async () => {
+        const { metadata, status } = await cluster.call<Record<'metadata' | 'status', Record<string, unknown>>>(
+          'GET',
+          `${APPS}/deployments/${name}`,
+        );
+        const isCurrent = status['observedGeneration'] === metadata['generation'];
+        return (isCurrent && JSON.stringify(status).includes('blocked by a Ledgerhold recovery')) || undefined;
+      },
+      `a refused pod of ${name}`,
+      200,
+    );
+
+  beforeAll(async () => {
+    folder = await mkdtemp(join(tmpdir(), 'ledgerhold-block-'));
+    api = await startApiServer(folder, { groups: [GROUP] });
+    cluster = await startToyCluster(api);
+    await generateSigningKeyFile(join(folder, 'key.pem'));
+    await writeConfig('ledgerhold.yaml', { kubernetes: SCOPE });
+    await writeConfig('eks.yaml', { eks: EKS });
+    ctx = await loadTestContext({ cwd: folder, env: api.env });
+  });
+  beforeEach(async () => {
+    Object.assign(cluster.state, { heals: true, isMachineLost: false });
+    await cluster.waitForPods(DEPLOYMENTS);
+    cluster.state.starts = [];
+  });
+  afterAll(async () => {
+    await cluster?.stop();
+    await api?.stop();
+    await rm(folder, { recursive: true });
+  });
+
+  describe('before it is installed', () => {
+    test('kubectl stops and starts the node, and nothing is annotated', async () => {
+      cluster.state.heals = false;
+      await execute(control.stop);
+      expect([await cluster.listPods(), await cluster.listBlocks()]).toEqual([[], []]);
+      await execute(control.start);
+      await cluster.waitForPods(DEPLOYMENTS);
+    });
+
+    test('a stop under self-heal names the controller', async () => {
+      expect(await listDeploymentObstacles(ctx, 'bank')).toContainEqual(
+        expect.objectContaining({ level: 'warn', problem: 'WORKLOAD_MANAGED' }),
+      );
+      await execute(control.stop.slice(0, 1));
+      await pollUntilDefined(async () => cluster.state.starts[1], 'the healing', 200);
+      await expect(execute(control.stop.slice(1))).rejects.toThrow(/^Argo CD has scaled deployment\/participant up/);
+    });
+
+    test('the function’s group is refused, and so is an unknown token', async () => {
+      await expect(createWorkloads(openApi(), SCOPE).check()).rejects.toMatchObject({
+        name: 'ClusterRefused',
+        remedy: expect.stringContaining('start-block manifest'),
+      });
+      await expect(openApi('unknown').listPods()).rejects.toThrow('does not accept');
+    });
+  });
+
+  describe('once it is installed', () => {
+    beforeAll(() => install('--config', 'eks.yaml'));
+
+    test('the checks prove it, and change nothing', async () => {
+      const readVersions = () => kubectl(`get deployments,namespaces -o jsonpath={..generation}{..annotations}`);
+      const before = await readVersions();
+
+      expect(await listDeploymentObstacles(ctx, 'bank')).toEqual([]);
+      expect(await createWorkloads(openApi(), SCOPE).check()).toEqual(
+        DEPLOYMENTS.map((name) => expect.objectContaining({ name, hasPolicy: true, blockRefusal: undefined })),
+      );
+      expect(await readVersions()).toBe(before);
+    });
+
+    test.each(['kubectl', 'HTTPS'])('by %s, nothing starts a pod between the stop and the start', async (way) => {
+      const workloads = createWorkloads(openApi(), SCOPE);
+      await (way === 'kubectl' ? execute(control.stop) : workloads.stop(DEPLOYMENTS));
+      await execute(control.stop.slice(1));
+      await waitForRefusal('participant');
+
+      await expect(kubectl('scale deployment/participant --replicas=2')).rejects.toThrow('kubectl annotate namespace');
+      await kubectl('rollout restart deployment/validator-app');
+      await waitForRefusal('validator-app');
+      expect(await checkDeploymentDown(ctx, 'bank')).toEqual({ state: 'done' });
+      expect(cluster.state.starts).toEqual([]);
+
+      await (way === 'kubectl' ? execute(control.split?.nodes) : workloads.start(['participant']));
+      await cluster.waitForPods(['participant']);
+      await (way === 'kubectl' ? execute(control.start) : workloads.start(DEPLOYMENTS));
+      await cluster.waitForPods(DEPLOYMENTS);
+      expect(cluster.state.starts.filter((name) => name === 'participant')).toHaveLength(1);
+      expect(await cluster.listBlocks()).toEqual([]);
+    });
+
+    test('other Deployments start during a block, also one with a longer name', async () => {
+      await execute(control.stop);
+      await cluster.call('POST', `${APPS}/deployments`, defineDeployment('participant-ui'));
+      await cluster.waitForPods(['participant-ui']);
+
+      cluster.state.heals = false;
+      await kubectl('scale deployment/participant-ui --replicas=0');
+      await cluster.waitForPods([]);
+      await cluster.call('DELETE', `${APPS}/deployments/participant-ui`);
+      await execute(control.start);
+    });
+
+    test('the number of replicas outlasts a second stop, and a start that is interrupted', async () => {
+      cluster.state.heals = false;
+      await cluster.setReplicas('validator-app', 2);
+      const real = openApi();
+      const workloads = createWorkloads(real, SCOPE);
+      await workloads.stop(DEPLOYMENTS);
+      await workloads.stop(DEPLOYMENTS);
+      await cluster.waitForPods([]);
+
+      const scale: typeof real.scale = (names, replicas) =>
+        replicas > 1 ? Promise.reject(new Error('killed')) : real.scale(names, replicas);
+      await expect(createWorkloads({ ...real, scale }, SCOPE).start(DEPLOYMENTS)).rejects.toThrow('killed');
+      await workloads.start(DEPLOYMENTS);
+      await workloads.start(DEPLOYMENTS);
+
+      await cluster.waitForPods([...DEPLOYMENTS, 'validator-app']);
+      expect(await cluster.listBlocks()).toEqual([]);
+    });
+
+    test('the pod of a lost machine keeps the node from counting as down, and is not deleted', async () => {
+      cluster.state.isMachineLost = true;
+      const later = { ...ctx, clock: { now: () => new Date(Date.now() + 600_000) } };
+      const run = createRun(later, { timeoutSeconds: 600, reloadContext: async () => later }, {}, createNotes());
+
+      await expect(run.execute(control.stop)).rejects.toThrow(/\(pod participant-.* has not stopped/);
+      expect(await checkDeploymentDown(ctx, 'bank')).toMatchObject({ state: 'not-done' });
+      expect(await cluster.listPods()).toHaveLength(2);
+
+      cluster.state.isMachineLost = false;
+      await cluster.waitForPods([]);
+      await execute(control.start);
+    });
+
+    test('the function’s group can read no Secret, run nothing, and change nothing else', async () => {
+      const may = (right: string) =>
+        kubectl(`auth can-i ${right} --as=role --as-group=${GROUP}`).then(
+          () => true,
+          () => false,
+        );
+      const denied = ['get secrets', 'create pods', 'delete pods', 'create pods --subresource=exec'];
+      for (const right of [...denied, 'patch deployments/participant'])
+        expect([right, await may(right)]).toEqual([right, false]);
+      expect(await may('list pods')).toBe(true);
+
+      for (const key of ['team', 'block.ledgerhold/other'])
+        expect(await openApi().tryAnnotate({ [key]: '1' })).toContain('only its blocks');
+      await expect(kubectl(`label namespace ${NAMESPACE} a=b --as=role --as-group=${GROUP}`)).rejects.toThrow(
+        'only its blocks',
+      );
+    });
+
+    test('`doctor` warns of a block that is left over, and `release` lifts it', async () => {
+      const readProblems = async () => (await cli('doctor', '--json')).stdout;
+      await execute(control.stop);
+      await waitForRefusal('participant');
+      expect(await readProblems()).toContain('start-block release');
+
+      expect((await cli('start-block', 'release', '--json')).json()).toMatchObject({ code: 'RELEASED' });
+      await cluster.waitForPods(DEPLOYMENTS);
+      expect(await readProblems()).not.toContain('start-block release');
+      expect((await cli('start-block', 'release', '--json')).json()).toMatchObject({ code: 'NOT_BLOCKED' });
+    });
+
+    test('the commands for a person on EKS block, stop and start the node', async () => {
+      const manual = buildNodeControl({ eks: { ...EKS, network: 'lab', node: 'bank' } }) as NodeControl;
+      const paste = (commands: readonly Command[]) => askShell(ctx, commands.map(({ run }) => run).join(' && '));
+
+      expect(await paste(manual.stop)).toMatchObject({ isOk: true });
+      expect([await isBlocked(openApi(), 'participant'), await cluster.listPods()]).toEqual([true, []]);
+      expect(await paste(manual.start)).toMatchObject({ isOk: true });
+      await cluster.waitForPods(DEPLOYMENTS);
+    });
+
+    test('a ServiceAccount gets the same access with --service-account', async () => {
+      await install('--service-account', `${NAMESPACE}/ledgerhold`);
+      await kubectl('create serviceaccount ledgerhold');
+      const env = await api.logIn((await kubectl('create token ledgerhold')).trim());
+      const own = await loadTestContext({ cwd: folder, env });
+
+      expect(await listDeploymentObstacles(own, 'bank')).toEqual([]);
+    });
+  });
+});

@@ -1,0 +1,101 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from '@jest/globals';
+import { App, Stack } from 'aws-cdk-lib';
+import { Match, Template } from 'aws-cdk-lib/assertions';
+import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { CfnCluster, Cluster } from 'aws-cdk-lib/aws-eks';
+import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
+import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
+import { type EksDeploymentProps, Ledgerhold } from '../../../lib/cdk.ts';
+import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
+
+const outdir = mkdtempSync(join(tmpdir(), 'ledgerhold-eks-'));
+afterAll(() => rmSync(outdir, { recursive: true }));
+
+const WORKLOADS = { namespace: 'validator', deployments: ['participant'], apps: ['validator-app'] };
+
+function synthesize(defineEks: (stack: Stack, vpc: IVpc) => Partial<EksDeploymentProps> | undefined): Template {
+  const env = { account: '111111111111', region: 'eu-central-1' };
+  const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Ledger', { env });
+  const types = [SubnetType.PUBLIC, SubnetType.PRIVATE_WITH_EGRESS, SubnetType.PRIVATE_ISOLATED];
+  const vpc = new Vpc(stack, 'Vpc', {
+    subnetConfiguration: types.map((subnetType) => ({ name: subnetType, subnetType })),
+  }) as IVpc;
+  const settings = { engine: DatabaseInstanceEngine.POSTGRES, vpc, deleteAutomatedBackups: false };
+  const participant = { database: new DatabaseInstance(stack, 'Db', settings), positions: { databaseName: 'node' } };
+  const eks = defineEks(stack, vpc);
+  const node = { name: 'bank', protocol: 'canton', components: { participant }, probe: { vpc } } as const;
+
+  const backup = new Ledgerhold(stack, 'Backup', {
+    network: 'acme',
+    recoveryWorkflow: true,
+    nodes: [eks === undefined ? node : { ...node, deployment: { eks: { cluster: 'ledger', ...WORKLOADS, ...eks } } }],
+  });
+  backup.grantRestore(new Role(stack, 'OnCall', { assumedBy: new AccountRootPrincipal() }));
+  backup.grantBackup(new Role(stack, 'Pipeline', { assumedBy: new AccountRootPrincipal() }));
+  return Template.fromStack(stack);
+}
+
+const findFunction = (template: Template, FunctionName: string) =>
+  Object.values(template.findResources('AWS::Lambda::Function', { Properties: { FunctionName } }))[0]?.['Properties'];
+
+const listPoliciesWith = (template: Template, text: string): string[] =>
+  ['AWS::IAM::Policy', 'AWS::IAM::ManagedPolicy']
+    .flatMap((type) => Object.entries(template.findResources(type)))
+    .filter(([, policy]) => JSON.stringify(policy).includes(text))
+    .map(([id]) => id);
+
+test('a node on EKS gets a function beside its probe, an access entry, and a way to the private endpoint', () => {
+  const template = synthesize((stack) => ({
+    cluster: Cluster.fromClusterAttributes(stack, 'Eks', {
+      clusterName: 'ledger',
+      clusterSecurityGroupId: 'sg-0123abcd',
+    }),
+  }));
+
+  const own = findFunction(template, 'ledgerhold-acme_Eks_bank');
+  expect(own.VpcConfig).toEqual(findFunction(template, 'ledgerhold-acme_Probe_bank').VpcConfig);
+  expect(JSON.parse(own.Environment.Variables.EKS_SCOPE).deployments).toEqual(['participant', 'validator-app']);
+  template.hasResourceProperties('AWS::EKS::AccessEntry', {
+    ClusterName: 'ledger',
+    PrincipalArn: own.Role,
+    KubernetesGroups: ['ledgerhold-recovery:acme:bank'],
+    AccessPolicies: Match.absent(),
+  });
+  template.hasResourceProperties('AWS::EC2::SecurityGroupIngress', {
+    GroupId: 'sg-0123abcd',
+    FromPort: 443,
+    SourceSecurityGroupId: own.VpcConfig.SecurityGroupIds[0],
+  });
+
+  expect(listPoliciesWith(template, 'eks:')).toEqual([expect.stringContaining('Eksbank')]);
+  expect(listPoliciesWith(template, '_Eks_*').toSorted()).toEqual([
+    expect.stringContaining('RecoveryLoop'),
+    expect.stringContaining('OnCall'),
+  ]);
+});
+
+test('the cluster may be one that the app creates', () => {
+  const template = synthesize((stack) => ({
+    cluster: new CfnCluster(stack, 'Eks', { roleArn: 'role', resourcesVpcConfig: { subnetIds: [] } }),
+  }));
+
+  template.hasResourceProperties('AWS::EKS::AccessEntry', { ClusterName: { Ref: 'Eks' } });
+});
+
+test('a stack without `eks` gains nothing', () => {
+  expect(JSON.stringify(synthesize(() => undefined).toJSON())).not.toMatch(/EKS|_Eks_|eks:/);
+});
+
+test.each<[RegExp, (vpc: IVpc) => object]>([
+  [/isolated subnets.*eks/, (vpc) => ({ subnets: vpc.isolatedSubnets })],
+  [/not an ARN/, () => ({ cluster: 'arn:aws:eks:eu-central-1:111111111111:cluster/ledger' })],
+  [/has no cluster/, () => ({ cluster: undefined })],
+  [/only the name/, () => ({ deployments: ['deployment/participant'] })],
+  [/not a list of constructs/, () => ({ securityGroups: ['sg-0123abcd'] })],
+  [/did you mean apps/, () => ({ app: ['validator-app'] })],
+])('synthesis refuses with %s', (message, define) => {
+  expect(() => synthesize((_, vpc) => define(vpc))).toThrow(message);
+});
