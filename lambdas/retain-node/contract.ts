@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { Config } from '../../src/config/schema.ts';
 import { KmsUnavailable } from '../../src/core/aws/kms.ts';
 import { NodeName, Sha256 } from '../../src/core/names.ts';
+import { CopyName } from '../../src/core/restore/database-copy.ts';
 import {
   findLongestSetAgeHours,
   getDeployedPruningWindows,
@@ -41,12 +42,16 @@ export const selectRetainPolicy = ({ nodes }: Config): Partial<RetainPolicy> => 
 /** Only the first 100 names, because Step Functions state is limited to 256 KiB. The tombstones list them all. */
 const TruncatedNames = z.array(z.string()).max(100);
 
-/** Removes a node's sets that no rule keeps, from the vault and from RDS. No other step can delete. */
+/** Removes a node's sets that no rule keeps, from the vault and from RDS, and its expired database copies. No other step can delete. */
 export const retainNode = defineStep({
   name: 'retain-node',
   env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'NETWORK'],
   settings: RetainPolicy,
-  input: z.strictObject({ node: NodeName }),
+  input: z.strictObject({
+    node: NodeName,
+    /** From `restore remove`: delete this database copy now, and nothing else. `busy` then has its remaining databases. */
+    removeCopy: z.strictObject({ name: CopyName, by: z.string() }).optional(),
+  }),
   output: z.strictObject({
     expired: TruncatedNames,
     /** `snapshots` were deleted; `busy` are the snapshots that RDS could not delete yet. */

@@ -1,3 +1,7 @@
+import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { createAwsClient } from '../../src/aws/clients/create-client.ts';
+import { buildClientOptions } from '../../src/aws/clients/request-handler.ts';
+import { createCopyJanitor } from '../../src/aws/drills/copy-janitor.ts';
 import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createS3Janitor } from '../../src/aws/s3/vault.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
@@ -21,6 +25,7 @@ export const handler = serve(retainNode, run, (env, _, policy) => {
     signer: createLambdaSigner(env.SIGNING_KEY),
     snapshots: createSnapshotJanitor(rds, env.NETWORK, ports.vault),
     intermediates: createIntermediateJanitor(rds, env.NETWORK),
+    copyJanitor: createCopyJanitor(rds, createAwsClient(SecretsManagerClient, buildClientOptions(undefined))),
     policy,
     lookupProtocol: getProtocol,
     gauges: createEmfGauges(),

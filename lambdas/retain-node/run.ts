@@ -1,14 +1,19 @@
 import type { IntermediateJanitor } from '../../src/core/copies/intermediate.ts';
+import { catchLedgerholdError } from '../../src/core/errors.ts';
+import { NetworkName, type NodeName } from '../../src/core/names.ts';
 import type { Gauges } from '../../src/core/ports.ts';
+import type { CopyJanitor } from '../../src/core/restore/database-copy.ts';
 import { getDeployedAgeLimitHours } from '../../src/core/retention/standstill.ts';
 import type { SnapshotJanitor } from '../../src/core/snapshots/janitor.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
+import { removeDatabaseCopy } from '../../src/vault/records/database-copies.ts';
 import { recordResults } from '../../src/vault/records/evidence.ts';
 import { prepareNodePass, type TrustedRequest } from '../../src/vault/retention/node-pass.ts';
 import { planRetention, type RetentionPlan, type RetentionRequest } from '../../src/vault/retention/retain.ts';
 import type { ExpirePorts } from '../../src/vault/sets/expire.ts';
 import type { RetainPolicy, retainNode } from './contract.ts';
+import { removeExpiredCopies } from './copies.ts';
 import { addFailedRunsIfQuotaTight } from './failed-runs.ts';
 import { findForgotten } from './forgotten.ts';
 import { deleteAbandonedCopies } from './intermediates.ts';
@@ -17,15 +22,32 @@ export interface RetainNodePorts extends ExpirePorts {
   readonly network: string;
   readonly snapshots: SnapshotJanitor;
   readonly intermediates?: IntermediateJanitor;
+  readonly copyJanitor?: CopyJanitor;
   readonly policy: RetainPolicy;
   readonly lookupProtocol: (name: string) => Protocol;
   readonly gauges?: Gauges;
 }
 
-export async function run(
-  { node }: InputOf<typeof retainNode>,
-  ports: RetainNodePorts,
-): Promise<OutputOf<typeof retainNode>> {
+type Output = OutputOf<typeof retainNode>;
+
+export async function run({ node, removeCopy }: InputOf<typeof retainNode>, ports: RetainNodePorts): Promise<Output> {
+  const { copyJanitor } = ports;
+  if (copyJanitor === undefined) return retainSets(node, ports);
+
+  const copyPorts = { ...ports, network: NetworkName.parse(ports.network), copyJanitor };
+  if (removeCopy !== undefined) {
+    const busy = await removeDatabaseCopy(copyPorts, { node, name: removeCopy.name }, removeCopy.by);
+    return { expired: [], snapshots: [], busy: [...busy], swept: 0, bytes: 0, damaged: [] };
+  }
+
+  // Neither part may stop the other: a copy holds the node's keys, and retention frees the quota for the next backup.
+  const failure = await catchLedgerholdError(removeExpiredCopies(node, copyPorts));
+  const output = await retainSets(node, ports);
+  if (failure !== undefined) throw failure;
+  return output;
+}
+
+async function retainSets(node: NodeName, ports: RetainNodePorts): Promise<Output> {
   const { vault, network, signer, clock } = ports;
   const pass = await prepareNodePass(
     await buildRequest(node, ports),

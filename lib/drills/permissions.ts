@@ -28,12 +28,19 @@ export function allowRestoringSnapshots(
   const snapshots = listRdsArns(role, ['snapshot', 'cluster-snapshot'], `${prefix}*`);
   const defaults = listRdsArns(role, ['pg', 'cluster-pg', 'og'], 'default*');
   const subnets = formatArn(role, 'rds', `subgrp:${subnetGroup}`);
+  const actions = ['rds:RestoreDBInstanceFromDBSnapshot', 'rds:RestoreDBClusterFromSnapshot', 'rds:CreateDBInstance'];
+  addRolePermission(role, {
+    because: 'It restores snapshots only as copies with our name and tag.',
+    actions,
+    resources: getDrillDatabaseArnPatterns(role),
+    conditions: buildRequestTagCondition(network),
+  });
+  // IAM judges each resource of a call separately, and may give the request's tags only to the one that gets them.
   addRolePermission(role, {
     because:
-      'It restores snapshots as copies with our name and tag. The only subnet group that it may use is in the isolated network.',
-    actions: ['rds:RestoreDBInstanceFromDBSnapshot', 'rds:RestoreDBClusterFromSnapshot', 'rds:CreateDBInstance'],
-    resources: [...getDrillDatabaseArnPatterns(role), ...snapshots, ...defaults, subnets],
-    conditions: buildRequestTagCondition(network),
+      'A restore also names a snapshot and groups. The only subnet group that it may use is in the isolated network.',
+    actions,
+    resources: [...snapshots, ...defaults, subnets],
   });
   addRolePermission(role, {
     because: 'It tags a copy in the call that creates it, so that the next drill finds and removes it in any case.',

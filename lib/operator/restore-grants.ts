@@ -1,10 +1,15 @@
 import { Resource, Token } from 'aws-cdk-lib';
+import type { IConstruct } from 'constructs';
 import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
+import { getCopyPrefix } from '../../src/core/restore/database-copy.ts';
 import { buildRestoredInstanceName } from '../../src/core/restore/plan.ts';
 import { shortenToDigest } from '../../src/core/restore/rds-names.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import { sha256 } from '../../src/io/crypto/digest.ts';
+import { formatArn } from '../permissions/grants.ts';
 import type { Database } from '../props.ts';
+import { Retention } from '../sets/retention.ts';
+import type { Storage } from '../storage/storage.ts';
 
 type Conditions = Record<string, Record<string, unknown>>;
 export type Permission = readonly [actions: string[], resources: string[], conditions?: Conditions];
@@ -46,6 +51,23 @@ export function listNetworkPatterns(network: string): string[] {
   const [restored, old] = ['new', 'old'].map((age) => `*-${shortenToDigest(network, sha256)}-${age}-??????`);
   // A change of the key goes through a snapshot with the name of the new database.
   return [`db:${restored}*`, `cluster:${restored}`, `snapshot:${restored}`, `db:${old}`, `cluster:${old}`];
+}
+
+/** The ends of the ARNs of the databases that `restore copy` creates. */
+export const listCopyPatterns = (network: string): string[] =>
+  ['db', 'cluster'].map((kind) => `${kind}:${getCopyPrefix(network, sha256)}*`);
+
+/** What `restore copy` and `restore remove` need outside RDS. Only the retention function deletes a copy. */
+export function listCopyPermissions(storage: Storage, parts: readonly IConstruct[]): Permission[] {
+  const retention = parts.flatMap(({ node }) => node.findAll()).find((each) => each instanceof Retention);
+  if (retention === undefined) return [];
+
+  const names = `${getCopyPrefix(storage.network, sha256)}*`;
+  const secretActions = ['CreateSecret', 'TagResource', 'GetSecretValue'].map((each) => `secretsmanager:${each}`);
+  return [
+    [secretActions, [formatArn(storage, 'secretsmanager', `secret:${names}`)]],
+    [['lambda:InvokeFunction'], [retention.steps.retainNode.lambda.functionArn]],
+  ];
 }
 
 /** The ends of the ARNs that have the database's own name, or its digest. */

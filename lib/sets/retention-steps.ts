@@ -1,10 +1,13 @@
 import { Duration } from 'aws-cdk-lib';
+import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { listNodes } from '../../lambdas/list-nodes/contract.ts';
 import { type RetainPolicy, retainNode } from '../../lambdas/retain-node/contract.ts';
 import { getSnapshotPrefix } from '../../src/core/aws/deployed-names.ts';
+import { COPY_TAG, DATABASE_COPIES_PREFIX, getCopyPrefix } from '../../src/core/restore/database-copy.ts';
 import { ACCEPTED_LOSSES_PREFIX } from '../../src/core/sets/accepted-loss.ts';
-import { addRolePermission } from '../permissions/grants.ts';
+import { sha256 } from '../../src/io/crypto/digest.ts';
+import { addRolePermission, formatArn, listRdsArns } from '../permissions/grants.ts';
 import { allowDeletingSnapshots, allowListingSnapshots } from '../permissions/rds-permissions.ts';
 import { StepLambda, type StepOf } from '../steps/step-lambda.ts';
 import { getSigningEnvironment, type Storage } from '../storage/storage.ts';
@@ -25,7 +28,7 @@ export class RetentionSteps extends Construct {
       environment: storage.environment,
       grant: (role) => storage.grant(role, {}),
     });
-    // Only this role can delete, and only artifacts of this network and snapshots with its name and tag.
+    // Only this role can delete, and only artifacts of this network, and snapshots and database copies with its name and tag.
     this.retainNode = new StepLambda(this, 'RetainNode', {
       step: retainNode,
       // A deletion takes about 50 ms, so this is enough for 10,000 artifacts and snapshots. The next hour removes the
@@ -36,7 +39,13 @@ export class RetentionSteps extends Construct {
       grant: (role) => {
         storage.grant(role, {
           read: DOCUMENTS,
-          writeOnce: ['keys/*', 'sets/*/tombstones/*', 'evidence/*', `${ACCEPTED_LOSSES_PREFIX}*`],
+          writeOnce: [
+            'keys/*',
+            'sets/*/tombstones/*',
+            'evidence/*',
+            `${ACCEPTED_LOSSES_PREFIX}*`,
+            `${DATABASE_COPIES_PREFIX}*.removed*`,
+          ],
         });
         allowReadingDeletedHolds(role, storage);
         storage.grantRemoval(role);
@@ -55,6 +64,7 @@ export class RetentionSteps extends Construct {
         });
         const because = 'It deletes snapshots of expired sets, only those with our name and this network’s tag.';
         allowDeletingSnapshots(role, storage.network, `${getSnapshotPrefix(storage.network)}*`, because);
+        allowDeletingDatabaseCopies(role, storage.network);
       },
     });
   }
@@ -62,4 +72,24 @@ export class RetentionSteps extends Construct {
   get all(): StepOf<RetentionSteps>[] {
     return [this.listNodes, this.retainNode];
   }
+}
+
+function allowDeletingDatabaseCopies(role: Role, network: string): void {
+  const names = `${getCopyPrefix(network, sha256)}*`;
+  addRolePermission(role, {
+    because: 'It finds the databases of an expired `restore copy` among all, because RDS cannot list by tag.',
+    actions: ['rds:DescribeDBInstances', 'rds:DescribeDBClusters'],
+    resources: listRdsArns(role, ['db', 'cluster'], '*'),
+  });
+  addRolePermission(role, {
+    because: 'It deletes the databases of a copy, which have the name and the tag of this network’s copies.',
+    actions: ['rds:DeleteDBInstance', 'rds:DeleteDBCluster'],
+    resources: listRdsArns(role, ['db', 'cluster'], names),
+    conditions: { StringLike: { [`aws:ResourceTag/${COPY_TAG}`]: names } },
+  });
+  addRolePermission(role, {
+    because: 'It deletes the secret with a copy’s password.',
+    actions: ['secretsmanager:DeleteSecret'],
+    resources: [formatArn(role, 'secretsmanager', `secret:${names}`)],
+  });
 }

@@ -3,6 +3,7 @@ import { type Chain, Succeed } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import type { RetainPolicy } from '../../lambdas/retain-node/contract.ts';
 import type { NodeName } from '../../src/core/names.ts';
+import { COPY_REMOVER_OUTPUT } from '../../src/core/restore/database-copy.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import type { OutputsOf } from '../../src/core/step.ts';
 import { scheduleHourlyExecution } from '../steps/schedule-starts.ts';
@@ -38,6 +39,7 @@ export class Retention extends Construct {
       because: 'The schedule starts retention.',
     });
     new CfnOutput(this, 'Arn', { value: stateMachine.stateMachineArn });
+    new CfnOutput(this, COPY_REMOVER_OUTPUT, { value: this.steps.retainNode.lambda.functionName });
   }
 }
 

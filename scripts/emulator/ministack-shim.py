@@ -167,6 +167,9 @@ rds._ACTION_MAP["DescribeDBInstanceAutomatedBackups"] = lambda _: rds._error("DB
 rds._ACTION_MAP["DescribeBlueGreenDeployments"] = lambda _: rds._xml(
     200, "DescribeBlueGreenDeploymentsResponse", "<DescribeBlueGreenDeploymentsResult></DescribeBlueGreenDeploymentsResult>"
 )
+rds._ACTION_MAP["DescribeIntegrations"] = lambda _: rds._xml(
+    200, "DescribeIntegrationsResponse", "<DescribeIntegrationsResult></DescribeIntegrationsResult>"
+)
 
 resource_of = iam_actions.extract_resource_arn
 

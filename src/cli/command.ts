@@ -24,6 +24,8 @@ export interface CliContext {
   setLogFormat(format: LogFormat): void;
   /** Replaces the whole screen on stdout. Resolves to false if stdout is closed. */
   redraw(lines: readonly string[], terminal?: TerminalView): Promise<boolean>;
+  /** Writes data to stdout, and resolves when more can follow. Undefined if stdout is a terminal. */
+  readonly writeData?: ((bytes: Uint8Array) => Promise<void>) | undefined;
   /** Shows the progress of several tasks: bars on a terminal, else lines. */
   progress(names: readonly string[]): Promise<ProgressView>;
 }

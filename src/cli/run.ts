@@ -148,7 +148,7 @@ function createCliContext(
   flags: GlobalFlags,
   signal: AbortSignal,
 ): CliContext {
-  const { note, warn, redraw, progress, renderAdvice } = createScreen({ stdout, stderr, env, log }, flags);
+  const { result: _result, failure: _failure, ...screen } = createScreen({ stdout, stderr, env, log }, flags);
   const setLogFormat: CliContext['setLogFormat'] = (format) => void (log.format = format);
-  return { flags, cwd, env, clock, convertFileTime, signal, note, warn, setLogFormat, redraw, progress, renderAdvice };
+  return { flags, cwd, env, clock, convertFileTime, signal, setLogFormat, ...screen };
 }

@@ -20,9 +20,11 @@ import { callRds, RdsRefused } from '../snapshots/errors.ts';
 const BUSY_CODES = ['InvalidDBInstanceState', 'InvalidDBClusterState'];
 const NOT_FOUND_CODES = ['DBInstanceNotFound', 'DBClusterNotFound'];
 
-interface DrillCopy {
+export interface TemporaryDatabase {
   readonly id: string;
   readonly status: string | undefined;
+  /** RDS omits it while it creates an instance. */
+  readonly createdAt: Date | undefined;
   readonly remove: () => Promise<unknown>;
 }
 
@@ -32,8 +34,10 @@ export function createDrillJanitor(rds: RDSClient, network: string, clock: Clock
     sweep: async (node) => {
       const shouldDelete = (tags: readonly Tag[]) =>
         isOwnOrExpiredDrillCopy(toTagRecord(tags), { network, node }, clock.now());
-      const copies = await callRds('the copies of restore tests', () => listDeletableDrillCopies(rds, shouldDelete));
-      for (const each of copies) if (each.status !== 'deleting') await deleteDrillCopyUnlessBusy(each);
+      const copies = await callRds('the copies of restore tests', () =>
+        listTemporaryDatabases(rds, DRILL_PREFIX, shouldDelete),
+      );
+      for (const each of copies) await deleteUnlessBusy(each);
       return copies.map(({ id }) => id);
     },
   };
@@ -44,35 +48,44 @@ const isNonAuroraClusterMember = ({ DBClusterIdentifier, Engine = '' }: DBInstan
   DBClusterIdentifier !== undefined && !Engine.startsWith('aurora');
 
 /** Lists instances before clusters, because an Aurora cluster that still has instances cannot be deleted. */
-async function listDeletableDrillCopies(
+export async function listTemporaryDatabases(
   rds: RDSClient,
+  prefix: string,
   shouldDelete: (tags: readonly Tag[]) => boolean,
-): Promise<DrillCopy[]> {
-  const isDeletableDrillCopy = (id: string, tags: readonly Tag[] = []): boolean =>
-    id.startsWith(DRILL_PREFIX) && shouldDelete(tags);
-  const copies: DrillCopy[] = [];
+): Promise<TemporaryDatabase[]> {
+  const isDeletable = (id: string, tags: readonly Tag[] = []): boolean => id.startsWith(prefix) && shouldDelete(tags);
+  const copies: TemporaryDatabase[] = [];
   for await (const { DBInstances = [] } of paginateDescribeDBInstances({ client: rds }, {})) {
     const standalone = DBInstances.filter((each) => !isNonAuroraClusterMember(each));
-    for (const { DBInstanceIdentifier: id = '', DBInstanceStatus: status, TagList } of standalone) {
+    for (const {
+      DBInstanceIdentifier: id = '',
+      DBInstanceStatus: status,
+      InstanceCreateTime: createdAt,
+      TagList,
+    } of standalone) {
       const command = { DBInstanceIdentifier: id, SkipFinalSnapshot: true, DeleteAutomatedBackups: true };
-      if (isDeletableDrillCopy(id, TagList))
-        copies.push({ id, status, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
+      if (isDeletable(id, TagList))
+        copies.push({ id, status, createdAt, remove: () => rds.send(new DeleteDBInstanceCommand(command)) });
     }
   }
   for await (const { DBClusters = [] } of paginateDescribeDBClusters({ client: rds }, {})) {
-    for (const { DBClusterIdentifier: id = '', Status: status, TagList } of DBClusters) {
+    for (const { DBClusterIdentifier: id = '', Status: status, ClusterCreateTime: createdAt, TagList } of DBClusters) {
       const command = { DBClusterIdentifier: id, SkipFinalSnapshot: true };
-      if (isDeletableDrillCopy(id, TagList))
-        copies.push({ id, status, remove: () => rds.send(new DeleteDBClusterCommand(command)) });
+      if (isDeletable(id, TagList))
+        copies.push({ id, status, createdAt, remove: () => rds.send(new DeleteDBClusterCommand(command)) });
     }
   }
   return copies;
 }
 
-async function deleteDrillCopyUnlessBusy(copy: DrillCopy): Promise<void> {
+/** Resolves to false if RDS cannot delete the database yet. */
+export async function deleteUnlessBusy({ id, status, remove }: TemporaryDatabase): Promise<boolean> {
+  if (status === 'deleting') return true;
   try {
-    await callRds(copy.id, copy.remove);
+    await callRds(id, remove);
+    return true;
   } catch (error) {
     if (!(error instanceof RdsRefused) || ![...BUSY_CODES, ...NOT_FOUND_CODES].includes(error.code)) throw error;
+    return NOT_FOUND_CODES.includes(error.code);
   }
 }

@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
 import { CreateSecretCommand, GetSecretValueCommand, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import { KeySecretUnreadable, type SecretVersion } from '../../core/chain/key-secrets.ts';
-import { defineError } from '../../core/errors.ts';
+import { defineError, ignoreError } from '../../core/errors.ts';
 import { buildClientOptionsFor } from '../clients/arn-client.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { buildClientOptions } from '../clients/request-handler.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
-import { READ_REMEDY, SecretUnavailable } from './read-secret.ts';
+import { READ_REMEDY, readSecretValue, SecretUnavailable } from './read-secret.ts';
 
 export const SecretNotCreated = defineError('SecretNotCreated', 'external');
 export const SecretExists = defineError('SecretExists', 'refused');
@@ -48,6 +48,7 @@ export async function createSecret(
   name: string,
   { value, isBinary = false }: Pick<SecretVersion, 'value' | 'isBinary'>,
   region: string | undefined,
+  tags?: Readonly<Record<string, string>>,
 ): Promise<string> {
   const client = createAwsClient(SecretsManagerClient, buildClientOptions(region));
   const rules: ErrorRules = {
@@ -64,6 +65,19 @@ export async function createSecret(
 
   const content =
     !isBinary && isUtf8(value) ? { SecretString: Buffer.from(value).toString() } : { SecretBinary: value };
-  const { ARN } = await callAws(rules, () => client.send(new CreateSecretCommand({ Name: name, ...content })));
+  const Tags = tags && Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
+  const { ARN } = await callAws(rules, () => client.send(new CreateSecretCommand({ Name: name, Tags, ...content })));
   return ARN ?? name;
+}
+
+/** Creates a secret with this text, unless it exists. Resolves to the text that it has. */
+export async function createOrReadSecret(
+  name: string,
+  text: string,
+  region: string,
+  tags: Readonly<Record<string, string>>,
+): Promise<string> {
+  const arn = await createSecret(name, { value: Buffer.from(text) }, region, tags).catch(ignoreError(SecretExists));
+  if (arn !== undefined) return text;
+  return readSecretValue(name, createAwsClient(SecretsManagerClient, buildClientOptions(region)));
 }

@@ -12,6 +12,7 @@ import {
 } from '@aws-sdk/client-rds';
 import { DRILL_TAG } from '../../core/drills/copies.ts';
 import { readOrElse } from '../../core/errors.ts';
+import { COPY_TAG } from '../../core/restore/database-copy.ts';
 import { type FoundCopy, isAuroraClusterTarget, type RdsTarget, type SnapshotCopies } from '../../core/restore/rds.ts';
 import {
   DUAL_STACK,
@@ -187,8 +188,8 @@ async function restoreInstance(client: RDSClient, target: RdsTarget, tags: Tags)
     AllocatedStorage: target.gibibytes,
     StorageThroughput: selectRequestableStorageSettings(target.snapshot).storageThroughput,
     PubliclyAccessible: false,
-    // A test's copy is deleted within hours, and would wait for its first automated backup. A cluster cannot do without.
-    BackupRetentionPeriod: DRILL_TAG.network in tags ? 0 : undefined,
+    // A temporary copy is soon deleted, and would wait for its first automated backup. A cluster cannot do without.
+    BackupRetentionPeriod: DRILL_TAG.network in tags || COPY_TAG in tags ? 0 : undefined,
     ...buildCommonRestoreParams(target, tags),
   };
   await callRdsIgnoringError(beside, 'DBInstanceAlreadyExists', async () => {

@@ -4,6 +4,7 @@ import {
   DescribeDBProxyTargetsCommand,
   paginateDescribeBlueGreenDeployments,
   paginateDescribeDBProxies,
+  paginateDescribeIntegrations,
   type RDSClient,
 } from '@aws-sdk/client-rds';
 import { tryRead } from '../../core/errors.ts';
@@ -19,6 +20,13 @@ import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { fetchCluster, fetchInstance } from './describe.ts';
 import { callRds, callRdsIgnoringError } from './errors.ts';
 
+/** The ties that a database does not name. */
+const LISTS = [
+  { kind: 'zero-etl', list: listIntegrations },
+  { kind: 'blue-green', list: listBlueGreenDeployments },
+  { kind: 'proxy', list: listProxiesOfDatabase },
+] as const;
+
 /** Lists what is tied to a database. Rejects only if RDS does not describe the database itself. */
 export async function listTiesOfDatabase(
   client: RDSClient,
@@ -26,18 +34,14 @@ export async function listTiesOfDatabase(
   id: string,
   scope: TieScope = 'all',
 ): Promise<DatabaseTies> {
-  if (scope === 'own') return { ties: (await listOwnTies(client, kind, id)) ?? [], unchecked: [] };
-
-  const [own, deployments, proxies] = await Promise.all([
+  const lists = scope === 'rename' ? LISTS.filter((each) => each.kind === 'zero-etl') : LISTS;
+  const [own, listed] = await Promise.all([
     listOwnTies(client, kind, id),
-    tryRead(() => listBlueGreenDeployments(client, kind, id)),
-    tryRead(() => listProxiesOfDatabase(client, kind, id)),
+    Promise.all(
+      lists.map(async (each) => ({ kind: each.kind, read: await tryRead(() => each.list(client, kind, id)) })),
+    ),
   ]);
 
-  const listed = [
-    { kind: 'blue-green', read: deployments },
-    { kind: 'proxy', read: proxies },
-  ] as const;
   return {
     isGone: own === undefined,
     ties: [
@@ -97,6 +101,19 @@ function listAccessTies(database: DBInstance | DBCluster, resourceId = OLD_RESOU
   ];
 }
 
+const getArnEnding = (kind: SnapshotKind, id: string): string => `:${kind === 'cluster' ? 'cluster' : 'db'}:${id}`;
+
+async function listIntegrations(client: RDSClient, kind: SnapshotKind, id: string): Promise<string[]> {
+  const pages = await callRds('the list of zero-ETL integrations', () =>
+    Array.fromAsync(paginateDescribeIntegrations({ client }, {})),
+  );
+
+  return pages
+    .flatMap(({ Integrations = [] }) => Integrations)
+    .filter(({ SourceArn }) => SourceArn?.endsWith(getArnEnding(kind, id)))
+    .flatMap(({ IntegrationName, IntegrationArn }) => IntegrationName ?? IntegrationArn ?? []);
+}
+
 /** A deployment with one of these statuses replicates nothing, and cannot switch over. */
 const ENDED_STATUSES = ['SWITCHOVER_COMPLETED', 'DELETING'];
 
@@ -104,7 +121,7 @@ async function listBlueGreenDeployments(client: RDSClient, kind: SnapshotKind, i
   const pages = await callRds('the list of blue/green deployments', () =>
     Array.fromAsync(paginateDescribeBlueGreenDeployments({ client }, {})),
   );
-  const ending = `:${kind === 'cluster' ? 'cluster' : 'db'}:${id}`;
+  const ending = getArnEnding(kind, id);
 
   return pages
     .flatMap(({ BlueGreenDeployments = [] }) => BlueGreenDeployments)

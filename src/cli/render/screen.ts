@@ -22,7 +22,8 @@ export interface Streams {
  * that a message cannot span several lines. On a terminal, lines are wrapped and states are colored. No word of a line is
  * changed: advice has gone through `renderAdvice` before it becomes part of one.
  */
-export interface Screen extends Pick<CliContext, 'note' | 'warn' | 'redraw' | 'progress' | 'renderAdvice'> {
+export interface Screen
+  extends Pick<CliContext, 'note' | 'warn' | 'redraw' | 'writeData' | 'progress' | 'renderAdvice'> {
   result(outcome: CommandResult): void;
   failure(error: unknown, exit: number): void;
 }
@@ -64,8 +65,11 @@ export function createScreen({ stdout, stderr, env = {}, log }: Streams, flags: 
   const replace = (key: string, value: unknown) =>
     key === 'remedy' && typeof value === 'string' ? renderForProgram(value) : replaceBigint(key, value);
   const writeJson = (value: object) => void stdout.write(`${escapeInvisible(JSON.stringify(value, replace))}\n`);
+  const writeData = (bytes: Uint8Array) =>
+    new Promise<void>((resolve, reject) => stdout.write(bytes, (error) => (error ? reject(error) : resolve())));
   return {
     note,
+    writeData: stdout.isTTY === true ? undefined : writeData,
     renderAdvice: createAdviceRenderer(flags.stack, stdout.isTTY === true && !flags.json),
     warn: (line) => writeStderr(layOut(stderr, [`warning: ${line}`]), 'warn', line),
     redraw: (lines, terminal) => {

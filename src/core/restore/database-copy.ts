@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import type { Digest } from '../canonical.ts';
+import { defineError } from '../errors.ts';
 import { Instant, MULTI_AZ_CLUSTER_LENGTH, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { SnapshotKind } from '../snapshots/snapshots.ts';
-import { RESTORED_NODE_TAG, STACK_TAG } from './rds.ts';
 import { shortenToDigest } from './rds-names.ts';
 
 // A database copy is what `restore copy` creates: temporary databases in RDS, beside those that the node uses.
@@ -12,6 +12,9 @@ export const DATABASE_COPIES_PREFIX = 'ledgers/all/database-copies/';
 
 /** The tag of a copy's databases. Its value is the copy's name. */
 export const COPY_TAG = 'ledgerhold:copy';
+
+/** A part of the key of the stack's output that names the function which deletes copies. */
+export const COPY_REMOVER_OUTPUT = 'CopyRemover';
 
 export const DEFAULT_COPY_SECONDS = 8 * 3600;
 export const MAX_COPY_SECONDS = 30 * 86_400;
@@ -30,18 +33,13 @@ export const findCopyName = (name: string): string | undefined => new RegExp(`^$
 export const getCopyDatabaseName = (copy: string, index: number, component: string): string =>
   `${copy}-${index + 1}-${component}`.slice(0, MULTI_AZ_CLUSTER_LENGTH).replace(/-$/, '');
 
-/**
- * Whether a database with the name of this copy is one that it has created. A database of a stack or of a recovery is
- * not, even if somebody has renamed and tagged it.
- */
-export const isDatabaseOfCopy = (copy: string, tags: Readonly<Record<string, string>>): boolean =>
-  tags[COPY_TAG] === copy && tags[STACK_TAG] === undefined && tags[RESTORED_NODE_TAG] === undefined;
+export const CopyName = z.string().regex(new RegExp(`^${NAME_PATTERN}$`));
 
 const commonFields = {
   network: NetworkName,
   node: NodeName,
   /** Also the name of the secret with its master password. */
-  name: z.string().regex(new RegExp(`^${NAME_PATTERN}$`)),
+  name: CopyName,
   by: z.string(),
   at: Instant,
   signer: Sha256,
@@ -75,8 +73,22 @@ export const REMOVED_BY_STACK = 'the stack';
 export const hasCopyExpired = ({ until }: Pick<DatabaseCopy, 'until'>, now: Date): boolean =>
   Date.parse(until) <= now.getTime();
 
+/** The stack looks every hour, and RDS may be busy once. */
+const OVERDUE_MS = 2 * 3_600_000;
+
+export const isCopyOverdue = ({ until }: Pick<DatabaseCopy, 'until'>, now: Date): boolean =>
+  Date.parse(until) + OVERDUE_MS < now.getTime();
+
+export const CopyNotRemoved = defineError('CopyNotRemoved', 'external', (name: string, why: string) => [
+  `the copy ${name} is not removed: ${why}`,
+  `Check its databases in RDS, and turn off their deletion protection if it is on. Then run \`ledgerhold restore remove ${name}\`.`,
+]);
+
 /** Deletes copies. Rejects with `RdsUnavailable`, `RdsRefused`, or an error of Secrets Manager. */
 export interface CopyJanitor {
-  /** Deletes a copy's secret, and starts deleting its databases. Resolves to those that RDS cannot delete yet. */
-  remove(name: string): Promise<readonly string[]>;
+  /**
+   * Starts deleting a copy's databases, and then deletes its secret. Resolves to the databases that remain: those that
+   * RDS cannot delete yet, and those that are older than `recordedAt`, which the copy cannot have created.
+   */
+  remove(name: string, recordedAt: Date): Promise<readonly string[]>;
 }

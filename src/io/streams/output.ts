@@ -7,7 +7,7 @@ export interface Output {
   readonly isTTY: boolean;
   readonly columns: number;
   readonly rows: number;
-  write(text: string, done?: Done): void;
+  write(text: string | Uint8Array, done?: Done): void;
   /**
    * Resolves when everything was written, or the reader has gone, as with `| head`. Resolves to an error if output was
    * lost for another reason, such as a full disk.
@@ -23,7 +23,7 @@ export function createFlushableOutput(stream: NodeJS.WriteStream & { readonly fd
   // Without a listener, a reader that closes early would end the process.
   stream.on('error', recordWriteError);
   const isFile = fstatSync(stream.fd).isFile();
-  const write = (text: string, done: Done = () => {}) => {
+  const write = (text: string | Uint8Array, done: Done = () => {}) => {
     if (isFile) done(writeAllSync(stream.fd, text, recordWriteError));
     else stream.write(text, done);
   };
@@ -45,7 +45,11 @@ export function createFlushableOutput(stream: NodeJS.WriteStream & { readonly fd
 }
 
 /** Writes everything, or fails. Node's stream counts a partial write on a full disk as done. */
-function writeAllSync(fd: number, text: string, recordWriteError: (error: Error) => void): Error | undefined {
+function writeAllSync(
+  fd: number,
+  text: string | Uint8Array,
+  recordWriteError: (error: Error) => void,
+): Error | undefined {
   try {
     for (let rest = Buffer.from(text); rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
     return undefined;

@@ -6,7 +6,7 @@ import {
   DATABASE_COPIES_PREFIX,
   DatabaseCopy,
 } from '../../core/restore/database-copy.ts';
-import type { Vault } from '../../core/vault.ts';
+import { NoSuchKey, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { listKeys } from '../access/listing.ts';
 import { type Document, NotADocument, putSigned, readDocument } from '../logs/documents.ts';
@@ -100,14 +100,19 @@ export interface CopyRemovalPorts extends SigningPorts {
   readonly copyJanitor: CopyJanitor;
 }
 
-/** Deletes a copy, and records that. Resolves to the databases that RDS cannot delete yet: then call it again later. */
+/** Deletes a copy, and records that. Resolves to the databases that remain: then call it again later. */
 export async function removeDatabaseCopy(
   { vault, network, signer, clock, copyJanitor }: CopyRemovalPorts,
   copy: CopyRef,
   by: string,
 ): Promise<readonly string[]> {
-  const busy = await copyJanitor.remove(copy.name);
-  if (busy.length > 0) return busy;
+  // The store gives the record its time, so whoever writes one cannot make an older database part of a copy.
+  const key = getKey(copy, 'created');
+  const created = await vault.stat(key);
+  if (created === undefined) throw new NoSuchKey(key);
+
+  const remaining = await copyJanitor.remove(copy.name, created.modifiedAt);
+  if (remaining.length > 0) return remaining;
 
   const removal: CopyRemoval = {
     format: 'ledgerhold/database-copy-removal/1',

@@ -202,6 +202,7 @@ export const databaseCalls: Handlers = {
     return { Targets: [{ Type: clusters.has(RdsResourceId) ? 'TRACKED_CLUSTER' : 'RDS_INSTANCE', RdsResourceId }] };
   },
   DescribeBlueGreenDeployments: (_, { blueGreenDeployments = [] }) => ({ BlueGreenDeployments: blueGreenDeployments }),
+  DescribeIntegrations: (_, { integrations = [] }) => ({ Integrations: integrations }),
   DescribeDBSubnetGroups: (params, state) => {
     const name = getOptionalParam(params, 'DBSubnetGroupName');
     const names = new Set([...state.instances.values()].flatMap(({ shape }) => shape.DBSubnetGroup?.DBSubnetGroupName));

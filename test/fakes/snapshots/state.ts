@@ -1,4 +1,11 @@
-import type { BlueGreenDeployment, DBCluster, DBClusterSnapshot, DBInstance, DBSnapshot } from '@aws-sdk/client-rds';
+import type {
+  BlueGreenDeployment,
+  DBCluster,
+  DBClusterSnapshot,
+  DBInstance,
+  DBSnapshot,
+  Integration,
+} from '@aws-sdk/client-rds';
 import { type Answer, type Params, Refusal } from './wire.ts';
 
 /** Maps a resource's age in seconds to its status. `percent` is a snapshot's progress. */
@@ -45,6 +52,7 @@ export interface RdsState {
   /** By name: the instance or cluster to which each RDS Proxy leads. */
   proxies?: Map<string, string>;
   blueGreenDeployments?: readonly BlueGreenDeployment[];
+  integrations?: readonly Integration[];
   /** ARNs of keys that are disabled: nothing can be made or copied with them. */
   readonly disabledKeys: Set<string>;
   /** ARNs of keys whose policy lets no other account use them. */

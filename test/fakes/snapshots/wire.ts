@@ -33,6 +33,7 @@ const ITEMS: Readonly<Record<string, string>> = {
   DBProxies: 'member',
   Targets: 'member',
   BlueGreenDeployments: 'member',
+  Integrations: 'Integration',
   AssociatedRoles: 'DBClusterRole',
   ReadReplicaIdentifiers: 'ReadReplicaIdentifier',
   DBClusterMembers: 'DBClusterMember',

@@ -13,6 +13,7 @@ const SHARED: Readonly<Record<string, readonly string[]>> = {
   run: RESTORE,
   plan: RESTORE,
   apply: RESTORE,
+  copy: ['--node', '--set', '--identity', ...VAULT],
   approve: ['--because', ...VAULT],
   check: VAULT,
   resume: ['--node'],
@@ -47,6 +48,7 @@ const MEANINGS: Readonly<Record<string, readonly (readonly [flags: string, descr
     ['--to <file>', 'the new file; only its owner can read it'],
     ['--node <name>', 'the chain, if there are several'],
   ],
+  copy: [['--identity <file>', 'for a dump: the key to name in the printed command']],
   approve: [['--because <reason>', 'why you approve it; recorded with the approval']],
   users: [['--set <set>', 'node/number, a number, or a scheduled time; default: the last backup before the restore']],
 };
@@ -58,7 +60,7 @@ const GROUPS = Object.entries({
   'Waiting and continuing:': 'done skip timeout stay take-over abandon',
   'Vault and keys:': 'identity vault public-key no-record',
   'Canton and Splice:': 'apart timeline with-repairs tolerance jobs',
-  'Databases in RDS:': 'use new-names workflow',
+  'Databases in RDS:': 'security-group for use new-names workflow',
   'Geth, Quorum and Besu:': 'client binary genesis survivor compare rpc',
   'Chains, MultiChain and Lightning:': 'datadir',
 });
@@ -95,7 +97,7 @@ export function arrangeOptions(restore: Command): void {
 }
 
 /** The subcommands that would break the promise of `--look-only`. */
-const CHANGING = ['run', 'apply', 'test', 'approve', 'resume', 'failover', 'key', 'users', 'remove'];
+const CHANGING = ['run', 'apply', 'test', 'copy', 'approve', 'resume', 'failover', 'key', 'users', 'remove'];
 
 /** Makes each subcommand warn of the options of `restore` that it ignores, or refuse those that promise safety. */
 export const withOptionCheck =

@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import { Sha256 } from '../../../core/names.ts';
+import { findCopyName } from '../../../core/restore/database-copy.ts';
 import { dropNamedLeftoverDatabases, RemoveJson } from '../../../features/restore/apply/remove.ts';
+import { removeCopies, requireCopies } from '../../../features/restore/kinds/rds/copy/remove.ts';
 import {
   DeduplicationJson,
   type DeduplicationRequest,
@@ -28,12 +30,14 @@ import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts
 import { loadContext } from '../../context.ts';
 import { formatApproval } from '../../render/restore/approved.ts';
 import { formatDeduplicationRestoredMessage, formatDedupWaitProgress } from '../../render/restore/await-dedup.ts';
+import { formatRemovedCopies } from '../../render/restore/copy.ts';
 import { formatRemovedDatabases } from '../../render/restore/leftover-databases.ts';
 import { formatResumedBackups } from '../../render/restore/resume.ts';
 import { formatRestoredUsers } from '../../render/restore/users.ts';
 import { defineApply } from './apply.ts';
 import { defineCheck } from './check.ts';
 import { loadRestoreContext } from './context.ts';
+import { defineCopy } from './copy.ts';
 import { define as defineTest } from './drill.ts';
 import { defineFailover } from './failover.ts';
 import { defineKey } from './key.ts';
@@ -50,6 +54,7 @@ export function define(command: Command, unchecked: HandlerFactory): void {
   definePlan(command, act);
   defineApply(command, act);
   defineTest(command.command('test').description('test a restore in a temporary server, and time it'), act);
+  defineCopy(command, act);
   command
     .command('approve')
     .description('approve a plan that somebody else will apply, if `restore.people` in the config requires it')
@@ -78,9 +83,9 @@ export function define(command: Command, unchecked: HandlerFactory): void {
     .action(act(runAwaitDedup));
   command
     .command('remove')
-    .description('delete the old databases that restores have kept, as `status` lists them')
+    .description('delete copies, or the old databases that restores have kept, as `status` lists them')
     .argument('<database...>', 'their names')
-    .action(act(runRemoveLeftoverDatabases));
+    .action(act(runRemove));
   arrangeOptions(command);
   // For the remedy of `restore NODE`. Last, because a subcommand inherits the setting when it is created.
   command.allowExcessArguments();
@@ -139,12 +144,16 @@ async function runAwaitDedup(cli: CliContext, { tolerance, ...flags }: AwaitDedu
   return { exit: 0, code: 'DEDUPLICATES', data: toDeduplicationJson(result), schema: DeduplicationJson, text };
 }
 
-async function runRemoveLeftoverDatabases(
-  cli: CliContext,
-  _: unknown,
-  databases: readonly string[],
-): Promise<CommandResult> {
+async function runRemove(cli: CliContext, _: unknown, names: readonly string[]): Promise<CommandResult> {
   const ctx = await loadContext(cli);
-  const result = await dropNamedLeftoverDatabases(ctx, { databases });
-  return { exit: 0, code: 'REMOVED', data: result, schema: RemoveJson, text: formatRemovedDatabases(result) };
+  const { ofCopies = [], others = [] } = Object.groupBy(names, (name) => (findCopyName(name) ? 'ofCopies' : 'others'));
+  const copies = await requireCopies(ctx, ofCopies);
+
+  const dropped = await dropNamedLeftoverDatabases(ctx, { databases: others });
+  await removeCopies(ctx, copies);
+
+  const removed = copies.map(({ name }) => name);
+  const data = removed.length === 0 ? dropped : { ...dropped, copies: removed };
+  const text = [...formatRemovedDatabases(dropped), ...formatRemovedCopies(removed)];
+  return { exit: 0, code: 'REMOVED', data, schema: RemoveJson, text };
 }

@@ -12,6 +12,7 @@ import type { RenderAdvice } from '../../command.ts';
 import { formatAssessmentProblems, formatNotTried, formatVerdict } from '../assessment.ts';
 import { formatChainStatus } from '../chain/status.ts';
 import { formatMemberDeliverySummary, formatUnreadableMember, isUpToDate } from '../members/members.ts';
+import { renderCopyRows } from '../restore/copy.ts';
 import { renderLeftoverRows } from '../restore/leftover-databases.ts';
 import { buildAbsentIdentitiesRows } from './identities.ts';
 import {
@@ -177,6 +178,7 @@ function buildActivityRows(node: NodeStatus, now: Date, isVerbose: boolean, rend
     ['may send', takeover && describeTakeover(takeover)],
     ['senders', holders && formatKeyHolders(holders, render)],
     ['restored', isVerbose ? restored && describeRestoreEntry(restored) : undefined],
+    ...renderCopyRows(node.copies),
     ...renderLeftoverRows(leftDatabases.answer),
     ['old databases', isVerbose ? formatUnknownReasonIfAny(leftDatabases.unasked) : undefined],
   ];

@@ -9,7 +9,7 @@ import { listSnapshotSources } from '../../backup/snapshot-sources.ts';
 import type { AccountCheck } from '../check.ts';
 
 const UNREAD_REMEDY =
-  'Deploy this version, or allow rds:DescribeBlueGreenDeployments, rds:DescribeDBProxies and rds:DescribeDBProxyTargets.';
+  'Deploy this version, or allow rds:DescribeBlueGreenDeployments, rds:DescribeIntegrations, rds:DescribeDBProxies and rds:DescribeDBProxyTargets.';
 
 /** Names what a recovery in RDS would leave to a person. */
 export const rdsTiesCheck: AccountCheck = {

@@ -22,7 +22,8 @@ export function formatExtractComponentCommand(
   ctx: VaultContext,
   { vault, set, component, file, encodings, identity = 'IDENTITY' }: FetchOptions,
 ): string {
-  return ctx.formatCommand(['restore', '--only', component, '--set', set, '--to', quoteShellPath(file)], {
+  const target = file === '-' ? file : quoteShellPath(file);
+  return ctx.formatCommand(['restore', '--only', component, '--set', set, '--to', target], {
     ...ctx.access,
     ...(ctx.access.vault !== undefined && { vault: formatVaultAddress(ctx, vault) }),
     ...pickIdentity(encodings, identity),

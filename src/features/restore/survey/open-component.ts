@@ -1,8 +1,10 @@
+import { getKindOfArtifact } from '../../../core/kinds/kinds.ts';
 import {
   describeAbsentIdentities,
   findIdentitiesAbsence,
   isAbsentIdentitiesArtifact,
 } from '../../../core/sets/absent-identities.ts';
+import type { Artifact } from '../../../core/sets/receipts.ts';
 import { formatSuggestion } from '../../../core/text/nearest.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import { requireSetBySelector } from '../../../vault/logs/manifests.ts';
@@ -25,10 +27,8 @@ export interface ComponentSource {
 
 /** Opens a component of the named set, else of the newest usable one that has it. Warns if the set is not verified. */
 export async function openComponentArtifact(ctx: VaultContext, source: ComponentSource, component: string) {
-  const vault = await ctx.openVault();
-  const selection = await applyDefaultNode(ctx, source, { withChains: false });
-  const options = { vault, publicKeys: await ctx.readTrustedKeys(), lookupProtocol: getProtocol, signal: ctx.signal };
-  const selected = await loadNamedOrNewestUsableSet(ctx, selection, options);
+  const { set: selected, options } = await loadSetToRead(ctx, source);
+  const { vault } = options;
   const set = await fallBackToSetWithComponent(ctx, selected, component, source.set !== undefined, options);
   await assertSetThawed(
     vault,
@@ -36,15 +36,44 @@ export async function openComponentArtifact(ctx: VaultContext, source: Component
     set.proof.artifacts.filter((each) => each.component === component),
   );
   const artifact = requireValidArtifact(set, component);
-  const { set: id, status } = set.report;
-  if (status !== 'proven') {
-    ctx.report({
-      type: 'warning',
-      message: `${id} is not verified here: ${listFindingTexts(set, 'unknown').join('; ')}`,
-    });
-  }
+  assertHoldsData(set, component, artifact);
+  warnIfUnverified(ctx, set);
   const bytes = openDecodedArtifactStream(vault, artifact, await openDecryption(ctx, source.identity));
   return { set, artifact, bytes };
+}
+
+/** The named set, else the newest usable one of the named or the default node. */
+export async function loadSetToRead(
+  ctx: VaultContext,
+  source: ComponentSource,
+  more: Pick<VerifySetOptions, 'verifySnapshots'> = {},
+): Promise<{ readonly set: VerifiedSet; readonly options: VerifySetOptions }> {
+  const vault = await ctx.openVault();
+  const selection = await applyDefaultNode(ctx, source, { withChains: false });
+  const publicKeys = await ctx.readTrustedKeys();
+  const options = { vault, publicKeys, lookupProtocol: getProtocol, signal: ctx.signal, ...more };
+  return { set: await loadNamedOrNewestUsableSet(ctx, selection, options), options };
+}
+
+export function warnIfUnverified(ctx: BaseContext, set: VerifiedSet): void {
+  if (set.report.status === 'proven') return;
+  const message = `${set.report.set} is not verified here: ${listFindingTexts(set, 'unknown').join('; ')}`;
+  ctx.report({ type: 'warning', message });
+}
+
+/** The file of a backup that is kept outside the vault only refers to the data. */
+function assertHoldsData({ report }: VerifiedSet, component: string, artifact: Artifact): void {
+  const kind = getKindOfArtifact(artifact);
+  if (kind.outside === undefined) return;
+
+  const remedy =
+    kind.keptBy === 'aws'
+      ? `To read it beside the running node, run \`ledgerhold restore copy --set ${report.set} --security-group ID\`.`
+      : `\`ledgerhold show ${report.set}\` names it. To read it without a recovery, see docs/read-old-backup.md.`;
+  throw new UsageError(
+    `${component} of ${report.set} cannot be extracted: its ${kind.title} is in ${kind.place}, and not in the vault`,
+    remedy,
+  );
 }
 
 /** The named set, else the newest usable one. Warns of skipped sets. */

@@ -18,6 +18,7 @@ import {
 import type { Json } from '../../shared/json.ts';
 import { IdentitiesJson, toIdentitiesField, VerdictStatus } from '../sets/json.ts';
 import type { ChainStatus } from './chain-status.ts';
+import { OpenCopyJson } from './copies.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { NetworkStatus } from './status.ts';
 
@@ -67,6 +68,8 @@ const NodeStatusJson = z.object({
   unasked: z.string().optional(),
   /** Null if the database servers could not be queried. */
   leftDatabases: z.array(RemovableDatabaseJson).nullable(),
+  /** On AWS: what `restore copy` has created. Null if the records could not be read. */
+  copies: z.array(OpenCopyJson).nullable().optional(),
   running: z.array(Lease.pick({ slot: true, fence: true, holder: true, at: true })),
   drill: DrillRecord.extend({ notOpened: z.array(z.string()) }).nullable(),
   takeover: Takeover.optional(),
@@ -135,7 +138,7 @@ export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => 
 });
 
 export function toNodeStatusJson(node: NodeStatus): Json<typeof NodeStatusJson> {
-  const { drill, logLag, leftDatabases, executionsError } = node;
+  const { drill, logLag, leftDatabases, copies, executionsError } = node;
   return {
     node: node.node,
     state: node.state,
@@ -149,6 +152,7 @@ export function toNodeStatusJson(node: NodeStatus): Json<typeof NodeStatusJson> 
     inProgress: node.inProgress ?? null,
     ...(executionsError !== undefined && { unasked: executionsError }),
     leftDatabases: leftDatabases.unasked === undefined ? leftDatabases.answer : null,
+    copies: copies?.unasked === undefined ? copies?.answer : null,
     running: node.running.map(({ slot, fence, holder, at }) => ({ slot, fence, holder, at })),
     failed: toFailedRunJson(node.failed),
     drill: drill === undefined ? null : { ...drill, notOpened: listUnopenedComponents(drill) },

@@ -4,6 +4,7 @@ import type { VaultContext } from '../../../shared/context.ts';
 import { withRecording } from '../../../shared/evidence/recording.ts';
 import type { Json } from '../../../shared/json.ts';
 import { createFenceStatement, type FenceConfirmation } from '../../shared/fence-statement.ts';
+import { isNamedPipe, type WriteToPipe, writeToNamedPipe, writeToPipe } from '../../shared/pipe.ts';
 import { assertFolderAbsentOrEmpty, unpackSecretFolder, writeSecretFile } from '../../shared/secret-files.ts';
 import { takeOverFromOldNode } from '../../shared/unpack-fence.ts';
 import { type ComponentSource, openComponentArtifact } from '../../survey/open-component.ts';
@@ -12,6 +13,8 @@ export interface ExtractRequest extends ComponentSource {
   readonly component: string;
   /** The new file. For a tar archive, the new folder, unless the name ends with `.tar`. */
   readonly to: string;
+  /** If set, it gets the bytes, and `to` is only its name. */
+  readonly pipe?: WriteToPipe | undefined;
   readonly fenced?: FenceConfirmation | undefined;
   /** No node will ever start from the result, so the old node needs no fence. */
   readonly lookOnly?: boolean;
@@ -20,7 +23,7 @@ export interface ExtractRequest extends ComponentSource {
 export const ExtractJson = z.strictObject({
   set: z.string(),
   component: z.string(),
-  /** The absolute path of the extracted file or folder. */
+  /** The absolute path of the extracted file or folder, or the name of the pipe. */
   file: z.string(),
   bytes: z.number(),
   content: z.string(),
@@ -32,15 +35,16 @@ export type ExtractResult = Json<typeof ExtractJson>;
 
 const TAR_CONTENT_SUFFIX = '-tar';
 
-/** Writes one captured component to a file, such as a dump for `pg_restore` or the identities. Restores nothing. */
+/** Writes one captured component to a file or a pipe, such as a dump for `pg_restore` or the identities. Restores nothing. */
 export const extractComponent = (base: VaultContext, request: ExtractRequest): Promise<ExtractResult> =>
   withRecording(base, 'restore --only', (ctx) => writeComponent(ctx, request));
 
 async function writeComponent(ctx: VaultContext, request: ExtractRequest): Promise<ExtractResult> {
-  const { component, fenced, lookOnly = false } = request;
+  const { component, fenced, pipe, lookOnly = false } = request;
   const { set, artifact, bytes } = await openComponentArtifact(ctx, request, component);
-  const file = ctx.resolvePath(request.to);
-  const unpacked = artifact.content.endsWith(TAR_CONTENT_SUFFIX) && !file.endsWith('.tar');
+  const file = pipe === undefined ? ctx.resolvePath(request.to) : request.to;
+  const isPipe = pipe !== undefined || (await isNamedPipe(file));
+  const unpacked = !isPipe && artifact.content.endsWith(TAR_CONTENT_SUFFIX) && !file.endsWith('.tar');
   if (unpacked && !lookOnly) {
     await assertFolderAbsentOrEmpty(file);
     await takeOverFromOldNode(ctx, {
@@ -50,7 +54,9 @@ async function writeComponent(ctx: VaultContext, request: ExtractRequest): Promi
       statement: fenced && createFenceStatement(ctx, fenced),
     });
   }
-  if (unpacked) await unpackSecretFolder(file, bytes, ctx);
+  if (pipe !== undefined) await writeToPipe(pipe, bytes, ctx.signal);
+  else if (isPipe) await writeToNamedPipe(file, bytes, ctx.signal);
+  else if (unpacked) await unpackSecretFolder(file, bytes, ctx);
   else await writeSecretFile(file, bytes, ctx.signal);
   const { protocol, facts } = set.manifest.value;
   const steps = lookOnly ? undefined : getSetLedger(protocol).listFileSteps?.(component, facts);

@@ -104,18 +104,27 @@ export async function previewSnapshotRestores(
   options: Omit<SnapshotRestoreOptions, 'pause' | 'queryPositions'>,
 ): Promise<CopyPreview[]> {
   await verifyCurrentSet(plan, options);
-  return checkTargets(plan, listRdsTargets(plan), options);
+  return checkTargets(listRdsTargets(plan), withPlanTags(plan, options));
 }
 
-async function checkTargets(
+interface Tagging {
+  /** What marks a new database as this restore's own. */
+  readonly getTags: (target: RdsTarget) => Readonly<Record<string, string>>;
+}
+
+const withPlanTags = <Options extends Pick<SnapshotRestoreOptions, 'tags'>>(
   plan: RestorePlan,
+  options: Options,
+): Options & Tagging => ({ ...options, getTags: (target) => options.tags ?? buildRestoreTags(plan, target) });
+
+async function checkTargets(
   targets: readonly [string, RdsTarget][],
-  options: Sources & Pick<SnapshotRestoreOptions, 'tags' | 'assertNoFork'>,
+  options: Sources & Tagging & Pick<SnapshotRestoreOptions, 'assertNoFork'>,
 ): Promise<CopyPreview[]> {
   const previews: CopyPreview[] = [];
   for (const [component, target] of targets) {
     await assertSourceAvailable(target, options);
-    const step = await queryNextCopyStepOrThrow(plan, component, target, options);
+    const step = await queryNextCopyStepOrThrow(component, target, options);
     previews.push({ component, identifier: target.beside, step });
   }
   // Once every instance exists, the node may be running again.
@@ -177,12 +186,11 @@ async function assertTimeWithinLogWindow(
 }
 
 async function queryNextCopyStepOrThrow(
-  plan: RestorePlan,
   component: string,
   target: RdsTarget,
-  { copies, tags = buildRestoreTags(plan, target) }: Pick<ProvisionOptions, 'copies' | 'tags'>,
+  { copies, getTags }: Pick<ProvisionOptions, 'copies'> & Tagging,
 ): Promise<CopyStep> {
-  const step = getNextRdsRestoreStep(target, tags, await copies.find(target));
+  const step = getNextRdsRestoreStep(target, getTags(target), await copies.find(target));
   if (step.next === 'taken') throw new InstanceNameTaken(target.beside);
   if (step.next === 'failed') throw new CopyFailed(component, target.beside, step.status);
   return step;
@@ -190,13 +198,19 @@ async function queryNextCopyStepOrThrow(
 
 type ProvisionOptions = Omit<SnapshotRestoreOptions, 'vault' | 'publicKeys' | 'lookupProtocol' | 'queryPositions'>;
 
-/** Checks all targets before it creates the first. Resolves to the endpoints, by the names of the new instances. */
-export async function provisionInstances(
+/** Like `provisionTargets`, for the databases of a plan. */
+export const provisionInstances = (
   plan: RestorePlan,
   options: ProvisionOptions,
+): Promise<ReadonlyMap<string, RdsEndpoint>> =>
+  provisionTargets(listDistinctRdsTargets(plan), withPlanTags(plan, options));
+
+/** Checks all targets before it creates the first. Resolves to the endpoints, by the names of the new instances. */
+export async function provisionTargets(
+  targets: readonly [component: string, RdsTarget][],
+  options: ProvisionOptions & Tagging,
 ): Promise<ReadonlyMap<string, RdsEndpoint>> {
-  const targets = listDistinctRdsTargets(plan);
-  await checkTargets(plan, targets, options);
+  await checkTargets(targets, options);
   await options.onBegin?.();
   const began = getWaitStart(options, 'restore');
   let maxHours = options.invocation === undefined ? MAX_WAIT_HOURS : MAX_LONG_WAIT_HOURS;
@@ -205,7 +219,7 @@ export async function provisionInstances(
     const done = new Map<string, RdsEndpoint>();
     for (const [component, target] of targets) {
       options.signal?.throwIfAborted();
-      let step = await queryNextCopyStepOrThrow(plan, component, target, options);
+      let step = await queryNextCopyStepOrThrow(component, target, options);
       if (step.next === 'done' && target.secret !== undefined && !memory.has(PASSWORD_SET, target.beside)) {
         if (!(await setMasterPassword(target, target.secret, options))) {
           options.onStep?.(component, `RDS takes no password for ${target.beside} yet, as during its first backup`);
@@ -213,9 +227,9 @@ export async function provisionInstances(
           continue;
         }
         memory.set(PASSWORD_SET, target.beside, true);
-        step = await queryNextCopyStepOrThrow(plan, component, target, options);
+        step = await queryNextCopyStepOrThrow(component, target, options);
       }
-      const text = await runCopyStep(plan, target, step, options);
+      const text = await runCopyStep(target, step, options);
       options.onStep?.(component, text);
       if (step.next === 'done') done.set(target.beside, step.endpoint);
     }
@@ -245,11 +259,11 @@ async function setMasterPassword(
 
 /** Resolves to a line of progress. */
 async function runCopyStep(
-  plan: RestorePlan,
   target: RdsTarget,
   step: CopyStep,
-  { copies, tags = buildRestoreTags(plan, target) }: ProvisionOptions,
+  { copies, getTags }: ProvisionOptions & Tagging,
 ): Promise<string> {
+  const tags = getTags(target);
   const { snapshot, log, beside } = target;
   switch (step.next) {
     case 'restore':

@@ -1,6 +1,6 @@
 import { tryRead } from '../../../../core/errors.ts';
 import type { RestorePlan, TieTask } from '../../../../core/restore/plan.ts';
-import { isAuroraClusterTarget, listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
+import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import {
   type DatabaseTies,
   describeTie,
@@ -125,15 +125,11 @@ async function checkDeploymentsDeleted(copies: readonly Copy[]): Promise<StepChe
   return DONE;
 }
 
-/** Only Aurora has a rule against a rename. */
-const selectAurora = (copies: readonly Copy[]): Copy[] =>
-  selectDistinct(copies).filter(({ target }) => isAuroraClusterTarget(target));
-
 /** The first database whose name RDS would not give up. One that cannot be looked up counts as renamable. */
 export async function findFixedName(copies: readonly Copy[]): Promise<Record<'id' | 'why', string> | undefined> {
-  const found = await mapConcurrent(selectAurora(copies), async ({ plan, target }) => {
+  const found = await mapConcurrent(selectDistinct(copies), async ({ plan, target }) => {
     const id = target.replaces?.id ?? target.beside;
-    const why = explainFixedName((await queryTies(plan, target, id, 'own')).ties);
+    const why = explainFixedName((await queryTies(plan, target, id, 'rename')).ties);
     return why === undefined ? undefined : { id, why };
   });
   return found.find((each) => each !== undefined);
@@ -141,7 +137,7 @@ export async function findFixedName(copies: readonly Copy[]): Promise<Record<'id
 
 /** A saved plan may be older than a tie. */
 export function listRenameConditions(node: string, copies: readonly Copy[]): RunCondition[] {
-  if (selectAurora(copies).length === 0) return [];
+  if (copies.length === 0) return [];
 
   const condition: RunCondition = {
     id: `renamable-${node}`,
