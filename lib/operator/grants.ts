@@ -49,6 +49,8 @@ import {
   estimateCharacters,
   findMembers,
   type GrantedDatabase,
+  listCopyPatterns,
+  listCopyPermissions,
   listDatabasePatterns,
   listNetworkPatterns,
   type Permission,
@@ -313,6 +315,7 @@ const DESCRIBE_ACTIONS = [
   'DBProxies',
   'DBProxyTargets',
   'BlueGreenDeployments',
+  'Integrations',
   'OptionGroups',
   'OrderableDBInstanceOptions',
   'AccountAttributes',
@@ -343,6 +346,8 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
   const snapshots = ['snapshot', 'cluster-snapshot'].flatMap((kind) =>
     [`${getSnapshotPrefix(network)}*`, getSnapshotCopyPattern(network)].map((name) => `${kind}:${name}`),
   );
+  const copies = context.isUnattended === true ? [] : listCopyPatterns(network);
+  const restored = [...listNetworkPatterns(network), ...copies];
   const groups = ['subgrp', 'pg', 'cluster-pg', 'og', 'auto-backup', 'cluster-auto-backup'];
   // A call by name may be judged before the stack's id is known.
   const stacks = [stackId, arn('cloudformation', `stack/${stackName}/*`)];
@@ -409,7 +414,8 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
       [['cloudformation:GetTemplate'], [...stacks, ...usedStacks]],
       // A restore leaves signed records. The thaw shares their statement, to save space.
       ...writeSigned(['*'], context.isUnattended === true ? [] : [THAW_ACTION]),
-      [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], inRds([...listNetworkPatterns(network), ...snapshots]), NEVER_PUBLIC],
+      [[...RESTORE_ACTIONS, ...TAGGING_ACTIONS], inRds([...restored, ...snapshots]), NEVER_PUBLIC],
+      ...(databases.length === 0 ? [] : listCopyPermissions(storage, context.parts ?? [])),
       // These actions name a group, but cannot change it.
       [[...RESTORE_ACTIONS, 'rds:CopyDBSnapshot'], inRds(groups.map((kind) => `${kind}:*`))],
       [

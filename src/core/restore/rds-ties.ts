@@ -3,7 +3,10 @@ import type { TieTask } from './plan.ts';
 
 // A tie belongs to a database itself, and not to its name, so a restored database lacks it. spec/rds-recovery.md has the sources.
 
-export type TieKind = 'global' | 'blue-green' | 'reader' | 'replica' | 'proxy' | 'iam-login' | 'role' | 'password';
+/** The ties that only a list of the whole Region shows. */
+type ListedKind = 'zero-etl' | 'blue-green' | 'proxy';
+
+export type TieKind = ListedKind | 'global' | 'reader' | 'replica' | 'iam-login' | 'role' | 'password';
 
 export interface Tie {
   readonly kind: TieKind;
@@ -14,19 +17,20 @@ export interface Tie {
 /** Names the tie of IAM logins if RDS does not give the id. */
 export const OLD_RESOURCE_ID = 'the old resource id';
 
-/** `own` takes one call, and leaves out proxies and blue/green deployments. */
-export type TieScope = 'all' | 'own';
+/** `rename` leaves out proxies and blue/green deployments, which forbid no rename. */
+export type TieScope = 'all' | 'rename';
 
 export interface DatabaseTies {
   /** True if the database has been deleted. */
   readonly isGone?: boolean;
   readonly ties: readonly Tie[];
   /** What RDS has not listed, as for a role without the permission. */
-  readonly unchecked: readonly { readonly kind: 'proxy' | 'blue-green'; readonly why: string }[];
+  readonly unchecked: readonly { readonly kind: ListedKind; readonly why: string }[];
 }
 
 const TIE_NAMES: Readonly<Record<TieKind, (name: string) => string>> = {
   global: (name) => `the global database ${name}`,
+  'zero-etl': (name) => `the zero-ETL integration ${name}`,
   'blue-green': (name) => `the blue/green deployment ${name}`,
   reader: (name) => `the reader ${name}`,
   replica: (name) => `the replica ${name}`,
@@ -38,13 +42,22 @@ const TIE_NAMES: Readonly<Record<TieKind, (name: string) => string>> = {
 
 export const describeTie = ({ kind, name }: Tie): string => TIE_NAMES[kind](name);
 
+const UNCHECKED_TIES: Readonly<Record<ListedKind, Record<'what' | 'advice', string>>> = {
+  'zero-etl': { what: 'a zero-ETL integration', advice: 'RDS refuses its rename, so add --new-names' },
+  'blue-green': { what: 'a blue/green deployment', advice: 'do not switch it over' },
+  proxy: { what: 'an RDS Proxy', advice: 'move it before the node starts' },
+};
+
 export const describeUncheckedTie = (id: string, { kind, why }: DatabaseTies['unchecked'][number]): string =>
-  `not checked: whether ${id} has ${kind === 'proxy' ? 'an RDS Proxy' : 'a blue/green deployment'} (${why})`;
+  `not checked: whether ${id} has ${UNCHECKED_TIES[kind].what} (${why})`;
 
 /** Why RDS would refuse to rename a database with these ties. Undefined if no rule forbids it. */
 export function explainFixedName(ties: readonly Tie[]): string | undefined {
   const global = ties.find(({ kind }) => kind === 'global');
-  return global && `it belongs to ${describeTie(global)}, and Aurora renames no member of one`;
+  if (global !== undefined) return `it belongs to ${describeTie(global)}, and Aurora renames no member of one`;
+
+  const integration = ties.find(({ kind }) => kind === 'zero-etl');
+  return integration && `it is the source of ${describeTie(integration)}, and RDS renames no such database`;
 }
 
 /** The names of a restored database and of the one that it replaces, before and after the recovery. */
@@ -75,7 +88,7 @@ export interface PlannedTies {
 export function planTies({ ties, unchecked }: DatabaseTies, names: Succession): PlannedTies {
   const tasks = ties.flatMap((tie) => planTasks(tie, names)).map(([when, text]) => ({ when, text }));
   const doubts = unchecked.map((each) => {
-    const advice = each.kind === 'proxy' ? 'move it before the node starts' : 'do not switch it over';
+    const { advice } = UNCHECKED_TIES[each.kind];
     return `${describeUncheckedTie(names.old, each)}. If it has one, ${advice}`;
   });
 
@@ -97,6 +110,10 @@ function planTasks(tie: Tie, names: Succession): Task[] {
       return [
         ['end', `make ${restored} global: run ${create} with its ARN, and add the other Regions. Note that ${stays}`],
       ];
+    }
+    case 'zero-etl': {
+      const create = `give ${restored} its own integration with \`aws rds create-integration\``;
+      return [['end', `${create}, and delete ${what}, which still copies ${old}`]];
     }
     case 'blue-green': {
       const command = `\`aws rds delete-blue-green-deployment --blue-green-deployment-identifier ${tie.name}\``;

@@ -1,6 +1,7 @@
 import pLimit from 'p-limit';
 import * as z from 'zod';
 import type { Sha256 } from '../../core/names.ts';
+import { CopyRecord, DATABASE_COPIES_PREFIX } from '../../core/restore/database-copy.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
 import { HOLD_STATEMENTS_PREFIX, HoldStatement } from '../../core/sets/hold.ts';
 import { Artifact } from '../../core/sets/receipts.ts';
@@ -12,6 +13,7 @@ import { getFolder, ledgersPrefix } from '../layout/layout.ts';
 import { type Document, readDocument } from '../logs/documents.ts';
 import type { EvidenceReader } from '../logs/trust.ts';
 import { readOrAddFinding, verifyDocumentSignature } from '../logs/verify-log.ts';
+import { getCopyRecordName } from '../records/database-copies.ts';
 import { getHoldStatementName } from '../sets/hold-statements.ts';
 import { verifyArtifactWithoutDecrypting } from './verify-artifacts.ts';
 
@@ -49,6 +51,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     schema: HoldStatement,
     getName: (record, digest) => getHoldStatementName(HoldStatement.parse(record), digest),
   },
+  [DATABASE_COPIES_PREFIX]: { schema: CopyRecord, getName: (record) => getCopyRecordName(CopyRecord.parse(record)) },
   'ledgers/splice/data-snapshots/': {
     schema: z.looseObject({ format: z.literal('ledgerhold/splice-data-snapshot/1'), dump: Artifact }),
   },

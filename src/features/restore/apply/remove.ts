@@ -11,7 +11,11 @@ import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { formatRemoveCommand } from '../survey/leftover-databases.ts';
 import { prepareNodeWithNewestSetFallback } from '../survey/parts.ts';
 
-export const RemoveJson = z.strictObject({ databases: z.array(LeftoverDatabaseJson) });
+export const RemoveJson = z.strictObject({
+  databases: z.array(LeftoverDatabaseJson),
+  /** The names of the removed copies, if any were named. */
+  copies: z.array(z.string()).optional(),
+});
 export type RemoveResult = Json<typeof RemoveJson>;
 
 /** Drops databases that restores have left. Refuses any other database, and one that is in use. */
