@@ -47,11 +47,11 @@ export const retainNode = defineStep({
   name: 'retain-node',
   env: [...LOCKING_VAULT_ENV, 'SIGNING_KEY', 'NETWORK'],
   settings: RetainPolicy,
-  input: z.strictObject({
-    node: NodeName,
-    /** From `restore remove`: delete this database copy now, and nothing else. `busy` then has its remaining databases. */
-    removeCopy: z.strictObject({ name: CopyName, by: z.string() }).optional(),
-  }),
+  input: z.union([
+    z.strictObject({ node: NodeName }),
+    // From `restore remove`: delete this database copy now, and nothing else. `busy` then has its remaining databases.
+    z.strictObject({ node: NodeName, removeCopy: z.strictObject({ name: CopyName, by: z.string() }) }),
+  ]),
   output: z.strictObject({
     expired: TruncatedNames,
     /** `snapshots` were deleted; `busy` are the snapshots that RDS could not delete yet. */

@@ -30,13 +30,15 @@ export interface RetainNodePorts extends ExpirePorts {
 
 type Output = OutputOf<typeof retainNode>;
 
-export async function run({ node, removeCopy }: InputOf<typeof retainNode>, ports: RetainNodePorts): Promise<Output> {
+export async function run(input: InputOf<typeof retainNode>, ports: RetainNodePorts): Promise<Output> {
+  const { node } = input;
   const { copyJanitor } = ports;
   if (copyJanitor === undefined) return retainSets(node, ports);
 
   const copyPorts = { ...ports, network: NetworkName.parse(ports.network), copyJanitor };
-  if (removeCopy !== undefined) {
-    const busy = await removeDatabaseCopy(copyPorts, { node, name: removeCopy.name }, removeCopy.by);
+  if ('removeCopy' in input) {
+    const { name, by } = input.removeCopy;
+    const busy = await removeDatabaseCopy(copyPorts, { node, name }, by);
     return { expired: [], snapshots: [], busy: [...busy], swept: 0, bytes: 0, damaged: [] };
   }
 

@@ -31,6 +31,7 @@ import { grantOperator } from '../../../lib/operator/grants.ts';
 import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { Storage } from '../../../lib/storage/storage.ts';
 import { NetworkName } from '../../../src/core/names.ts';
+import { getCopyPrefix } from '../../../src/core/restore/database-copy.ts';
 import { buildRestoredInstanceName } from '../../../src/core/restore/plan.ts';
 import { RESTORED_NODE_TAG, STACK_TAG } from '../../../src/core/restore/rds.ts';
 import { buildNewName, buildOldName } from '../../../src/core/restore/rds-names.ts';
@@ -89,6 +90,7 @@ describe('the role of `grantRestore`', () => {
       'OptionGroups',
       'OrderableDBInstanceOptions',
       'BlueGreenDeployments',
+      'Integrations',
     ];
     const unlimited = listActions(statements.filter(({ Resource }) => Resource === '*'));
     expect(unlimited).toEqual(expect.arrayContaining(lists.map((each) => `rds:Describe${each}`)));
@@ -146,6 +148,14 @@ describe('the role of `grantRestore`', () => {
         ModifyDBCluster: [cluster, toOld(cluster), toNew(cluster)],
       }))
         expect([action, await listAllowed(action, names)]).toEqual([action, names]);
+    });
+
+    test('may create copies of this network only, and delete none', async () => {
+      const toCopy = (network: string) => `${getCopyPrefix(network, sha256)}0a1b2c-1-participant`;
+      const copies = [toCopy('acme'), toCopy('acme-test')];
+      for (const action of ['RestoreDBInstanceToPointInTime', 'RestoreDBClusterFromSnapshot', 'ModifyDBInstance'])
+        expect([action, await listAllowed(action, copies)]).toEqual([action, [toCopy('acme')]]);
+      expect(await listAllowed('DeleteDBInstance', copies)).toEqual([]);
     });
 
     test.each([

@@ -182,6 +182,9 @@ describe('the roles of a restore test', () => {
     expect(await judge('DrillRestore', action, copy)).toBe(false);
     expect(await judge('DrillRestore', action, production, ask('acme'))).toBe(false);
     expect(await judge('DrillRestore', action, arn('subgrp', 'private'), ask('acme'))).toBe(false);
+    // IAM may not give the request's tags to the resources that a restore only names.
+    for (const named of [arn('snapshot', 'ledgerhold-4-acme-x'), arn('pg', 'default.postgres15')])
+      expect(await judge('DrillRestore', action, named)).toBe(true);
   });
 
   test('a restore test’s IAM roles may read everything in the vault that a restore test needs', async () => {

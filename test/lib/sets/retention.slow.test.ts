@@ -6,6 +6,8 @@ import { LedgerBackup } from '../../../lib/sets/ledger-backup.ts';
 import { UNBUNDLED } from '../../../lib/steps/step-lambda.ts';
 import { extractDefinitionWithStepNames } from '../../../lib/steps/workflow-definition.ts';
 import { NetworkName } from '../../../src/core/names.ts';
+import { getCopyPrefix } from '../../../src/core/restore/database-copy.ts';
+import { sha256 } from '../../../src/io/crypto/digest.ts';
 import { readStepSettings } from '../../support/step-settings.ts';
 import { loadBuiltWorkflow } from '../../support/workflows.ts';
 
@@ -61,6 +63,20 @@ describe('retention on AWS', () => {
     expect(about('rds:DeleteDBClusterSnapshot')).toMatchObject([
       { Condition: { StringEquals: { 'aws:ResourceTag/ledgerhold:network': 'acme' } } },
     ]);
+  });
+
+  test('the retention role may delete only the databases and secrets of this network’s copies', () => {
+    const about = (action: string) =>
+      statements().flatMap(([, each]) => ([each.Action].flat().includes(action) ? each : []));
+    const names = `${getCopyPrefix('acme', sha256)}*`;
+    const listNames = (action: string) =>
+      JSON.stringify(about(action).map(({ Resource }) => Resource)).match(/:(db|cluster|secret):[^"]*/g);
+
+    expect(listNames('rds:DeleteDBInstance')).toEqual([`:db:${names}`, `:cluster:${names}`]);
+    expect(about('rds:DeleteDBCluster')).toMatchObject([
+      { Condition: { StringLike: { 'aws:ResourceTag/ledgerhold:copy': names } } },
+    ]);
+    expect(listNames('secretsmanager:DeleteSecret')).toEqual([`:secret:${names}`]);
   });
 
   test('the retention role may read backup metadata, but no dumps or node keys', () => {

@@ -146,6 +146,37 @@ describe('the ties of an Aurora cluster', () => {
   });
 });
 
+describe.each([
+  ['cluster', true],
+  ['db', false],
+])('a zero-ETL integration of a %s', (type, isCluster) => {
+  const toIntegration = (IntegrationName: string, source: string) => ({
+    IntegrationName,
+    SourceArn: `arn:aws:rds:eu-central-1:111111111111:${type}:${source}`,
+  });
+
+  test('is named by the dry run, which plans no rename', async () => {
+    await using stack = await startStack({ isCluster });
+    stack.rds.state.integrations = [toIntegration('of-another', 'old-ledger')];
+    expect((await preview(stack)).ids).toContain('rename-bank');
+
+    stack.rds.state.integrations = [toIntegration('to-warehouse', 'ledger')];
+    const { summary, ids } = await preview(stack);
+
+    expect(summary).toMatch(/keeps its new name.*the zero-ETL integration to-warehouse/);
+    expect(ids).not.toContain('rename-bank');
+  });
+
+  test('that is newer than a saved plan stops the run before the restore', async () => {
+    await using stack = await startStack({ isCluster });
+    await stack.json('restore', 'plan', '--set', '1', '--out', 'plan.json');
+    stack.rds.state.integrations = [toIntegration('to-warehouse', 'ledger')];
+
+    expect(await stack.run('plan.json')).toMatchObject({ error: { remedy: expect.stringContaining('--new-names') } });
+    expect(countRestores(stack)).toBe(0);
+  });
+});
+
 test('the IAM logins of a deleted database are a step before the start', async () => {
   await using stack = await startStack({ isCluster: true });
   tie(stack, { IAMDatabaseAuthenticationEnabled: true });

@@ -72,7 +72,7 @@ function listDumpCommands(
   { identity }: CopyRequest,
 ): CopyResult['dumps'] {
   const formatExtraction = (component: string, { encodings }: Artifact, file: string): string =>
-    formatExtractComponentCommand(ctx, { vault: vault.url, set: set.report.set, component, file, encodings, identity });
+    formatExtractComponentCommand(ctx, { vault, set: set.report.set, component, file, encodings, identity });
 
   const dumps = set.proof.artifacts.filter(({ artifact }) => getKindOfArtifact(artifact) === DUMP);
   return dumps.map(({ component, artifact }) => {

@@ -74,7 +74,7 @@ export async function createDatabaseCopy(
 ): Promise<CreatedCopy> {
   const stack = await openCopyStack(ctx);
   const { region } = stack;
-  const snapshots = await listCopySources(ctx, set.manifest.value, stack);
+  const snapshots = await listCopySources(ctx, set.manifest, stack);
   const sources = request.at === undefined ? snapshots : await usePointInTime(ctx, snapshots, request.at);
 
   const wanted = await describeNewCopy(ctx, set, sources, request);

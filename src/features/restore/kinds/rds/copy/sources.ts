@@ -27,7 +27,7 @@ export interface CopySource {
 
 /** A backup's snapshots in this account and Region. Rejects with `SnapshotGone` if one is elsewhere. */
 export async function listCopySources(ctx: Context, set: StoredManifest, place: RdsLocation): Promise<CopySource[]> {
-  const { snapshots, uncopied } = await findSnapshotsRestorableInLocation(await ctx.openVault(), { value: set }, place);
+  const { snapshots, uncopied } = await findSnapshotsRestorableInLocation(await ctx.openVault(), set, place);
   if (uncopied.length > 0)
     throw new SnapshotGone(`of ${uncopied.join(', ')}`, `it is not in ${place.region} of account ${place.account}`);
 

@@ -1,0 +1,228 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from '@jest/globals';
+import { COPY_TAG } from '../../../../src/core/restore/database-copy.ts';
+import { CopyJson } from '../../../../src/features/restore/kinds/rds/copy/copy.ts';
+import { listKeys } from '../../../../src/vault/access/listing.ts';
+import { readCopyHistory } from '../../../../src/vault/records/database-copies.ts';
+import { Refusal } from '../../../fakes/snapshots/wire.ts';
+import { type CopyStack, startCopyStack } from '../../../support/restore/copy-stack.ts';
+
+const HOUR = 3_600_000;
+const PRODUCTION = ['ledger', 'apps'];
+const COPY = ['restore', 'copy', '--security-group', 'sg-a0d1'];
+
+async function createCopy(stack: CopyStack, ...args: readonly string[]) {
+  const result = await stack.json(...COPY, ...args);
+  expect(result).toMatchObject({ ok: true, code: 'COPIED' });
+  return CopyJson.shape.copy.unwrap().parse(result['copy']);
+}
+
+async function listCopiesInStatus(stack: CopyStack): Promise<unknown> {
+  const { nodes } = await stack.json('status');
+  return (nodes as { copies: unknown }[])[0]?.copies;
+}
+
+describe('`restore copy`', () => {
+  test('restores private databases with a new password, and changes nothing of the node', async () => {
+    await using stack = await startCopyStack();
+    const before = await listKeys(stack.vault, '');
+
+    const copy = await createCopy(stack, '--set', '1');
+
+    const ids = copy.databases.map(({ id }) => id);
+    expect(stack.listDatabases()).toEqual([...PRODUCTION, ...ids]);
+    const restores = stack.listCalls('RestoreDBInstanceFromDBSnapshot');
+    const settings = {
+      PubliclyAccessible: 'false',
+      DeletionProtection: 'false',
+      BackupRetentionPeriod: '0',
+      DBSubnetGroupName: 'private',
+      VpcSecurityGroupIds: ['sg-a0d1'],
+      Tags: [
+        { Key: 'network', Value: 'acme' },
+        { Key: 'managed-by', Value: 'ledgerhold' },
+        { Key: COPY_TAG, Value: copy.name },
+      ],
+    };
+    expect(restores).toMatchObject([settings, settings]);
+    expect(stack.listCalls('ModifyDBInstance')).toMatchObject(
+      ids.map((id) => ({ DBInstanceIdentifier: id, MasterUserPassword: stack.secrets.get(copy.secret) ?? 'none' })),
+    );
+
+    // So it holds no backup, and counts as no test or restore.
+    const added = (await listKeys(stack.vault, '')).filter((key) => !before.includes(key));
+    expect(added.filter((key) => !key.startsWith('ledgers/all/database-copies/bank/'))).toEqual([]);
+    expect(stack.rds.state.snapshots.size).toBe(2);
+    expect(await listCopiesInStatus(stack)).toMatchObject([{ name: copy.name, set: 'bank/1', isOverdue: false }]);
+  });
+
+  test('warns of the keys, prints no password, and continues the same copy when it is repeated', async () => {
+    await using stack = await startCopyStack();
+    const copy = await createCopy(stack);
+    const password = stack.secrets.get(copy.secret);
+
+    const { stdout, stderr } = await stack.cli(...COPY);
+
+    expect(stdout).toMatch(new RegExp(`${copy.name} is ready.*node’s keys.*Never start a node`, 's'));
+    expect(stdout + stderr).not.toContain(password);
+    expect([...stack.secrets.values()]).toEqual([password]);
+    expect(stack.listCalls('RestoreDBInstanceFromDBSnapshot')).toHaveLength(2);
+    expect((await stack.cli('status')).stdout).toContain(`ledgerhold restore remove ${copy.name}`);
+    expect((await createCopy(stack, '--for', '2 days')).name).not.toBe(copy.name);
+  });
+
+  test('restores every database to exactly the given time', async () => {
+    await using stack = await startCopyStack();
+    const at = `${new Date(stack.now().getTime() - HOUR / 2).toISOString().slice(0, 19)}Z`;
+
+    expect(await createCopy(stack, '--at', at)).toMatchObject({ recoveryPoint: at });
+
+    const restores = stack.listCalls('RestoreDBInstanceToPointInTime');
+    expect(restores.map((each) => each['SourceDBInstanceIdentifier']).sort()).toEqual(['apps', 'ledger']);
+    expect(restores.map((each) => Date.parse(String(each['RestoreTime'])))).toEqual([Date.parse(at), Date.parse(at)]);
+    expect(await stack.json(...COPY, '--at', 'latest')).toMatchObject({ code: 'COPIED' });
+  });
+
+  test('refuses a bad request before it creates or records anything', async () => {
+    await using stack = await startCopyStack();
+    const requests: [args: string[], error: string][] = [
+      [['restore', 'copy'], 'UsageError'],
+      [['restore', 'copy', '--security-group', 'readers'], 'UsageError'],
+      [[...COPY, '--for', '31 days'], 'UsageError'],
+      [[...COPY, '--for', '0'], 'UsageError'],
+      [[...COPY, '--set', '1', '--at', 'latest'], 'UsageError'],
+      [[...COPY, '--use', 'name=old'], 'UsageError'],
+      [[...COPY, '--only', 'app'], 'UsageError'],
+      [[...COPY, '--set', '7'], 'NoSuchSet'],
+      [[...COPY, '--at', '2020-01-01T00:00:00Z'], 'OutsideLog'],
+      [[...COPY, '--at', stack.now().toISOString()], 'OutsideLog'],
+    ];
+    for (const [args, name] of requests)
+      expect([args, await stack.json(...args)]).toMatchObject([args, { error: { name } }]);
+
+    stack.rds.state.instanceQuota = 5;
+    expect(await stack.json(...COPY)).toMatchObject({ error: { name: 'CopyQuotaTight' } });
+    stack.rds.state.instanceQuota = 6;
+    stack.rds.state.snapshots.delete([...stack.rds.state.snapshots.keys()].at(-1) ?? '');
+    expect(await stack.json(...COPY)).toMatchObject({ error: { name: 'SnapshotGone' } });
+    stack.outputKey = 'RetentionArn';
+    expect(await stack.json(...COPY)).toMatchObject({ error: { name: 'NoCopyStack' } });
+
+    expect([stack.listDatabases(), stack.secrets.size]).toEqual([PRODUCTION, 0]);
+    expect(await listKeys(stack.vault, 'ledgers/')).toEqual([]);
+  });
+
+  test('leaves nothing if RDS refuses the first database, and can be continued if it refuses the second', async () => {
+    await using stack = await startCopyStack();
+    const refuseAfter = (count: number) =>
+      stack.rds.onCall(({ action }) =>
+        action.startsWith('Restore') && stack.listDatabases().length >= count
+          ? { code: 'InstanceQuotaExceeded' }
+          : undefined,
+      );
+
+    refuseAfter(2);
+    expect(await stack.json(...COPY)).toMatchObject({ error: { name: 'RdsRefused' } });
+    expect([await listCopiesInStatus(stack), stack.secrets.size]).toEqual([[], 0]);
+
+    refuseAfter(3);
+    expect((await stack.cli(...COPY)).stderr).toContain('is unfinished');
+    refuseAfter(9);
+    await createCopy(stack);
+    expect([stack.listDatabases().length, stack.secrets.size]).toEqual([4, 1]);
+  });
+});
+
+describe('the end of a copy', () => {
+  test.each([false, true])('retention deletes it after its time, and not before (Aurora: %s)', async (isCluster) => {
+    await using stack = await startCopyStack({ isCluster });
+    const production = stack.listDatabases();
+    const { name } = await createCopy(stack);
+    const withCopy = stack.listDatabases();
+    expect(withCopy).toHaveLength(production.length * 2);
+
+    stack.shiftClock(7.9 * HOUR);
+    await stack.retain();
+    expect(stack.listDatabases()).toEqual(withCopy);
+
+    stack.shiftClock(0.2 * HOUR);
+    await stack.retain();
+    expect([stack.listDatabases(), stack.secrets.size]).toEqual([production, 0]);
+    const trust = new Map([[await stack.keys.signer.fingerprint(), stack.keys.publicKey]]);
+    expect(await readCopyHistory(stack.vault, trust)).toMatchObject([
+      { copy: { name }, removal: { by: 'the stack' }, isTrusted: true },
+    ]);
+    expect(JSON.stringify(await stack.json('verify'))).not.toContain('database-copies');
+  });
+
+  test('`restore remove` ends only the named copy, and refuses any other name', async () => {
+    await using stack = await startCopyStack();
+    const first = await createCopy(stack);
+    const second = await createCopy(stack, '--for', '1h');
+
+    for (const other of ['ledger', 'ledgerhold-copy-00000000-000000'])
+      expect(await stack.json('restore', 'remove', first.name, other)).toMatchObject({ ok: false });
+    expect(stack.listDatabases()).toHaveLength(6);
+
+    const removal = await stack.json('restore', 'remove', first.databases[0]?.id ?? '');
+    expect(removal).toMatchObject({ code: 'REMOVED', copies: [first.name] });
+    expect(stack.listDatabases()).toEqual([...PRODUCTION, ...second.databases.map(({ id }) => id)]);
+    expect(await listCopiesInStatus(stack)).toMatchObject([{ name: second.name }]);
+    expect(await stack.json('restore', 'remove', first.name)).toMatchObject({ code: 'REMOVED' });
+  });
+
+  test('a database that the copy has not created stays, even with its name and tag', async () => {
+    await using stack = await startCopyStack();
+    const { name } = await createCopy(stack);
+    const TagList = [{ Key: COPY_TAG, Value: name }];
+    stack.rds.addInstance(`${name}-untagged`);
+    stack.rds.addInstance('tagged', { TagList });
+    stack.shiftClock(-HOUR);
+    stack.rds.addInstance(`${name}-renamed`, { TagList });
+
+    stack.shiftClock(12 * HOUR);
+    await expect(stack.retain()).rejects.toMatchObject({ name: 'CopyNotRemoved' });
+
+    expect(stack.listDatabases()).toEqual([...PRODUCTION, `${name}-untagged`, 'tagged', `${name}-renamed`]);
+    expect(await listCopiesInStatus(stack)).toMatchObject([{ name, isOverdue: true }]);
+  });
+
+  test('a busy database is deleted in the next hour, and a refusal fails the step', async () => {
+    await using stack = await startCopyStack();
+    await createCopy(stack, '--for', '1h');
+    const refuseWith = (code: string) => () => {
+      throw new Refusal(code, 'refused');
+    };
+
+    stack.shiftClock(1.1 * HOUR);
+    stack.onDelete = refuseWith('InvalidDBInstanceState');
+    await stack.retain();
+    stack.onDelete = refuseWith('InvalidParameterCombination');
+    await expect(stack.retain()).rejects.toMatchObject({ name: 'RdsRefused' });
+    expect(await listCopiesInStatus(stack)).toHaveLength(1);
+
+    stack.onDelete = () => {};
+    await stack.retain();
+    expect(stack.listDatabases()).toEqual(PRODUCTION);
+  });
+
+  test('a command that outlasts its copy stops, and restores nothing again', async () => {
+    await using stack = await startCopyStack();
+    stack.rds.onCall(({ action }) => {
+      if (action.startsWith('Restore')) stack.shiftClock(HOUR);
+      return undefined;
+    });
+
+    expect(await stack.json(...COPY, '--for', '1h')).toMatchObject({ error: { name: 'CopyEnded' } });
+  });
+});
+
+test('`restore --only` of a snapshot writes nothing, and names `restore copy`', async () => {
+  await using stack = await startCopyStack();
+
+  const { exit, stderr } = await stack.cli('restore', '--only', 'participant', '--to', 'old.dump');
+
+  expect([exit, existsSync(join(stack.folder, 'old.dump'))]).toEqual([2, false]);
+  expect(stderr).toContain('ledgerhold restore copy --set bank/1');
+});
