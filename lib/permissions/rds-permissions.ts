@@ -1,3 +1,4 @@
+import { Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { type CaptureSources, listRdsSources } from '../../src/core/aws/capture-sources.ts';
@@ -83,6 +84,12 @@ export function allowDescribingSources(
     because: 'It checks a cluster before a snapshot: its state and key, and that it is no replica.',
     actions: ['rds:DescribeDBClusters'],
     resources: clusters,
+  });
+  const { partition, account } = Stack.of(role);
+  addRolePermission(role, {
+    because: 'It checks that a member of a global database is its primary. That name is known only at run time.',
+    actions: ['rds:DescribeGlobalClusters'],
+    resources: clusters.length > 0 ? [`arn:${partition}:rds::${account}:global-cluster:*`] : [],
   });
 }
 

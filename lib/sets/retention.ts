@@ -60,8 +60,8 @@ const NODE_CONCURRENCY = 4;
 const MAX_RUN_DURATION = Duration.hours(1);
 
 /**
- * Removes the sets that no rule keeps, node by node. If a node's history is damaged, its sets are kept, and the other
- * nodes go on.
+ * Removes the sets that no rule keeps, and expired database copies, node by node. If a node's history is damaged, its
+ * sets are kept, and the other nodes go on.
  */
 function buildPerNodeRetentionFlow(scope: Construct, steps: RetentionSteps): Chain {
   const list = steps.listNodes.task('ListNodes', { input: {}, retries: [VAULT_RETRY] });

@@ -37,6 +37,8 @@ export interface RdsSourceFacts {
   readonly gibibytes?: number | undefined;
   /** The global database that this cluster belongs to, if any. */
   readonly globalDatabase?: string | undefined;
+  /** Why it is not known whether this cluster is the primary of its global database. */
+  readonly unreadGlobalRole?: string;
   /** As `buildOriginNotes` returns it. */
   readonly origin?: Record<string, string> | undefined;
 }

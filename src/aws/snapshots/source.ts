@@ -11,6 +11,7 @@ import type { SnapshotKind } from '../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../core/vault.ts';
 import { fetchRdsSourceFacts, type RdsSourceFacts } from './describe.ts';
 import type { RdsRefused } from './errors.ts';
+import { addGlobalRole } from './global-database.ts';
 
 export interface RdsSource {
   readonly kind: SnapshotKind;
@@ -33,8 +34,9 @@ export async function requireUsableSource(
   /** True if this attempt's snapshot has already started, which is why the source is busy. */
   isSnapshotStarted = false,
 ): Promise<RdsSourceFacts> {
-  const found = await fetchRdsSourceFacts(rds, kind, id);
-  if (found === undefined) throw createMissingSourceError(kind, id);
+  const described = await fetchRdsSourceFacts(rds, kind, id);
+  if (described === undefined) throw createMissingSourceError(kind, id);
+  const found = await addGlobalRole(rds, described);
   if (found.memberOf !== undefined) {
     const remedy = `Write rdsCluster: ${found.memberOf} in place of rds: ${id}.`;
     throw new SourceUnusable(`${id} is an instance of the cluster ${found.memberOf}, which has the data`, remedy);

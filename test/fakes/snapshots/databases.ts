@@ -202,6 +202,11 @@ export const databaseCalls: Handlers = {
     return { Targets: [{ Type: clusters.has(RdsResourceId) ? 'TRACKED_CLUSTER' : 'RDS_INSTANCE', RdsResourceId }] };
   },
   DescribeBlueGreenDeployments: (_, { blueGreenDeployments = [] }) => ({ BlueGreenDeployments: blueGreenDeployments }),
+  DescribeGlobalClusters: (params, { globalDatabases }) => {
+    const GlobalClusterMembers = globalDatabases?.get(requireParam(params, 'GlobalClusterIdentifier'));
+    if (GlobalClusterMembers === undefined) throw new Refusal('GlobalClusterNotFoundFault', 'Not found.', 404);
+    return { GlobalClusters: [{ GlobalClusterMembers }] };
+  },
   DescribeIntegrations: (_, { integrations = [] }) => ({ Integrations: integrations }),
   DescribeDBSubnetGroups: (params, state) => {
     const name = getOptionalParam(params, 'DBSubnetGroupName');

@@ -4,6 +4,7 @@ import type {
   DBClusterSnapshot,
   DBInstance,
   DBSnapshot,
+  GlobalClusterMember,
   Integration,
 } from '@aws-sdk/client-rds';
 import { type Answer, type Params, Refusal } from './wire.ts';
@@ -52,6 +53,7 @@ export interface RdsState {
   /** By name: the instance or cluster to which each RDS Proxy leads. */
   proxies?: Map<string, string>;
   blueGreenDeployments?: readonly BlueGreenDeployment[];
+  globalDatabases?: ReadonlyMap<string, readonly GlobalClusterMember[]>;
   integrations?: readonly Integration[];
   /** ARNs of keys that are disabled: nothing can be made or copied with them. */
   readonly disabledKeys: Set<string>;

@@ -33,6 +33,8 @@ const ITEMS: Readonly<Record<string, string>> = {
   DBProxies: 'member',
   Targets: 'member',
   BlueGreenDeployments: 'member',
+  GlobalClusters: 'GlobalClusterMember',
+  GlobalClusterMembers: 'GlobalClusterMember',
   Integrations: 'Integration',
   AssociatedRoles: 'DBClusterRole',
   ReadReplicaIdentifiers: 'ReadReplicaIdentifier',

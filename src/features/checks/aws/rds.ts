@@ -1,7 +1,13 @@
 import type { RdsSourceFacts } from '../../../aws/snapshots/describe.ts';
 import { isSecondVaultCopiedOnAws, usesIntermediateCopies } from '../../../config/from-aws.ts';
 import type { SetNode } from '../../../config/nodes.ts';
-import { type CheckFinding, catchErrorAsFinding, toOkFinding, toWarnFinding } from '../../../core/checks/results.ts';
+import {
+  type CheckFinding,
+  catchErrorAsFinding,
+  toOkFinding,
+  toSkippedFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
 import { explainWhyNotCopyable } from '../../../core/copies/copies.ts';
 import { DEFAULT_KEY_REMEDY, UNENCRYPTED_REMEDY } from '../../../core/copies/database-keys.ts';
 import { SourceUnusable } from '../../../core/snapshots/rds.ts';
@@ -11,7 +17,7 @@ import type { AccountCheck } from '../check.ts';
 /** A database in RDS that is ready for a snapshot. */
 export type RdsSourceInfo = Pick<
   RdsSourceFacts,
-  'engine' | 'engineVersion' | 'status' | 'encrypted' | 'logDays' | 'settings'
+  'engine' | 'engineVersion' | 'status' | 'encrypted' | 'logDays' | 'settings' | 'unreadGlobalRole'
 > & { readonly hasDefaultKey?: boolean };
 
 /** Rejects if no usable snapshot can be taken. `checksKey`: also ask KMS for `hasDefaultKey`. */
@@ -94,6 +100,12 @@ function checkDeletionProtection(
 function toSourceFindings({ component, kind, id }: SnapshotSource, found: RdsSourceInfo): CheckFinding[] {
   const about = `${component}: ${kind} ${id}, ${found.engine} ${found.engineVersion}, ${found.status}`;
   const findings: CheckFinding[] = [toOkFinding(about)];
+  if (found.unreadGlobalRole !== undefined) {
+    const text = `not checked: whether ${id} is the primary of its global database (${found.unreadGlobalRole})`;
+    findings.push(
+      toSkippedFinding('RDS_GLOBAL_ROLE_UNREAD', text, 'Deploy this version, or allow rds:DescribeGlobalClusters.'),
+    );
+  }
   if (!found.encrypted) {
     findings.push(
       toWarnFinding(
