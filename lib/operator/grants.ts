@@ -316,6 +316,7 @@ const DESCRIBE_ACTIONS = [
   'DBProxyTargets',
   'BlueGreenDeployments',
   'Integrations',
+  'GlobalClusters',
   'OptionGroups',
   'OrderableDBInstanceOptions',
   'AccountAttributes',
