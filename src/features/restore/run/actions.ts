@@ -10,7 +10,7 @@ import { prepareSetJob } from '../apply/set-job.ts';
 import type { Run } from '../contracts/recovery.ts';
 import type { ApplyRequest, SetJob } from '../contracts/target.ts';
 import { runDeploymentCall } from '../deployment/calls.ts';
-import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { assertNoForeignDatabases, RESTORE_KINDS, replaceClaims } from '../kinds/kinds.ts';
 import { LOCKED_OUT } from '../shared/errors.ts';
 import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { rememberSetAside } from '../shared/fresh-identity.ts';
@@ -57,7 +57,7 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
     verify: async (plan, file) => verifyJob(await prepareJob(plan, file)),
     replaceClaims: async (plan, file) => {
       const job = await prepareJob(plan, file);
-      for (const kind of RESTORE_KINDS) await kind.replaceStorage?.(job, false);
+      await replaceClaims(job);
     },
     apply: async (plan, planFile, chain) => {
       const onProven = 'set' in plan ? () => notes.set(PROVEN_BACKUP, plan.set, true) : undefined;
@@ -89,7 +89,7 @@ async function verifyJob(job: SetJob): Promise<void> {
   const { ctx, plan, prepared, options } = job;
   const set = await verifyPlannedSet(plan, options);
   await assertNoChangesSincePlan(ctx, plan, prepared);
-  for (const kind of RESTORE_KINDS) await kind.assertReady?.(job, set);
+  await assertNoForeignDatabases(job.plan, set, job.options);
   assertNotTooOld(plan, set, options.clock.now());
   for (const { component, artifact, target } of plan.components) {
     if ('server' in target) assertSameDatabase(component, target, options.source(component));

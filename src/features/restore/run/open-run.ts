@@ -9,7 +9,7 @@ import { UsageError } from '../../shared/usage-error.ts';
 import { assertSameNetwork } from '../apply/set-job.ts';
 import { PERMISSIONS_CHECK, type Recovery, type RunnablePlan } from '../contracts/recovery.ts';
 import { assertDeploymentsUsable } from '../deployment/control.ts';
-import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { assertCorrections, assertOptions } from '../kinds/kinds.ts';
 import type { LoopOptions } from '../loop/loop.ts';
 import { buildRecovery } from '../plan/build-recovery.ts';
 import {
@@ -22,6 +22,7 @@ import {
 } from '../records/journal.ts';
 import { assertNotRunning, selectOpenRuns } from '../records/open-recovery.ts';
 import { PlanOutdated } from '../shared/errors.ts';
+import { isRunOfOldRelease } from '../shared/old-plans.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 import { watchScaledNodes } from '../steps/stay-down.ts';
 import { noteChanges } from '../survey/changes.ts';
@@ -75,6 +76,12 @@ export async function openRun(ctx: Context, given: LoadedPlan, request: OpenRequ
   const isUndo = request.undo === true || hasOpenUndo(runs, given);
   const task = await (isUndo ? findUndoTask(ctx, given, runs) : findRecoveryTask(ctx, given, runs));
   const { loaded, continues } = task;
+
+  if (continues !== undefined && isOpenRun(continues) && isRunOfOldRelease(continues.run))
+    throw new UsageError(
+      `a release before 0.12.0 has begun the unfinished recovery of ${continues.node}`,
+      'Finish it with Ledgerhold 0.12.0, or give it up with `ledgerhold restore run --abandon`, and recover again.',
+    );
 
   const options = resolveOptions(ctx, loaded.plan, request, continues);
   const recovery = await buildSteps(ctx, task, request, options);
@@ -142,7 +149,7 @@ function resolveOptions(ctx: Context, plan: RunnablePlan, request: OpenRequest, 
   const isOwnPlan = request.planFile === undefined && request.undo !== true;
   const own = isOwnPlan ? keepPointChoice(ctx, plan, request.choice) : {};
   const { corrections = [] } = groupCorrections(request.choice.use);
-  for (const kind of RESTORE_KINDS) kind.plan.assertOptions?.({ use: corrections }, ctx.config);
+  assertOptions({ use: corrections }, ctx.config);
   // Accepting one more hazard must not withdraw those that have shaped the run's steps.
   const accept = [...new Set([...(earlier?.run.options.accept ?? []), ...(request.options?.accept ?? [])])];
   const options = { ...(earlier?.run.options ?? own), ...request.options, ...(accept.length > 0 && { accept }) };
@@ -168,8 +175,7 @@ async function assertCorrectionsUsable(ctx: Context, { loaded, continues }: Task
   const isRecorded = mergeChoices(earlier, given).join() === earlier.join();
   if (isInPlan || isRecorded) return;
 
-  for (const kind of RESTORE_KINDS)
-    await kind.plan.assertCorrections?.({ ctx, done: request.done }, loaded.nodePlans, { earlier, given });
+  await assertCorrections({ ctx, done: request.done }, loaded.nodePlans, { earlier, given });
 }
 
 async function buildSteps(

@@ -1,4 +1,5 @@
 import { runBestEffort } from '../../../core/errors.ts';
+import { hasDatabases } from '../../../core/restore/database-plan.ts';
 import { addTransitiveReaders, listRestoredDatabases } from '../../../core/restore/network-plan.ts';
 import { RENAMING, RESTORED_AT } from '../../../core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
@@ -16,6 +17,7 @@ import { openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts
 import { RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
 import type { RunEntry } from '../records/journal.ts';
 import { readLastAct } from '../records/record.ts';
+import { toDatabasePlan } from '../shared/plan-file.ts';
 import { getSetName } from '../shared/step-ids.ts';
 import { formatPartId } from '../shared/wording.ts';
 import { buildBackupSteps } from '../steps/backups.ts';
@@ -30,7 +32,7 @@ import type { LoadedPlan } from './plans.ts';
 
 /** Why no run can take this recovery back. Undefined if one can. */
 export function explainNoUndo(ctx: Context, { plan, nodePlans }: LoadedPlan, last: RunEntry): string | undefined {
-  const parts = 'parts' in plan || 'components' in plan ? listRestoredDatabases(plan).map(formatPartId) : [];
+  const parts = hasDatabases(plan) ? listRestoredDatabases(plan).map(formatPartId) : [];
   const replaced = nodePlans.flatMap(listRdsTargets).flatMap(([, { replaces }]) => replaces ?? []);
   const hasBegun = last.run.steps.some(({ id }) => id === PAUSE_STEP || id.startsWith('stop-'));
   if (!hasBegun && !isUndoRun(last.run)) return 'it has changed nothing';
@@ -66,13 +68,14 @@ export function noteUndoLoss(notes: RunNotes, { run }: RunEntry): void {
 
 /** The steps that give the nodes of a recovery their old databases again, whether it is finished or not. */
 export async function buildUndo(source: StepSource, loaded: LoadedPlan): Promise<Recovery> {
-  const { plan, file, nodePlans } = loaded;
-  if (!('parts' in plan || 'components' in plan)) throw new TypeError('an undo of a plan without databases');
-  const { sets, nodes } = await resolveRecoveredNodes(source, plan, file, nodePlans);
+  const { plan: stored, file, nodePlans } = loaded;
+  if (!hasDatabases(stored)) throw new TypeError('an undo of a plan without databases');
+  const plan = toDatabasePlan(stored, file, nodePlans);
+  const { sets, nodes } = await resolveRecoveredNodes(source, plan);
   // Without their sets, the nodes are read under the config's names.
   const returned = nodes.map((node) => ({ ...node, sets: [] }));
   const names = nodes.map(({ name }) => name);
-  const backups = await buildBackupSteps(source, plan, names);
+  const backups = await buildBackupSteps(source, stored, names);
   const compare = ({ ctx }: Pick<Run, 'ctx'>) =>
     compareNetworkPositions(ctx, { parts: listRestoredDatabases(plan), waits: [] }, []);
   const down = nodes.toReversed().map((node) => ({ ...requireDown(node), isPartial: true }));

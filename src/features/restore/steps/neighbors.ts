@@ -73,7 +73,7 @@ const listServersInRds = ({ nodes }: Pick<Recovering, 'nodes'>, list: typeof lis
   nodes.flatMap(({ config, sets }) => sets.flatMap((set) => list(set.plan, { node: config, backup: set.manifest })));
 
 function listRestoredHostedServers({ plan, sets, nodes }: Recovering, stops: readonly Step[]): WholeServer[] {
-  const fromLogs = ('restores' in plan ? (plan.recoveries ?? []) : []).flatMap(({ parts }) => parts);
+  const fromLogs = plan.recoveries.flatMap(({ parts }) => parts);
   const fromBackups = sets.flatMap((set) => listWholeServerParts(set.plan));
   const owners = nodes.flatMap(({ prepared, sets: [set] }) => (prepared ? { prepared, backup: set?.manifest } : []));
 

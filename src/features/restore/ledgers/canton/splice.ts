@@ -7,7 +7,7 @@ import { withDatabaseServer } from '../../../../io/postgres/servers/database-ser
 import { HELM_DATABASE } from '../../../../protocols/canton/other-databases.ts';
 import { readDocument } from '../../../../vault/logs/documents.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
-import type { DatabasePlan, LedgerNeeds } from '../../contracts/ledger.ts';
+import type { DatabaseOrFailoverPlan, LedgerNeeds } from '../../contracts/ledger.ts';
 import type { Step, StepSource } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { warnOnFailure } from '../../records/entries.ts';
@@ -23,7 +23,7 @@ import { buildWalletNotice, findLockedOutUsers } from './splice-wallets.ts';
 export async function buildSpliceNeeds(
   source: StepSource,
   node: RecoveredNode,
-  plan: DatabasePlan,
+  plan: DatabaseOrFailoverPlan,
 ): Promise<LedgerNeeds> {
   const { name, deployment } = node;
   const cluster = deployment.kubernetes ?? deployment.eks;
