@@ -63,7 +63,7 @@ export const NetworkPlan = z.strictObject({
   servers: z
     .strictObject({ restore: z.array(Command), archive: z.array(Command), backup: z.array(Command) })
     .optional(),
-  /** The same servers as data, for `restore run`. Plans of earlier versions have none. */
+  /** The same servers as data, for `restore run`. */
   recoveries: z
     .array(
       z.strictObject({

@@ -10,7 +10,7 @@ export const RecoveryOptions = z.strictObject({
   binary: z.string().optional(),
   genesis: z.string().optional(),
   accept: z.array(z.string()).optional(),
-  /** The corrections of `--use`: classes, groups and keys. Released readers refuse a record with any other key. */
+  /** The corrections of `--use`: classes, groups and keys. */
   classes: z.array(z.string()).optional(),
   /** Absent for a saved plan, whose points never change. */
   points: PointChoice.optional(),

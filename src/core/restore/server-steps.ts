@@ -8,7 +8,7 @@ export const ServerRecovery = z.strictObject({
   /** The number of pgBackRest's repository, and the label of the backup in it. */
   repo: z.int(),
   backup: z.string(),
-  /** The timeline to follow. Absent if it is the backup's own, and in `immediate` plans of 0.11.0. */
+  /** The timeline to follow. Absent if it is the backup's own, unless the stop is `immediate`. */
   timeline: z.int().optional(),
   /** Where recovery stops: before the first later commit, at the position of the last wanted one, or at the backup's end. */
   stop: z.union([z.enum(['time', 'immediate']), z.strictObject({ lsn: z.string() })]),

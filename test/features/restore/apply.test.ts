@@ -456,7 +456,17 @@ describe('backups', () => {
       rejected: [],
     }));
     const { createdAt, vault, network } = plan;
-    const empty = { restores: [], check: '', stop: [], start: [], waits: [], loses: [], after: [], cautions: [] };
+    const empty = {
+      restores: [],
+      outside: [],
+      check: '',
+      stop: [],
+      start: [],
+      waits: [],
+      loses: [],
+      after: [],
+      cautions: [],
+    };
     const text = JSON.stringify({
       format: 'ledgerhold/network-restore-plan/1',
       createdAt,

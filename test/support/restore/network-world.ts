@@ -42,6 +42,7 @@ export class NetworkWorld extends CantonWorld {
       check: '',
       stop: [],
       start: [],
+      outside: [],
       waits: [],
       loses: [],
       after: [],

@@ -10,7 +10,6 @@ import type { CheckablePlan } from '../../../features/restore/shared/plan-file.t
 import { readPlanFile } from '../../../features/restore/shared/plan-file.ts';
 import { checkNodeWithoutPlan } from '../../../features/restore/steps/check-node.ts';
 import { checkRestoredNetwork } from '../../../features/restore/steps/check-restore.ts';
-import { addStopCheck } from '../../../features/restore/steps/check-stops.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
 import { createBaseContext } from '../../base-context.ts';
@@ -104,8 +103,7 @@ async function runRestoreCheck(
     const schema = RestoreCheckJson.pick({ steps: true });
     return { ...OUTCOMES[isDone ? 'fits' : 'not-compared'], data: { steps: own }, schema, text };
   }
-  const compared = await checkRestoredNetwork(ctx, { plan, file, wait, toleranceSeconds });
-  const result = await addStopCheck(ctx, plan, compared);
+  const result = await checkRestoredNetwork(ctx, { plan, file, wait, toleranceSeconds });
   const steps = await checkRecoverySteps(ctx, file, result.status === 'fits' ? ['compare'] : []);
   const counterparties = await countRestoredCounterparties(ctx, listNodes(plan));
   return {

@@ -11,7 +11,7 @@ import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/us
 import { openPlanVault } from '../../shared/vaults.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import type { ApplyRequest, Operation, RestoreTarget, SetJob } from '../contracts/target.ts';
-import { listKindsOfPlan, RESTORE_KINDS } from '../kinds/kinds.ts';
+import { listKindsOfPlan, RESTORE_KINDS, replaceClaims, waitForVolumeDatabases } from '../kinds/kinds.ts';
 import { getOwnRestore, isOwnPlan } from '../ledgers/ledgers.ts';
 import { markRestored, markUndone } from '../records/adoption.ts';
 import { assertNotRunning, findOpenRecovery } from '../records/open-recovery.ts';
@@ -76,8 +76,10 @@ async function assertNoWorkflowRunning({ ctx, plan }: SetJob): Promise<void> {
 async function restore(target: RestoreTarget<SetJob>, job: SetJob): Promise<ApplyResult> {
   const { request } = job;
   await assertApprovedOrWarnOnDryRun(job);
-  if (request.replaceClaims === true)
-    for (const kind of RESTORE_KINDS) await kind.replaceStorage?.(job, request.dryRun !== true);
+  if (request.replaceClaims === true) {
+    await replaceClaims(job);
+    if (request.dryRun !== true) await waitForVolumeDatabases(job);
+  }
   return previewOrApply(target, job);
 }
 

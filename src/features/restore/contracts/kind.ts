@@ -1,7 +1,7 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import type { Config } from '../../../config/schema.ts';
 import type { BackupKind } from '../../../core/kinds/kind.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { DatabasePlan } from '../../../core/restore/database-plan.ts';
 import type { Command, PlannedTarget, RestorePlan, Target } from '../../../core/restore/plan.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
@@ -52,7 +52,7 @@ export type Corrections = Readonly<Record<'earlier' | 'given', readonly string[]
 /** What a kind builds its share of a recovery from. */
 export interface Recovering {
   readonly source: StepSource;
-  readonly plan: RestorePlan | NetworkPlan;
+  readonly plan: DatabasePlan;
   readonly sets: readonly PlannedSet[];
   readonly nodes: readonly RecoveredNode[];
   /** For each step that replaces data: the nodes are down. */
@@ -96,52 +96,16 @@ export interface RestoreKind {
   readonly target: Target['kind'];
   /** None of these changes anything. */
   readonly plan: {
-    /** Refuses a wrong choice, also for a plan that would not read it. */
-    readonly assertOptions?: (options: RdsOptions, config: Config | undefined) => void;
-    /** Refuses a setting that comes too late for these plans, or that the destination would refuse. */
-    readonly assertCorrections?: (
-      run: Pick<RunState, 'ctx' | 'done'>,
-      plans: readonly RestorePlan[],
-      corrections: Corrections,
-    ) => Promise<void>;
     readonly chooseTargets: (planning: Planning) => PlannedPart[] | Promise<PlannedPart[]>;
-    /** An earlier plan of the same backup that has put all in place but `only`. */
-    readonly findUnfinished?: (
-      whole: RestorePlan,
-      only: string,
-      planning: Planning,
-    ) => Promise<RestorePlan | undefined>;
     readonly listLosses?: (plan: RestorePlan, planning: Planning) => string[] | Promise<string[]>;
-    readonly queryNames?: (
-      plan: RestorePlan,
-      planning: Planning,
-    ) => Promise<ReadonlyMap<string, CurrentNames> | undefined>;
     /** Adds what the restore needs at its destination. Rejects if that is unusable. */
     readonly addNeeds?: (plan: RestorePlan, choices: PlanChoices) => Promise<RestorePlan>;
   };
-  /** For `--new-names` on a recovery that has begun. */
-  readonly newNames?: {
-    /** The plan with the same restored data, and without the renames that are left. Changes nothing. */
-    readonly revise: (plan: RestorePlan) => Promise<RestorePlan>;
-    /** Takes back a rename that the revised plan does not complete. */
-    readonly prepare: (ctx: Context, earlier: RestorePlan, revised: RestorePlan) => Promise<void>;
-  };
-  /** Its components that a second account has copies of, with the settings that a restore there must replace. */
-  readonly listCopied?: (
-    vault: Vault,
-    set: Pick<Manifest, 'components'>,
-  ) => Promise<{ component: string; settings: SourceSettings }[]>;
   /** The transaction log that it has of a component. */
   readonly findLog?: (node: SetNode, component: string) => LogSource | undefined;
-  /** Rejects before the node is stopped if the restore would be refused. */
-  readonly assertReady?: (job: SetJob, set: VerifiedSet) => Promise<void>;
   readonly buildSteps?: (recovering: Recovering) => KindSteps | Promise<KindSteps>;
-  /** For `restore check`: a sentence for each server whose replay has not ended where the plan's time is in its log. */
-  readonly listWrongStops?: (ctx: Context, plan: NetworkPlan) => Promise<string[]>;
   /** Looks for signs of a running node in databases that have no `postgres` in the config. */
   readonly checkUnused?: (run: RunState, node: RecoveredNode) => Promise<StepCheck>;
-  /** Puts other storage under a stopped server, before `data`. `waits`: until a person has started the server again. */
-  readonly replaceStorage?: (job: SetJob, waits: boolean) => Promise<void>;
   /** Checks readiness (`preview`), restores and undoes. Absent if a person fetches the data. */
   readonly data?: RestoreTarget<SetJob>;
   /** Tells a run what its data step has left out, or what later steps need. */

@@ -1,5 +1,5 @@
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import type { DatabasePlan } from '../../../core/restore/database-plan.ts';
 import type { Notice, RunFindings } from '../../../core/restore/notices.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
@@ -15,8 +15,8 @@ import type { Recovery, RunState, Step, StepSource } from './recovery.ts';
 import type { RestorePlanRequest } from './request.ts';
 import type { ApplyRequest, RestoreTarget } from './target.ts';
 
-/** The plan of one node with databases, or of several. A failover takes no `facts`, and no step before the start. */
-export type DatabasePlan = RestorePlan | NetworkPlan | FailoverPlan;
+/** A failover takes no `facts`, and no step before the start. */
+export type DatabaseOrFailoverPlan = DatabasePlan | FailoverPlan;
 
 /** What a node needs besides its data. */
 export interface LedgerNeeds {
@@ -63,7 +63,7 @@ export interface RestoreLedger {
   readonly own?: OwnRestore;
   /** The whole list, for a node that is not recovered as databases. */
   readonly buildRecovery?: (source: StepSource, plan: RestorePlan, file: string) => Promise<Recovery>;
-  readonly buildNeeds?: (source: StepSource, node: RecoveredNode, plan: DatabasePlan) => Promise<LedgerNeeds>;
+  readonly buildNeeds?: (source: StepSource, node: RecoveredNode, plan: DatabaseOrFailoverPlan) => Promise<LedgerNeeds>;
   /** The command that starts only the participant, unconnected, if the deployment's own start cannot. That start undoes it. */
   readonly buildOfflineStart?: (node: RecoveredNode) => Command | undefined;
   /** Between the start of the node and that of its apps. */

@@ -1,5 +1,6 @@
 import type { RestorableLog } from '../../../core/restore/choose-points.ts';
 import type { ClockStepChoice } from '../../../core/restore/clock-step.ts';
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { ClockRange, Point } from '../../../core/restore/points.ts';
 import type { Context } from '../../shared/context.ts';
@@ -17,7 +18,7 @@ export interface PointOptions {
   /** Set by a run that reviews its plan, after the stop and once the servers are restored. */
   readonly stage?: 'running' | 'stopped';
   /** The plan that this one replaces. A server that it has restored to the same point is not restored again. */
-  readonly replaces?: NetworkPlan;
+  readonly replaces?: DatabasePlan;
 }
 
 /** The transaction log of one self-hosted server or RDS database. */

@@ -9,7 +9,7 @@ import {
 import { listSetKmsKeys, replaceEncryptionKeys } from '../../../core/rotation/node-keys.ts';
 import type { Vault } from '../../../core/vault.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
-import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { listCopiedComponents } from '../kinds/kinds.ts';
 
 /** Something that a recovery in the second account needs, and that a test there does without or brings itself. */
 export interface RecoveryGap {
@@ -27,9 +27,7 @@ export async function listRecoveryGaps(config: Config, vault: Vault, name: strin
   const newest = await findNewestManifest(vault, name);
   const unnamed: UnmappedName[] = [];
   const withoutPassword: string[] = [];
-  const snapshots = (
-    await Promise.all(RESTORE_KINDS.map(async (kind) => (newest && kind.listCopied?.(vault, newest)) ?? []))
-  ).flat();
+  const snapshots = newest === undefined ? [] : await listCopiedComponents(vault, newest);
   const { prefix = '', region, account } = config.secondVault?.s3 ?? {};
   for (const { component, settings } of snapshots) {
     if (components[component]?.inApp === true) continue;

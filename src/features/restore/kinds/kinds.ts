@@ -20,6 +20,15 @@ export const RESTORE_KINDS: readonly RestoreKind[] = [
   fileKind,
 ];
 
+// What only one kind does needs no place in `RestoreKind`. Each of these finds nothing in the plans of other kinds.
+export { assertNoForeignDatabases } from './dump/load/other-node.ts';
+export { findUnfinishedPlan, queryCurrentNames } from './dump/plan.ts';
+export { listWrongStops } from './pgbackrest/check-restored.ts';
+export { parseRdsChoices as assertOptions } from './rds/choices.ts';
+export { listCopiedComponents, NEW_NAMES } from './rds/kind.ts';
+export { assertRdsCorrections as assertCorrections } from './rds/settings.ts';
+export { replaceClaims, waitForVolumeDatabases } from './volume/replace-claims.ts';
+
 export const getRestoreKind = (backup: BackupKind): RestoreKind =>
   RESTORE_KINDS.find(({ test }) => test?.of === backup) ?? fileKind;
 

@@ -4,6 +4,7 @@ import { tryRead } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import type { RestorableLog } from '../../../core/restore/choose-points.ts';
 import { type ClockStepChoice, FIRST_STOP, findClockStepChoice } from '../../../core/restore/clock-step.ts';
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import { choosePointsWithLeaders } from '../../../core/restore/leading-points.ts';
 import { listReaderSourcePairs, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import {
@@ -83,7 +84,7 @@ export async function resolveRestorePoints(
 
 /** A plan that names the loss of the first stop has chosen that stop, also for the plans that replace it. */
 function findChosenStop({ accept, replaces }: PointOptions): ClockStepChoice | undefined {
-  const hasFirstStop = replaces?.recoveries?.some(({ recovery }) => recovery.clockStepAt !== undefined);
+  const hasFirstStop = replaces?.recoveries.some(({ recovery }) => recovery.clockStepAt !== undefined);
   return hasFirstStop === true ? FIRST_STOP : findClockStepChoice(accept);
 }
 
@@ -160,8 +161,8 @@ async function readLog(
 }
 
 /** The plan's recovery of a component's server, if it ends at exactly this point. */
-export const findSameRecovery = (plan: NetworkPlan | undefined, id: string, { at, server }: Point) =>
-  plan?.recoveries?.find(
+export const findSameRecovery = (plan: DatabasePlan | undefined, id: string, { at, server }: Point) =>
+  plan?.recoveries.find(
     (each) => each.parts.includes(id) && each.at === at && isDeepStrictEqual(each.recovery, server?.recovery),
   );
 

@@ -4,6 +4,7 @@ import type { LoadedConfig } from '../../shared/config.ts';
 import type { Recovery, RunnablePlan, Step, StepSource } from '../contracts/recovery.ts';
 import { findSetNode } from '../deployment/node.ts';
 import { getOwnRestore, isOwnPlan, RESTORE_LEDGERS } from '../ledgers/ledgers.ts';
+import { toDatabasePlan } from '../shared/plan-file.ts';
 import { buildDatabaseRecovery } from '../steps/databases.ts';
 import { withDependentUnits } from '../steps/dependents.ts';
 import { buildFailoverRecovery } from '../steps/failover.ts';
@@ -24,7 +25,7 @@ function buildLedgerRecovery(
     const build = RESTORE_LEDGERS[plan.protocol]?.buildRecovery;
     if (build !== undefined) return build(source, plan, file);
   }
-  return buildDatabaseRecovery(source, plan, file, nodePlans, RESTORE_LEDGERS);
+  return buildDatabaseRecovery(source, toDatabasePlan(plan, file, nodePlans), RESTORE_LEDGERS);
 }
 
 /** The directions before and after the data step, as a node's plan file has them. */

@@ -1,7 +1,7 @@
 import { findConfiguredContext, type VaultContext } from '../../shared/context.ts';
 import { withRecording } from '../../shared/evidence/recording.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
-import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { assertOptions } from '../kinds/kinds.ts';
 import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
 import { OWN_RESTORES } from '../ledgers/ledgers.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
@@ -27,7 +27,7 @@ async function choosePlanner(ctx: VaultContext, originalRequest: RestorePlanRequ
   const request = await applyDefaultNode(ctx, await selectSingleLostNode(ctx, originalRequest));
   assertSetBelongsToNode(request.node, request.set);
   const configured = findConfiguredContext(ctx);
-  for (const kind of RESTORE_KINDS) kind.plan.assertOptions?.(request, configured?.config);
+  assertOptions(request, configured?.config);
   const servers =
     request.at === undefined ? undefined : configured && (await planWalRestoreIfArchived(configured, request));
   if (servers !== undefined) return servers;

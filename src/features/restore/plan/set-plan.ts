@@ -27,7 +27,7 @@ import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';
 import type { PlannedPart, Planning } from '../contracts/kind.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
-import { addNeeds, RESTORE_KINDS } from '../kinds/kinds.ts';
+import { addNeeds, findUnfinishedPlan, queryCurrentNames, RESTORE_KINDS } from '../kinds/kinds.ts';
 import { type ApplyCommands, formatApplyCommands } from '../shared/commands.ts';
 import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
 import { LOG_END_NOTE } from '../shared/wording.ts';
@@ -108,7 +108,7 @@ export async function planSet(
   const planning = await openPlanning(ctx, request, chosen, survey);
   const { set, vault } = planning;
   const built = await buildSetPlan(planning, request, { ...chosen, byLog: points !== undefined }, survey.options.now);
-  const names = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.queryNames?.(built, planning)));
+  const names = await queryCurrentNames(built, planning);
   const decided =
     points === undefined
       ? built
@@ -128,7 +128,7 @@ export async function planSet(
     steps: steps.map(toListedStep),
     facts,
     notices,
-    names: new Map(names.flatMap((each) => [...(each ?? [])])),
+    names: names ?? new Map(),
     until: toInstant(getAgeLimitDeadline(findEarliestRestorePoint(plan) ?? chosen.backup.takenAt, policy)),
     ...formatApplyCommands(ctx, configured?.config, plan, file, identity),
   };
@@ -236,11 +236,9 @@ async function buildContinuablePlan(
     return buildRestorePlan({ ...input, ...(only !== undefined && { only }) });
   } catch (error) {
     if (!(error instanceof PartialRestore) || only === undefined) throw error;
-    for (const kind of RESTORE_KINDS) {
-      const rest = await kind.plan.findUnfinished?.(buildRestorePlan(input), only, planning);
-      if (rest !== undefined) return rest;
-    }
-    throw error;
+    const rest = await findUnfinishedPlan(buildRestorePlan(input), only, planning);
+    if (rest === undefined) throw error;
+    return rest;
   }
 }
 

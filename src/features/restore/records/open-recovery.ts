@@ -1,7 +1,6 @@
 import { isExecutionArn } from '../../../core/aws/executions.ts';
-import { findOutcome, isPausingBackups, PAUSE_STEP } from '../../../core/restore/run-record.ts';
+import { findOutcome, PAUSE_STEP } from '../../../core/restore/run-record.ts';
 import { isHolderProcessCertainlyDead, isHolderVisible } from '../../../local/holder.ts';
-import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import type { Context } from '../../shared/context.ts';
 import { RecoveryRunning } from '../shared/run-errors.ts';
@@ -49,8 +48,6 @@ export async function explainStaleness(ctx: Context, { node, at, run }: RunEntry
   const vault = await ctx.openVault();
   // A run that was killed may have got as far as its own resumption or backup.
   const since = Date.parse(at) + (run.state === 'running' ? 3_600_000 : 0);
-  if (Date.parse((await findNewestManifest(vault, node))?.sealedAt ?? '') > since) return `${node} was backed up since`;
-  // `restore resume` of 0.3.0 left the record open.
-  const ended = (await readRestoreLog(vault, node)).findLast(({ act }) => act === 'ended');
-  return isPausingBackups(run) && Date.parse(ended?.at ?? '') > since ? 'its backups were resumed since' : undefined;
+  const backedUpAt = Date.parse((await findNewestManifest(vault, node))?.sealedAt ?? '');
+  return backedUpAt > since ? `${node} was backed up since` : undefined;
 }

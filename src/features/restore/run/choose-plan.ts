@@ -84,7 +84,6 @@ export async function choosePlan(
 export function isOtherChoice(choice: RestorePlanRequest, { run }: RunEntry): boolean {
   const describeData = (each: RestorePlanRequest) => describeChoice({ ...each, newNames: false });
   const wanted = describeData(choice);
-  // The note of an earlier release may include groups and keys.
   const requested = describeData(Object(tryParseJson(openNotes(run).get(REQUESTED_CHOICE) ?? '{}')));
   return wanted !== describeData({}) && wanted !== requested;
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { removeSecrets } from '../../../config/yaml/without-secrets.ts';
@@ -23,8 +23,7 @@ import { openPlanVault } from '../../shared/vaults.ts';
 import type { RunnablePlan } from '../contracts/recovery.ts';
 import { NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
 import { assertRunTrusted, findStoredFiles, listLastRuns, type RunEntry } from '../records/journal.ts';
-import { PlanOutdated } from '../shared/errors.ts';
-import { readPlan, readPlanFile, type StoredPlan, writePlan } from '../shared/plan-file.ts';
+import { readNodePlans, readPlanFile, type StoredPlan, writePlan } from '../shared/plan-file.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 
 export interface LoadedPlan {
@@ -43,13 +42,7 @@ export async function loadPlan(ctx: BaseContext, path: string): Promise<LoadedPl
   const plan = await readPlanFile(ctx, file);
   if ('partOf' in plan)
     throw new UsageError(`${file} is part of a network’s plan`, `Give the ${plan.partOf} that was made with it.`);
-  const nodePlans: RestorePlan[] = plan.format === 'ledgerhold/restore-plan/1' ? [plan] : [];
-  for (const { file: name, set } of 'restores' in plan ? plan.restores : []) {
-    const each = await readPlan(ctx, join(dirname(file), name));
-    if (each.format !== 'ledgerhold/restore-plan/1' || each.set !== set)
-      throw new PlanOutdated(`${name} is not the plan for ${set}`);
-    nodePlans.push(each);
-  }
+  const nodePlans = await readNodePlans(ctx, plan, file);
   return { plan, file, nodePlans, digest: sha256(serializePlans(plan, nodePlans)) };
 }
 

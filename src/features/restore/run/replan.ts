@@ -4,6 +4,7 @@ import { rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { closeOpenStep } from '../../../core/restore/checkpoint.ts';
+import { listPartsOfAnyPlan } from '../../../core/restore/database-plan.ts';
 import { type ChosenPart, listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { POINTS_CHOSEN, POINTS_REVIEWED, RENAMING, UNUSED_COPY } from '../../../core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
@@ -18,7 +19,7 @@ import { openPlanVault } from '../../shared/vaults.ts';
 import type { RunnablePlan, Step } from '../contracts/recovery.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findSetNode } from '../deployment/node.ts';
-import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { NEW_NAMES } from '../kinds/kinds.ts';
 import { mayReviewPoints } from '../plan/log-route.ts';
 import { type Journal, openJournal, type RunEntry } from '../records/journal.ts';
 import { readLastAct, tryRecordRestore } from '../records/record.ts';
@@ -26,12 +27,9 @@ import type { PlanSuperseded } from '../steps/points.ts';
 import { type LoadedPlan, loadPlan, packPlan, writePlans } from './plans.ts';
 import { planBestRoute } from './route.ts';
 
-const listParts = (plan: RunnablePlan): ChosenPart[] =>
-  'components' in plan || 'parts' in plan ? listRestoredParts(plan) : [];
-
 /** What a run keeps of the request for its own plan, if that has points in time. */
 export function keepPointChoice(ctx: Context, plan: RunnablePlan, choice: RestorePlanRequest): RecoveryOptions {
-  if (!mayReviewPoints(ctx) || !listParts(plan).some((part) => part.choice.kind === 'time')) return {};
+  if (!mayReviewPoints(ctx) || !listPartsOfAnyPlan(plan).some((part) => part.choice.kind === 'time')) return {};
   const given = Object.entries(choice).filter(([, value]) => value !== undefined);
   return { points: PointChoice.parse({ at: 'latest', ...Object.fromEntries(given) }) };
 }
@@ -77,11 +75,7 @@ export async function replacePlan(
 
 /** The plans of a run's nodes, with the names that the restored databases have now. Undefined if no rename is left. */
 export async function reviseNames(nodePlans: readonly RestorePlan[]): Promise<RestorePlan[] | undefined> {
-  const revised = await mapConcurrent(nodePlans, async (plan) => {
-    let result = plan;
-    for (const kind of RESTORE_KINDS) result = (await kind.newNames?.revise(result)) ?? result;
-    return result;
-  });
+  const revised = await mapConcurrent(nodePlans, NEW_NAMES.revise);
   return isDeepStrictEqual(revised, nodePlans) ? undefined : revised;
 }
 
@@ -100,7 +94,7 @@ export async function keepNewNames(ctx: Context, run: OpenRun): Promise<Replacem
     const later = revised[index] ?? earlier;
     if (isDeepStrictEqual(earlier, later)) continue;
 
-    for (const kind of RESTORE_KINDS) await kind.newNames?.prepare(ctx, earlier, later);
+    await NEW_NAMES.prepare(ctx, earlier, later);
   }
   const replacement = await recordNextPlan(ctx, run, next, async (notes) => {
     for (const each of nodePlans) notes.delete(RENAMING, each.node);
@@ -123,12 +117,12 @@ async function recordNextPlan(
   updateNotes: (notes: RunNotes) => Promise<void>,
 ): Promise<Replacement> {
   const { record } = journal;
-  const parts = listParts(next.plan);
+  const parts = listPartsOfAnyPlan(next.plan);
   // A stop command may fail if it runs twice. Every other step is looked at again.
   const stops = steps.filter(
     ({ phase, action, requires }) => phase === 'stop' && typeof action !== 'function' && !requires,
   );
-  const isWider = parts.length > listParts(plan).length;
+  const isWider = parts.length > listPartsOfAnyPlan(plan).length;
   const checkpoint = ctx.invocation?.checkpoint;
   if (checkpoint !== undefined) {
     closeOpenStep(checkpoint);

@@ -1,3 +1,4 @@
+import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { defineError } from '../../../core/errors.ts';
 import { MAX_JSON_FILE_BYTES } from '../../../core/parsing/input-limits.ts';
@@ -5,6 +6,7 @@ import { describeJsonError, tryParseJson } from '../../../core/parsing/json.ts';
 import { assertStorable, type SizeLimit } from '../../../core/parsing/stored-limits.ts';
 import { FailoverPlan } from '../../../core/replication/failover-plan.ts';
 import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
+import { type DatabasePlan, toPlanOfNetwork, toPlanOfNode } from '../../../core/restore/database-plan.ts';
 import { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { StoredRestorePlan, toCurrentPlan, toStoredPlan } from '../../../core/restore/stored-plan.ts';
@@ -12,6 +14,8 @@ import { readTextFile } from '../../../io/system/text-file.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { writeNewFile } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
+import { PlanOutdated } from './errors.ts';
+import { findMissingPlanField } from './old-plans.ts';
 
 /** The file is not a plan that this version supports. */
 export const PlanUnreadable = defineError('PlanUnreadable', 'usage');
@@ -56,6 +60,38 @@ export async function readPlan(ctx: BaseContext, file: string): Promise<AnyPlan>
   return plan;
 }
 
+/** Reads the plans of a network's nodes, which lie next to its `file`. Rejects like `readPlan`, and with `PlanOutdated`. */
+export async function readNodePlans(
+  ctx: BaseContext,
+  plan: CheckablePlan | ChainRestorePlan,
+  file: string,
+): Promise<RestorePlan[]> {
+  if (plan.format === 'ledgerhold/restore-plan/1') return [plan];
+  if (plan.format !== 'ledgerhold/network-restore-plan/1') return [];
+
+  const nodePlans: RestorePlan[] = [];
+  for (const { file: name, set } of plan.restores) {
+    const each = await readPlan(ctx, join(dirname(file), name));
+    if (each.format !== 'ledgerhold/restore-plan/1' || each.set !== set)
+      throw new PlanOutdated(`${name} is not the plan for ${set}`);
+    nodePlans.push(each);
+  }
+  return nodePlans;
+}
+
+/** `nodePlans`: what `readNodePlans` has returned. */
+export function toDatabasePlan(
+  plan: RestorePlan | NetworkPlan,
+  file: string,
+  nodePlans: readonly RestorePlan[],
+): DatabasePlan {
+  if (plan.format === 'ledgerhold/restore-plan/1') return toPlanOfNode({ plan, file });
+
+  const getFile = (index: number) => join(dirname(file), plan.restores[index]?.file ?? '');
+  const restores = nodePlans.map((each, index) => ({ plan: each, file: getFile(index) }));
+  return toPlanOfNetwork(plan, file, restores);
+}
+
 /** Reads any kind of plan into today's type. Rejects with `UsageError` or `PlanUnreadable`. */
 export async function readPlanFile(ctx: BaseContext, file: string): Promise<CheckablePlan | ChainRestorePlan> {
   const text = await readTextFile(ctx.resolvePath(file), MAX_JSON_FILE_BYTES).catch((cause: unknown) => {
@@ -66,6 +102,13 @@ export async function readPlanFile(ctx: BaseContext, file: string): Promise<Chec
     throw new PlanUnreadable(
       `${file} is not JSON: ${describeJsonError(text)}`,
       'Make a plan with `ledgerhold restore plan`.',
+    );
+
+  const missing = findMissingPlanField(value);
+  if (missing !== undefined)
+    throw new PlanUnreadable(
+      `${file} has no \`${missing}\`, so a release before 0.12.0 has made it, or it was edited`,
+      'Make a new plan with `ledgerhold restore plan`. If its recovery has begun, finish or undo that with Ledgerhold 0.12.0, or give it up with `ledgerhold restore run --abandon`.',
     );
 
   const parsed = StoredPlan.safeParse(value);

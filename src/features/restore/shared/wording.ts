@@ -1,3 +1,4 @@
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import type { NetworkPlan, PlanPart } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { ListedStep } from '../../../core/restore/steps.ts';
@@ -21,7 +22,7 @@ export const OUTSIDE_MEMBERS_TITLE = 'Check the members that are not in the conf
 export const describeStepsForOutsideMembers = (outside: readonly OutsideMembers[] = []): string[] =>
   outside.flatMap(describeActionsForOutsideMembers);
 
-export const listOtherNodeCautionTexts = ({ cautions }: NetworkPlan): string[] =>
+export const listOtherNodeCautionTexts = ({ cautions }: Pick<DatabasePlan, 'cautions'>): string[] =>
   cautions.filter(({ kind }) => kind === 'node').map(({ text }) => text);
 
 /** Troubleshooting for a server that is restored from archived WAL. */
@@ -44,13 +45,13 @@ export const describeCaution = ({ about, text }: NetworkPlan['cautions'][number]
   // oxlint-disable-next-line ledgerhold/no-message-search -- only avoids printing it twice
   text.startsWith(about) ? text : `${about}: ${text}`;
 
-export const listSetCautions = ({ cautions }: NetworkPlan): string[] =>
+export const listSetCautions = ({ cautions }: Pick<DatabasePlan, 'cautions'>): string[] =>
   cautions.filter(({ kind }) => kind === 'set' || kind === 'upgrade').map(describeCaution);
 
 export const describeWait = (wait: NetworkPlan['waits'][number]): string => `${formatPartId(wait)}: ${wait.text}`;
 
 /** What the operator must check and wait for after the nodes have started. */
-export const describeAfterStart = ({ cautions, waits }: NetworkPlan): string[] => [
+export const describeAfterStart = ({ cautions, waits }: Pick<DatabasePlan, 'cautions' | 'waits'>): string[] => [
   ...cautions.filter(({ kind }) => kind === 'reader').map(describeCaution),
   ...waits.map(describeWait),
 ];

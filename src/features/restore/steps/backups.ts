@@ -1,6 +1,7 @@
 import { runsOnAws } from '../../../config/from-aws.ts';
 import { isChainNode } from '../../../config/order.ts';
 import type { NodeName } from '../../../core/names.ts';
+import { listPartsOfAnyPlan } from '../../../core/restore/database-plan.ts';
 import type { ServiceControl } from '../../../core/restore/deployments.ts';
 import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { PAUSE_STEP, RESUME_STEP } from '../../../core/restore/run-record.ts';
@@ -86,7 +87,7 @@ async function resumeBackups(ctx: Context, plan: RunnablePlan, nodes: readonly N
     const { unfinished } = await buildBackupGuardFromRestoreLog(vault, node);
     if (unfinished !== undefined && unfinished.lost === undefined)
       await appendSignedBackupGuardEntry({ ctx, vault }, { node, act: 'ended', plan: unfinished.plan });
-    const restored = 'parts' in plan || 'components' in plan ? listRestoredParts(plan) : [];
+    const restored = listPartsOfAnyPlan(plan);
     // What a person has restored leaves no entry in the log.
     await markRestored(
       { ctx, vault },

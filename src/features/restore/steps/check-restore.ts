@@ -1,30 +1,35 @@
-import { dirname, join } from 'node:path';
 import type { FailoverPlan } from '../../../core/replication/failover-plan.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
+import type { NetworkPlan, PlanPart } from '../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listPlacedComponents } from '../../../core/restore/targets.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';
+import { type DatabaseOrFailoverPlan } from '../contracts/ledger.ts';
 import { comparePositionsAfterFailover } from '../failover/check.ts';
 import { listPostRollbackWaits } from '../failover/follow-ups.ts';
+import { listWrongStops } from '../kinds/kinds.ts';
 import { readAdjacentNetworkPlan, unblockBackupsIfRestoreComplete } from '../records/markers.ts';
 import { recordAddressesReplacedByFailover } from '../records/moves.ts';
 import { recordConsistentReaders, recordPromotedStandbys, recordRestoredServers } from '../records/record.ts';
-import { type CheckablePlan, readPlan } from '../shared/plan-file.ts';
+import { type CheckablePlan, readNodePlans, toDatabasePlan } from '../shared/plan-file.ts';
 import { describeWait, formatPartId } from '../shared/wording.ts';
 import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
 import { selectHangs } from '../survey/orderers.ts';
-import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
+import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { pollWaits } from '../survey/waits.ts';
 
-export interface RestoreCheckRequest {
-  readonly plan: CheckablePlan;
-  /** The plan's file. A network plan's node plans are read from the same folder. */
-  readonly file: string;
+export interface CheckOptions {
   /** Repeat the check until the waits are over. */
   readonly wait?: boolean | undefined;
   /** The synchronizer's ledger-time tolerance. Default: the protocol's. */
   readonly toleranceSeconds?: number | undefined;
+}
+
+export interface RestoreCheckRequest extends CheckOptions {
+  readonly plan: CheckablePlan;
+  /** The plan's file. A network plan's node plans are read from the same folder. */
+  readonly file: string;
 }
 
 export interface RestoreCheckResult {
@@ -37,54 +42,94 @@ export interface RestoreCheckResult {
   readonly failover?: { readonly ahead: readonly string[]; readonly after: readonly string[] };
 }
 
+/** For `restore check`: like `checkPlan`, and also checks where each server has stopped, as a run's conditions do. */
+export async function checkRestoredNetwork(ctx: Context, request: RestoreCheckRequest): Promise<RestoreCheckResult> {
+  if (request.plan.format === 'ledgerhold/failover-plan/1') return checkPlan(ctx, request.plan, request);
+
+  const plan = await readWholePlan(ctx, request.plan, request.file);
+  const result = await checkPlan(ctx, plan, request);
+  if (result.status !== 'fits') return result;
+
+  const wrongStops = await listWrongStops(ctx, plan);
+  return wrongStops.length === 0 ? result : { ...result, status: 'wrong-stop', wrongStops };
+}
+
+/** A node fits only together with the rest of its network's plan. */
+async function readWholePlan(ctx: Context, given: RestorePlan | NetworkPlan, file: string): Promise<DatabasePlan> {
+  let plan = given;
+  if ('partOf' in given) {
+    const network = await readAdjacentNetworkPlan(ctx, given, file);
+    if (network === undefined)
+      throw new UsageError(`${file} is part of a network’s plan`, `Give the ${given.partOf} that was made with it.`);
+    plan = network;
+  }
+  return toDatabasePlan(plan, file, await readNodePlans(ctx, plan, file));
+}
+
 /**
  * Compares the positions of a network's databases after a restore or failover, before any node starts. Changes no
  * database, but records the outcome in the vault.
  */
-export async function checkRestoredNetwork(ctx: Context, request: RestoreCheckRequest): Promise<RestoreCheckResult> {
-  const { plan } = request;
-  if (plan.format === 'ledgerhold/restore-plan/1') return checkNodeRestore(ctx, plan, request);
-  return plan.format === 'ledgerhold/failover-plan/1'
-    ? checkFailoverPlan(ctx, plan, request)
-    : checkNetworkPlan(ctx, plan, request);
+export const checkPlan = (
+  ctx: Context,
+  plan: DatabaseOrFailoverPlan,
+  options: CheckOptions = {},
+): Promise<RestoreCheckResult> =>
+  'moves' in plan ? checkFailoverPlan(ctx, plan, options) : checkDatabasePlan(ctx, plan, options);
+
+async function checkDatabasePlan(
+  ctx: Context,
+  plan: DatabasePlan,
+  { wait, toleranceSeconds }: CheckOptions,
+): Promise<RestoreCheckResult> {
+  const parts = listComparedParts(ctx, plan);
+  const restores = plan.restores.map((each) => omitManualComponents(each.plan));
+  const planned = plan.node === undefined ? { waits: plan.waits } : findWaitsOfNode(ctx, plan);
+  const compared = { ...planned, parts, outside: plan.outside, toleranceSeconds, needsWaits: wait === true };
+
+  return repeatWhileWaiting(ctx, wait, async () => {
+    const comparison = await compareNetworkPositions(ctx, { ...compared, checksOrderers: true }, restores);
+    await recordComparison(ctx, plan, comparison);
+    return comparison;
+  });
 }
 
-/** `restore apply` has recorded the restore of a single node, so this only reads. */
-async function checkNodeRestore(
-  ctx: Context,
-  plan: RestorePlan,
-  request: RestoreCheckRequest,
-): Promise<RestoreCheckResult> {
-  if (plan.partOf !== undefined) {
-    // The node fits only together with the rest of its network's plan.
-    const network = await readAdjacentNetworkPlan(ctx, plan, request.file);
-    if (network !== undefined) return checkNetworkPlan(ctx, network, request);
+/** A node's plan also has the files that it restores, which have no positions. */
+export function listComparedParts(ctx: Context, plan: DatabasePlan): PlanPart[] {
+  if (plan.node === undefined) return plan.parts;
+
+  const ids = listConfiguredParts(ctx, plan).map(({ id }) => id);
+  return plan.parts.filter((part) => ids.includes(formatPartId(part)));
+}
+
+function listConfiguredParts(ctx: Context, { parts }: DatabasePlan): ConfiguredPart[] {
+  const ids = parts.map(formatPartId);
+  const nodes = parts.map(({ node }) => node);
+  return listConfiguredDatabasesWithInvariants(ctx, nodes).filter(({ id }) => ids.includes(id));
+}
+
+/** A node's plan may be made without a config, so it has no waits, and a person may have restored its databases. */
+function findWaitsOfNode(ctx: Context, plan: DatabasePlan): Pick<DatabasePlan, 'waits'> & { stoppedBy: number } {
+  const restored = listConfiguredParts(ctx, plan);
+  if (restored.length === 0 || plan.network !== ctx.config.network)
     throw new UsageError(
-      `${request.file} is part of a network’s plan`,
-      `Give the ${plan.partOf} that was made with it.`,
-    );
-  }
-  const restored = listConfiguredDatabasesWithInvariants(ctx, [plan.node]).filter(
-    ({ node, component }) => node === plan.node && plan.components.some((each) => each.component === component),
-  );
-  if (restored.length === 0 || plan.network !== ctx.config.network) {
-    throw new UsageError(
-      `the config has no node or database that ${request.file} restores`,
+      `the config has no node or database that ${plan.file} restores`,
       'Name the config with this node.',
     );
+  return { waits: listPostRollbackWaits(restored), stoppedBy: ctx.clock.now().getTime() };
+}
+
+async function recordComparison(ctx: Context, { stored }: DatabasePlan, comparison: NetworkComparison): Promise<void> {
+  // `restore apply` has recorded the restore of a single node.
+  if (stored.format === 'ledgerhold/restore-plan/1') return;
+
+  if (doPositionsFit(comparison)) {
+    await recordRestoredServers(ctx, stored);
+    const staying = stored.parts.filter(({ choice }) => choice.kind === 'stay').map(formatPartId);
+    const readers = staying.filter((id) => comparison.readers.includes(id));
+    await recordConsistentReaders(ctx, stored, readers);
   }
-  const choice = { kind: 'set', set: plan.set } as const;
-  const compared = {
-    parts: restored.map((part) => ({ ...part, choice })),
-    waits: listPostRollbackWaits(restored),
-    toleranceSeconds: request.toleranceSeconds,
-    needsWaits: request.wait === true,
-    stoppedBy: ctx.clock.now().getTime(),
-    checksOrderers: true,
-  };
-  return repeatWhileWaiting(ctx, request.wait, () =>
-    compareNetworkPositions(ctx, compared, [omitManualComponents(plan)]),
-  );
+  await unblockBackupsIfRestoreComplete(ctx, stored, comparison);
 }
 
 /** A file that was restored by hand leaves no mark in its database. */
@@ -96,7 +141,7 @@ export const omitManualComponents = (plan: RestorePlan): RestorePlan => ({
 async function checkFailoverPlan(
   ctx: Context,
   plan: FailoverPlan,
-  { wait, toleranceSeconds }: RestoreCheckRequest,
+  { wait, toleranceSeconds }: CheckOptions,
 ): Promise<RestoreCheckResult> {
   const promotedBy = ctx.clock.now().getTime();
   const result = await repeatWhileWaiting(ctx, wait, async () => {
@@ -113,33 +158,6 @@ async function checkFailoverPlan(
   });
   const { ahead = [], after = [] } = plan;
   return { ...result, failover: { ahead, after } };
-}
-
-async function checkNetworkPlan(
-  ctx: Context,
-  plan: NetworkPlan,
-  { file, wait, toleranceSeconds }: RestoreCheckRequest,
-): Promise<RestoreCheckResult> {
-  const restores: RestorePlan[] = [];
-  for (const { file: name } of plan.restores) {
-    const nodePlan = await readPlan(ctx, join(dirname(file), name));
-    if (nodePlan.format === 'ledgerhold/restore-plan/1') restores.push(nodePlan);
-  }
-  const staying = plan.parts.filter(({ choice }) => choice.kind === 'stay').map(formatPartId);
-  return repeatWhileWaiting(ctx, wait, async () => {
-    const comparison = await compareNetworkPositions(
-      ctx,
-      { ...plan, toleranceSeconds, needsWaits: wait === true, checksOrderers: true },
-      restores,
-    );
-    if (doPositionsFit(comparison)) {
-      await recordRestoredServers(ctx, plan);
-      const readers = staying.filter((id) => comparison.readers.includes(id));
-      await recordConsistentReaders(ctx, plan, readers);
-    }
-    await unblockBackupsIfRestoreComplete(ctx, plan, comparison);
-    return comparison;
-  });
 }
 
 /** Checks once, or with `wait` until the waits are over, or can never be. */

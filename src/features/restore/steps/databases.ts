@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path';
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import {
   type ChosenPart,
   listIdsSourcesFirst,
@@ -38,15 +38,12 @@ import { describeEffort, summarizeRecovery } from './summary.ts';
 /** The recovery of a node with databases, or of several that must fit together. */
 export async function buildDatabaseRecovery(
   source: StepSource,
-  plan: RestorePlan | NetworkPlan,
-  file: string,
-  nodePlans: readonly RestorePlan[],
+  plan: DatabasePlan,
   ledgers: Readonly<Record<string, RestoreLedger>>,
 ): Promise<Recovery> {
-  const isNetwork = plan.format === 'ledgerhold/network-restore-plan/1';
-  const { sets, nodes } = await resolveRecoveredNodes(source, plan, file, nodePlans);
+  const { sets, nodes } = await resolveRecoveredNodes(source, plan);
   const names = nodes.map(({ name }) => name);
-  const backups = await buildBackupSteps(source, plan, names, async (run, node) => {
+  const backups = await buildBackupSteps(source, plan.stored, names, async (run, node) => {
     for (const each of kinds) await each.beforeBackup?.(run, node);
   });
   const needs = await buildLedgerNeeds(source, plan, nodes, ledgers);
@@ -86,7 +83,7 @@ export async function buildDatabaseRecovery(
   const { start, moving } = buildStartupSteps(nodes, plan, ledgers);
   const synchronizers = await resolveSynchronizers(source, plan, nodes);
   const sequencers = buildSequencerSteps(synchronizers);
-  const compare = addLedgerNotes(buildCompareSteps(source, plan, file, nodes), needs);
+  const compare = addLedgerNotes(buildCompareSteps(source, plan, plan.file, nodes), needs);
   const steps: Step[] = [
     ...kinds.flatMap((each) => each.check ?? []),
     ...buildPlanSteps(source, sets),
@@ -111,8 +108,7 @@ export async function buildDatabaseRecovery(
       [...kinds.flatMap((each) => each.backup ?? []), ...addReadinessSteps(backups.resume, needs)],
     ),
   ].map((step) => addAgreements(step, synchronizers));
-  const advice = new Map(sets.flatMap((set) => set.plan.advice).map((each) => [each.message, each]));
-  const { after, listSettled } = selectClosingItems([...advice.values()], nodes, steps);
+  const { after, listSettled } = selectClosingItems(plan.advice, nodes, steps);
   const { summary, loses, overview, cleanUp } = summarizeRecovery(recovering);
   const notices = needs.flatMap((each) => each.notices);
   return {
@@ -133,7 +129,7 @@ export async function buildDatabaseRecovery(
     steps,
     after: [
       // The items of a node's plan cover the waits. A plan that restores only servers has none.
-      ...(isNetwork ? describeAfterStart(plan.after.length === 0 ? plan : { ...plan, waits: [] }) : []),
+      ...describeAfterStart(plan.advice.length === 0 ? plan : { ...plan, waits: [] }),
       ...after,
       ...kinds.flatMap((each) => each.after ?? []),
       ...describeUnseenMediators(nodes),
@@ -149,19 +145,10 @@ export async function buildDatabaseRecovery(
 
 export async function resolveRecoveredNodes(
   source: StepSource,
-  plan: RestorePlan | NetworkPlan,
-  file: string,
-  nodePlans: readonly RestorePlan[],
+  plan: DatabasePlan,
 ): Promise<Pick<Recovering, 'sets' | 'nodes'>> {
   const ctx = findConfiguredContext(source.ctx);
-  const isNetwork = plan.format === 'ledgerhold/network-restore-plan/1';
-  const sets = await Promise.all(
-    isNetwork
-      ? nodePlans.map((each, at) =>
-          readPlannedSet(source.vault, each, join(dirname(file), plan.restores[at]?.file ?? '')),
-        )
-      : [readPlannedSet(source.vault, plan, file)],
-  );
+  const sets = await Promise.all(plan.restores.map((each) => readPlannedSet(source.vault, each.plan, each.file)));
   const nodes = await mapConcurrent(
     [...Map.groupBy(listPartsInOrder(ctx, plan), ({ node }) => node)],
     ([name, parts]) =>
@@ -171,8 +158,8 @@ export async function resolveRecoveredNodes(
 }
 
 /** Sources come before what reads from them. */
-function listPartsInOrder(ctx: Context | undefined, plan: RestorePlan | NetworkPlan): ChosenPart[] {
-  if (ctx === undefined || !('parts' in plan)) return listRestoredParts(plan);
+function listPartsInOrder(ctx: Context | undefined, plan: DatabasePlan): ChosenPart[] {
+  if (ctx === undefined || plan.node !== undefined) return listRestoredParts(plan);
   const names = plan.parts.map(({ node }) => node);
   const configured = listConfiguredDatabasesWithInvariants(ctx, names);
   const order = listIdsSourcesFirst(configured, listInvariants(configured));

@@ -1,7 +1,7 @@
 import { mergeFindings } from '../../../core/restore/notices.ts';
 import { RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
-import type { DatabasePlan, LedgerNeeds, RestoreLedger } from '../contracts/ledger.ts';
+import type { DatabaseOrFailoverPlan, LedgerNeeds, RestoreLedger } from '../contracts/ledger.ts';
 import type { Recovery, Step, StepSource } from '../contracts/recovery.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 
@@ -9,7 +9,7 @@ import type { RecoveredNode } from '../deployment/node.ts';
 
 export async function buildLedgerNeeds(
   source: StepSource,
-  plan: DatabasePlan,
+  plan: DatabaseOrFailoverPlan,
   nodes: readonly RecoveredNode[],
   ledgers: Readonly<Record<string, RestoreLedger>>,
 ): Promise<LedgerNeeds[]> {

@@ -1,4 +1,5 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { addTransitiveReaders, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import {
@@ -52,7 +53,7 @@ export class PlanSuperseded extends Error {
  */
 export function buildPointSteps(
   source: StepSource,
-  plan: RestorePlan | NetworkPlan,
+  plan: DatabasePlan,
   isBegun: (run: RunState) => Promise<boolean>,
 ): Record<'stopped' | 'restored', Step[]> {
   const ctx = findConfiguredContext(source.ctx);
@@ -103,7 +104,7 @@ export function buildPointSteps(
     check: async (run) => (hasSameDatabases(run, POINTS_CHOSEN) ? DONE : checkLastEventsLogged(run, inRds)),
     isSkippable: true,
   };
-  const hasSurvivors = 'recoveries' in plan && review.parts.length > review.lost.size;
+  const hasSurvivors = plan.recoveries.length > 0 && review.parts.length > review.lost.size;
   return {
     stopped: [
       ...(choice.at === 'latest' && inRds.length > 0 ? [wait] : []),
@@ -128,10 +129,10 @@ interface Review {
 }
 
 /** What the run has stopped counts as lost, so that the new plan starts it again. */
-export function describeReview(ctx: Context, plan: RestorePlan | NetworkPlan, choice: PointChoice): Review {
+export function describeReview(ctx: Context, plan: DatabasePlan, choice: PointChoice): Review {
   const all = listConfiguredDatabasesWithInvariants(ctx);
   const request = { ...choice, stage: 'stopped' } as const;
-  if (!('restores' in plan)) {
+  if (plan.node !== undefined) {
     const parts = all.filter(({ node }) => node === plan.node);
     return { parts, lost: new Set(parts.map(({ id }) => id)), request: { ...request, node: plan.node } };
   }
@@ -144,7 +145,7 @@ export function describeReview(ctx: Context, plan: RestorePlan | NetworkPlan, ch
 
 async function listChanges(
   ctx: Context,
-  plan: RestorePlan | NetworkPlan,
+  plan: DatabasePlan,
   { parts, lost, request }: Review,
   mayMovePoints: boolean,
 ): Promise<string[]> {

@@ -1,5 +1,6 @@
 import { defineError, type LedgerholdError, tryRead } from '../../../core/errors.ts';
 import type { NodeName } from '../../../core/names.ts';
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import {
@@ -19,6 +20,7 @@ import { isDatabaseGone } from '../../../io/postgres/failures.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
 import { DatabaseUnseen } from '../../shared/logins/database-access.ts';
+import { type DatabaseOrFailoverPlan } from '../contracts/ledger.ts';
 import type { RunCondition, RunState, Step, StepSource } from '../contracts/recovery.ts';
 import { findSetOf, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { comparePositionsAfterFailover } from '../failover/check.ts';
@@ -31,7 +33,7 @@ import { describeStepsForOutsideMembers, formatPartId, OUTSIDE_MEMBERS_TITLE } f
 import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
 import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
-import { checkRestoredNetwork, omitManualComponents } from './check-restore.ts';
+import { checkPlan, listComparedParts, omitManualComponents } from './check-restore.ts';
 import { hasPositions, type Position, readPositions } from './moving.ts';
 import { listOrderingConditions, noteRestoredBlocks } from './ordering.ts';
 
@@ -43,16 +45,15 @@ export const RecoveryWouldFork = defineError('RecoveryWouldFork', 'violation', (
 /** The precondition of every start: no database is ahead of what it reads from. */
 export function buildCompareSteps(
   { ctx }: StepSource,
-  plan: CheckablePlan,
+  plan: DatabaseOrFailoverPlan,
   file: string,
   nodes: readonly RecoveredNode[],
   comparePositions = async (run: RunState): Promise<Pick<NetworkComparison, 'forks' | 'open' | 'orderers'>> =>
-    (await checkRestoredNetwork(run.ctx, { plan, file })).comparison,
+    (await checkPlan(run.ctx, plan)).comparison,
 ): Step[] {
+  const planned = 'moves' in plan ? undefined : plan.check;
   const command =
-    'check' in plan
-      ? plan.check
-      : ctx.formatCommand(['restore', 'check', quoteShellPath(file)], pickAccessBeyondPlan(ctx.access));
+    planned ?? ctx.formatCommand(['restore', 'check', quoteShellPath(file)], pickAccessBeyondPlan(ctx.access));
   const compare: Step = {
     id: 'compare',
     title: 'Compare all positions',
@@ -79,17 +80,14 @@ export function buildCompareSteps(
         ? DONE
         : cannotTell('not every database was compared. One that is ahead of what it reads from forks the network'),
   };
-  // Plans of earlier versions have the members only among their directions.
-  const outside =
-    plan.outside === undefined && 'deployment' in plan
-      ? plan.deployment.start.filter(({ run }) => run === '# first')
-      : describeStepsForOutsideMembers(plan.outside).map((why) => byHand('first', why));
+  const outside = describeStepsForOutsideMembers(plan.outside).map((why) => byHand('first', why));
   const members: Step = {
     id: 'outside-members',
     title: OUTSIDE_MEMBERS_TITLE,
     action: 'person',
     directions: outside,
-    ...('deployment' in plan && { phase: 'start' }),
+    // A node's plan file lists this among the directions for the start.
+    ...('node' in plan && plan.node !== undefined && { phase: 'start' }),
   };
   return [
     ...(nodes.some((node) => node.config !== undefined && hasPositions(node)) ? [compare] : []),
@@ -157,7 +155,7 @@ async function assertBackedUpIdentities(
 }
 
 /** What the comparison has shown, read again: each database is the node's own, and none is ahead of its source. */
-export function listPositionConditions(plan: CheckablePlan, nodes: readonly RecoveredNode[]): RunCondition[] {
+export function listPositionConditions(plan: DatabaseOrFailoverPlan, nodes: readonly RecoveredNode[]): RunCondition[] {
   const compared = nodes.filter((node) => node.prepared !== undefined && hasPositions(node));
   const own = compared.map(
     (node): RunCondition => ({
@@ -204,14 +202,16 @@ async function checkOwnLedger(run: RunState, node: RecoveredNode, all: readonly 
   return DONE;
 }
 
-async function checkFit(run: RunState, plan: CheckablePlan, nodes: readonly RecoveredNode[]): Promise<StepCheck> {
+async function checkFit(
+  run: RunState,
+  plan: DatabaseOrFailoverPlan,
+  nodes: readonly RecoveredNode[],
+): Promise<StepCheck> {
   if ('moves' in plan) return judgeFit(await comparePositionsAfterFailover(run.ctx, plan));
 
   const restores = nodes.flatMap(({ sets }) => sets.map((set) => omitManualComponents(set.plan)));
   const names = nodes.map(({ name }) => name);
-  const configured = listConfiguredDatabasesWithInvariants(run.ctx, names).map(({ id }) => id);
-  const parts =
-    'parts' in plan ? plan.parts : listRestoredParts(plan).filter((part) => configured.includes(formatPartId(part)));
+  const parts = listComparedParts(run.ctx, plan);
   const { forks, open } = await compareNetworkPositions(run.ctx, { parts, waits: [] }, restores);
   return judgeFit({ open, forks: forks.length > 0 ? forks : await listForksOfLaterRestores(run, plan, names) });
 }
@@ -224,7 +224,7 @@ function judgeFit({ forks, open }: Record<'forks' | 'open', readonly string[]>):
 /** A source that has gone back and runs again is soon ahead, so only the vault shows that it has lost events. */
 async function listForksOfLaterRestores(
   { ctx }: RunState,
-  plan: RestorePlan | NetworkPlan,
+  plan: DatabasePlan,
   names: readonly NodeName[],
 ): Promise<string[]> {
   const vault = await ctx.openVault();

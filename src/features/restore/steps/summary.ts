@@ -1,6 +1,12 @@
 import { readOrElse } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
-import { listRestoredDatabases, listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
+import {
+  type ChosenPart,
+  listRestoredDatabases,
+  listRestoredParts,
+  type NetworkPlan,
+} from '../../../core/restore/network-plan.ts';
 import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
 import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
@@ -33,7 +39,9 @@ export function summarizeRecovery(
 ): Required<Pick<Recovery, 'summary' | 'loses' | 'overview' | 'cleanUp'>> {
   const { source, plan, sets } = recovering;
   const now = source.ctx.clock.now();
-  const summary = 'parts' in plan ? summarizeNetwork(plan, now) : sets.flatMap((set) => summarizeNode(set, now));
+  const at = findRestoredTime(recovering);
+  const summary =
+    plan.node === undefined ? summarizeNetwork(plan, at, now) : sets.flatMap((set) => summarizeNode(set, now, at));
   const isNoted = sets.some((set) => set.plan.isToLogEnd);
   const caution = isNoted || source.options?.points?.at === 'latest' ? [LOG_END_NOTE] : [];
   const helped = listPlannedPeerHelp(sets.map((set) => set.plan));
@@ -53,8 +61,8 @@ export function summarizeRecovery(
 const adviseDeletion = (oldDatabases: readonly string[]): string =>
   `When you no longer need the old databases, delete them in RDS, because no stack manages them: ${oldDatabases.join(', ')}.`;
 
-export function summarizeNode({ plan, recoveryPoint }: PlannedSet, now: Date): string[] {
-  const at = findLatestRestorePoint(plan);
+/** `at`: the point in time, for a restore by transaction logs. */
+export function summarizeNode({ plan, recoveryPoint }: PlannedSet, now: Date, at?: string): string[] {
   const route = at === undefined ? `from ${plan.set}, taken` : `by its transaction logs, to ${at},`;
   const isKept = plan.components.some(({ target }) => getTargetForm(target).changes === 'databases');
   return [
@@ -62,12 +70,11 @@ export function summarizeNode({ plan, recoveryPoint }: PlannedSet, now: Date): s
   ];
 }
 
-function summarizeNetwork(plan: NetworkPlan, now: Date): string[] {
+function summarizeNetwork(plan: DatabasePlan, time: string | undefined, now: Date): string[] {
   const parts = listRestoredParts(plan);
   const nodes = [...new Set(parts.map(({ node }) => node))].join(', ');
   const sets = [...new Set(parts.flatMap(({ choice }) => (choice.kind === 'set' ? choice.set : [])))];
-  const times = parts.flatMap(({ choice }) => (choice.kind === 'time' ? Date.parse(choice.at) : []));
-  const at = times.length === 0 ? undefined : formatIsoSeconds(Math.max(...times));
+  const at = time && formatIsoSeconds(Date.parse(time));
   const routes = [
     ...(sets.length === 0 ? [] : [`from ${sets.join(', ')}`]),
     ...(at === undefined ? [] : [`by transaction logs, to ${at}, ${formatTimeAgo(at, now)}`]),
@@ -80,24 +87,61 @@ function summarizeNetwork(plan: NetworkPlan, now: Date): string[] {
   ];
 }
 
-/** An upper bound, because the node may have stopped earlier, and may get a part again from its network. */
-export function describeAmountLost({ source, plan, sets }: Recovering, now: Date): string {
-  // Identities have no transaction log, so they always come from a backup, but no change of the ledger is in them.
-  const restored = listRestoredParts(plan);
-  const withData = listRestoredDatabases(plan);
-  const parts = withData.length === 0 ? restored : withData;
+/** Whether a part gets again what it lacks, from a source that is restored by its log. */
+function catchesUp({ plan, nodes }: Recovering, reader: ChosenPart): boolean {
+  const laws = nodes.find(({ name }) => name === reader.node)?.protocol.laws ?? [];
+  const sources = plan.parts.filter((part) => part !== reader && part.choice.kind === 'time');
 
-  const points = parts.flatMap(({ choice }) => (choice.kind === 'time' ? Date.parse(choice.at) : []));
-  const backups = sets
-    .filter((set) => parts.some(({ choice }) => choice.kind === 'set' && choice.set === set.plan.set))
-    .map(({ recoveryPoint }) => Date.parse(recoveryPoint));
-  // Logs may end apart, and what an app keeps for itself does not come back from its source.
-  const since = Math.min(...backups, ...points, now.getTime());
+  return laws.some(
+    ({ lower, upper, withinNode }) =>
+      lower.role === reader.role &&
+      sources.some(({ role, node }) => role === upper.role && (withinNode !== true || node === reader.node)),
+  );
+}
+
+/** The restored parts that have changes of the ledger, divided by whether they catch up from the others. */
+function groupRestoredParts(recovering: Recovering): Record<'sources' | 'readers', ChosenPart[]> {
+  // Identities have no transaction log, so they always come from a backup, but no change of the ledger is in them.
+  const withData = listRestoredDatabases(recovering.plan);
+  const parts = withData.length === 0 ? listRestoredParts(recovering.plan) : withData;
+
+  const sources = parts.filter((part) => !catchesUp(recovering, part));
+  if (sources.length === 0) return { sources: parts, readers: [] };
+  return { sources, readers: parts.filter((part) => !sources.includes(part)) };
+}
+
+/** The time up to which the logs bring everything back. They may end apart. Undefined if no log is used. */
+function findRestoredTime(recovering: Recovering): string | undefined {
+  const { sources, readers } = groupRestoredParts(recovering);
+  const findEarliest = (parts: readonly ChosenPart[]) =>
+    parts
+      .flatMap(({ choice }) => (choice.kind === 'time' ? choice.at : []))
+      .toSorted((a, b) => Date.parse(a) - Date.parse(b))[0];
+  return findEarliest(sources) ?? findEarliest(readers);
+}
+
+/** An upper bound, because the node may have stopped earlier, and may get a part again from its network. */
+export function describeAmountLost(recovering: Recovering, now: Date): string {
+  const { source, sets } = recovering;
+  const { sources, readers } = groupRestoredParts(recovering);
+  const listTimes = ({ choice }: ChosenPart): number[] => {
+    if (choice.kind === 'time') return [Date.parse(choice.at)];
+    const own = sets.filter((set) => choice.kind === 'set' && choice.set === set.plan.set);
+    return own.map(({ recoveryPoint }) => Date.parse(recoveryPoint));
+  };
+
+  const since = Math.min(...sources.flatMap(listTimes), now.getTime());
   const span = formatSeconds(Math.max(0, Math.ceil((now.getTime() - since) / 1000)));
-  const amount = `the changes after ${formatIsoSeconds(since)} (${span} so far)`;
-  return backups.length === 0 && source.options?.points?.at === 'latest'
-    ? `at most ${amount}, and none of them if the log reaches the node’s stop, for which the run waits`
-    : amount;
+  let amount = `the changes after ${formatIsoSeconds(since)} (${span} so far)`;
+  if (source.options?.points?.at === 'latest' && sources.every(({ choice }) => choice.kind === 'time'))
+    amount = `at most ${amount}, and none of them if the log reaches the node’s stop, for which the run waits`;
+
+  for (const reader of readers) {
+    const at = Math.min(...listTimes(reader));
+    if (at < since)
+      amount += `. ${formatPartId(reader)} goes back to ${formatIsoSeconds(at)} and catches up, but loses what it has stored for itself since then`;
+  }
+  return amount;
 }
 
 /** A cautious rate for rows and indexes together, until a test has measured one. */

@@ -124,9 +124,7 @@ const isContinuationOf = (saved: CantonInventory, live: CantonInventory): boolea
 export function noteChanges(notes: RunNotes, plans: readonly RestorePlan[]): void {
   for (const { set, changes = {} } of plans) {
     const lacksAny = Object.values(changes).flatMap(describeChanges).length > 0;
-    // Release 0.10.0 ignores a note that has a `keyLog`.
-    const noted = Object.entries(changes).map(([component, { keyLog: _, ...others }]) => [component, others] as const);
-    if (lacksAny) notes.set(CHANGES_SINCE_BACKUP, set, Object.fromEntries(noted));
+    if (lacksAny) notes.set(CHANGES_SINCE_BACKUP, set, changes);
   }
 }
 

@@ -106,13 +106,9 @@ export async function queryRdsNeighbors(
   if (found === undefined) return { names: [], unknown: `${name} is not in RDS`, isAbsent: true };
   if (DOWN_STATUSES.includes(found.status)) return { names: [], unknown: `${name} is ${found.status}` };
 
-  // An older probe refuses this question and answers all others, so the recovery must not count that as its failure.
-  const access = ctx.databaseAccess;
-  const apart =
-    access === undefined ? ctx : { ...ctx, databaseAccess: { ...access, askedDirectly: new Set<string>() } };
   const logins = parts.map((part) => ({
     database: part.config.components[part.component]?.positions?.databaseName,
-    list: () => listRdsDatabases(apart, part, selector),
+    list: () => listRdsDatabases(ctx, part, selector),
   }));
   return queryNeighbors(logins, {
     nodes: [first.config.name],

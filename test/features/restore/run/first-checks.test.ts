@@ -328,7 +328,7 @@ describe('the points of a sequencer in RDS, whose participant survives,', () => 
     const parts = [{ node: 'sync', component: 'sequencer', choice: { kind: 'time', at: toInstant(new Date(0)) } }];
     const source = { ctx, options: { points: { at: 'latest' } } };
     return Object.values(
-      buildPointSteps(source as never, { restores: [], recoveries: [], parts } as never, async () => isBegun),
+      buildPointSteps(source as never, { recoveries: [{ parts: [] }], parts } as never, async () => isBegun),
     ).flat();
   }
 

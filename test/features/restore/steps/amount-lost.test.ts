@@ -1,28 +1,50 @@
 import { expect, test } from '@jest/globals';
 import type { Recovering } from '../../../../src/features/restore/contracts/kind.ts';
-import { describeAmountLost } from '../../../../src/features/restore/steps/summary.ts';
+import { summarizeRecovery } from '../../../../src/features/restore/steps/summary.ts';
+import { splice } from '../../../../src/protocols/splice/splice.ts';
 
 const BACKUP_AT = '2026-11-01T00:00:00Z';
 const LOG_AT = '2026-11-01T03:00:00Z';
-const IDENTITIES = { role: 'identities', choice: { kind: 'set', set: 'validator/1' } };
+const LATER = '2026-11-01T03:01:00Z';
+const FROM_BACKUP = { kind: 'set', set: 'validator/1' };
+const byLog = (at: string) => ({ kind: 'time', at });
+
+/** `choices`: by role. `node`: set for the plan of one node. */
+function readOverview(choices: Record<string, object>, node?: string): string {
+  const parts = Object.entries(choices).map(([role, choice]) => ({ node: 'validator', component: role, role, choice }));
+  return summarizeRecovery({
+    source: { ctx: { clock: { now: () => new Date('2026-11-01T03:10:00Z') } } },
+    plan: { node, parts, cautions: [], loses: [] },
+    sets: [{ plan: { node: 'validator', set: 'validator/1', components: [] }, recoveryPoint: BACKUP_AT }],
+    nodes: [{ name: 'validator', protocol: splice }],
+  } as unknown as Recovering).overview;
+}
 
 test.each([
-  ['the log', [IDENTITIES, { role: 'participant', choice: { kind: 'time', at: LOG_AT } }], LOG_AT],
-  [
-    'logs that end apart',
-    [
-      { role: 'participant', choice: { kind: 'time', at: '2026-11-01T03:09:00Z' } },
-      { role: 'validator-app', choice: { kind: 'time', at: LOG_AT } },
-    ],
-    LOG_AT,
-  ],
-  ['the backup', [IDENTITIES, { role: 'participant', choice: IDENTITIES.choice }], BACKUP_AT],
+  ['the log', byLog(LOG_AT), LOG_AT],
+  ['the backup', FROM_BACKUP, BACKUP_AT],
 ])(
   'a validator whose database comes from %s loses the changes since then, whatever the age of its identities',
-  (_, parts, since) => {
-    const sets = [{ plan: { set: 'validator/1' }, recoveryPoint: BACKUP_AT }];
-    const recovering = { source: {}, plan: { parts }, sets } as unknown as Recovering;
-
-    expect(describeAmountLost(recovering, new Date('2026-11-01T03:10:00Z'))).toContain(`after ${since}`);
+  (_, participant, since) => {
+    expect(readOverview({ identities: FROM_BACKUP, participant })).toContain(`the changes after ${since}`);
   },
 );
+
+test.each([
+  ['a node', 'validator', byLog(LOG_AT), LOG_AT],
+  ['a network', undefined, byLog(LOG_AT), LOG_AT],
+  ['a network with an app from a backup', undefined, FROM_BACKUP, BACKUP_AT],
+])('the loss of %s begins at the time that it is restored to, and an earlier app is named', (_, node, app, appAt) => {
+  const overview = readOverview({ participant: byLog(LATER), 'validator-app': app }, node);
+
+  expect(overview).toContain(`logs, to ${LATER}`);
+  expect(overview).toContain(`It loses the changes after ${LATER}`);
+  expect(overview).toContain(`validator/validator-app goes back to ${appAt} and catches up`);
+});
+
+test('of logs that end apart and do not read from each other, the earlier one gives both times', () => {
+  const overview = readOverview({ app: byLog(LATER), 'validator-app': byLog(LOG_AT) });
+
+  expect(overview).toContain(`logs, to ${LOG_AT}`);
+  expect(overview).toContain(`It loses the changes after ${LOG_AT}`);
+});

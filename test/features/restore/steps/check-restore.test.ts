@@ -25,6 +25,7 @@ mockSource('features/restore/records/markers', {
   readAdjacentNetworkPlan: jest.fn(),
   unblockBackupsIfRestoreComplete: jest.fn(),
 });
+mockSource('features/restore/kinds/kinds', { listWrongStops: async () => [] });
 const { checkRestoredNetwork } = await import('../../../../src/features/restore/steps/check-restore.ts');
 
 const ctx = { clock: { now: () => new Date(0) } } as unknown as Context;

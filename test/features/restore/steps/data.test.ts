@@ -1,4 +1,5 @@
 import { expect, test } from '@jest/globals';
+import { type DatabasePlan } from '../../../../src/core/restore/database-plan.ts';
 import type { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import type { PlannedSet, RunState } from '../../../../src/features/restore/contracts/recovery.ts';
 import { replaceExports } from '../../../support/restore/replace-exports.ts';
@@ -27,7 +28,7 @@ test('advice about an unreachable database server is not mixed into the SQL of a
     { ...item, what: 'a connection to the server', why: 'refused', make: '-- Start it.\n-- Or make a new one.' },
     { ...item, what: 'the role app', why: 'it is missing', make: 'CREATE ROLE app;' },
   ];
-  expect(buildSqlSteps({ foreseen } as NetworkPlan, [])[0]?.directions).toMatchObject([
+  expect(buildSqlSteps({ foreseen } as DatabasePlan, [])[0]?.directions).toMatchObject([
     { run: '# app needs a connection to the server', why: 'refused. Start it. Or make a new one.' },
     { run: 'CREATE ROLE app;' },
   ]);

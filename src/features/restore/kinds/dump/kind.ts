@@ -12,7 +12,6 @@ import { openDumpTest } from './test.ts';
 export const dumpKind: RestoreKind = {
   target: 'database',
   plan: dumpPlanner,
-  assertReady: ({ plan, options }, set) => assertNoForeignDatabases(plan, set, options),
   buildSteps: ({ source, plan, sets }) => ({
     preconditions: sets.some((set) => listDumpComponents(set.plan).length > 0)
       ? [requireRoomAndRights(sets, source.options?.accept)]

@@ -7,7 +7,7 @@ import { ForeignDatabase } from '../../../../protocols/readers/position-reader.t
 import type { VerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { PreparedNode } from '../../../shared/nodes.ts';
-import type { RestoreKind } from '../../contracts/kind.ts';
+import type { Planning, RestoreKind } from '../../contracts/kind.ts';
 import { formatServerAddress } from '../../shared/server-address.ts';
 import { resolveSourcesWithSuperuserLogin } from '../../shared/sources.ts';
 import { reportAttachments } from './attachments.ts';
@@ -22,29 +22,40 @@ export const dumpPlanner: RestoreKind['plan'] = {
       component,
       target: { server: formatServerAddress(source), database: parseConnection(source).database },
     })),
-  findUnfinished: async (whole, only, { configured, node }) => {
-    if (configured === undefined || node === undefined) return undefined;
-    const plan = { ...whole, components: whole.components.filter(({ target }) => target.kind === 'database') };
-    const find = async () =>
-      findEarlierPlanMissingOnlyComponent(plan, only, await resolveDestinationOptions(configured, node));
-    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds a hint to a refusal
-    return readOrElse(find, () => undefined);
-  },
-  queryNames: async (plan, { configured, node, set }) => {
-    try {
-      return configured && node && (await querySwapNames(plan, set, await resolveDestinationOptions(configured, node)));
-      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a plan needs no server, and the restore asks again before it takes a name
-    } catch (error) {
-      if (error instanceof LedgerholdError && !(error instanceof ForeignDatabase)) return undefined;
-      throw error;
-    }
-  },
   addNeeds: async (plan, { ctx, set }) => {
     // Side by side, because a lost server may hang until each connection times out.
     const [foreseen, losses] = await Promise.all([predictMissingObjects(ctx, plan, set), reportAttachments(ctx, plan)]);
     return { ...plan, foreseen, loses: [...plan.loses, ...losses] };
   },
 };
+
+/** An earlier plan of the same backup that has put all in place but `only`. */
+export async function findUnfinishedPlan(
+  whole: RestorePlan,
+  only: string,
+  { configured, node }: Planning,
+): Promise<RestorePlan | undefined> {
+  if (configured === undefined || node === undefined) return undefined;
+  const plan = { ...whole, components: whole.components.filter(({ target }) => target.kind === 'database') };
+  const find = async () =>
+    findEarlierPlanMissingOnlyComponent(plan, only, await resolveDestinationOptions(configured, node));
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- it only adds a hint to a refusal
+  return readOrElse(find, () => undefined);
+}
+
+/** The names that a restore would use now, by component. Undefined if the servers do not answer. */
+export async function queryCurrentNames(
+  plan: RestorePlan,
+  { configured, node, set }: Planning,
+): Promise<ReadonlyMap<string, CurrentNames> | undefined> {
+  try {
+    return configured && node && (await querySwapNames(plan, set, await resolveDestinationOptions(configured, node)));
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a plan needs no server, and the restore asks again before it takes a name
+  } catch (error) {
+    if (error instanceof LedgerholdError && !(error instanceof ForeignDatabase)) return undefined;
+    throw error;
+  }
+}
 
 async function resolveDestinationOptions(ctx: Context, node: PreparedNode): Promise<DestinationOptions> {
   const sources = await resolveSourcesWithSuperuserLogin(ctx, node);

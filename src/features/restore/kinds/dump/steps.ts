@@ -1,3 +1,4 @@
+import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
@@ -10,7 +11,7 @@ import { listDumpComponents } from './dumps.ts';
 import { predictMissingObjects } from './preflight.ts';
 
 /** The servers, roles and permissions that the plan has found missing. */
-export function buildSqlSteps({ foreseen = [] }: RestorePlan | NetworkPlan, sets: readonly PlannedSet[]): Step[] {
+export function buildSqlSteps({ foreseen }: Pick<DatabasePlan, 'foreseen'>, sets: readonly PlannedSet[]): Step[] {
   const needs = foreseen.filter(({ when }) => when === 'before');
   if (needs.length === 0) return [];
   const check = async ({ ctx, done }: RunState) => {

@@ -1,4 +1,5 @@
 import { readOrElse } from '../../../../core/errors.ts';
+import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
 import { needsStopCheck } from '../../../../core/restore/log-stop.ts';
 import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
@@ -12,11 +13,11 @@ import { describePreparedTransactions, listPreparedTransactions } from './prepar
 import { compareStop, describeUncheckedStop } from './stop-check.ts';
 
 /** The checks of a run, for `restore check`. Resolves to a sentence for each server that has stopped at a wrong place. */
-export async function listWrongStops(ctx: Context, plan: NetworkPlan): Promise<string[]> {
+export async function listWrongStops(ctx: Context, plan: DatabasePlan): Promise<string[]> {
   const configured = listConfiguredDatabasesWithInvariants(ctx);
   const wrong: string[] = [];
 
-  for (const { parts, plannedAt = plan.createdAt, ...planned } of plan.recoveries ?? []) {
+  for (const { parts, plannedAt = plan.createdAt, ...planned } of plan.recoveries) {
     const part = configured.find(({ id }) => id === parts[0]);
     const archived = part && findPgBackRestConfig(part.config.components, part.component);
     const postgres = part?.config.components[part.component]?.postgres;

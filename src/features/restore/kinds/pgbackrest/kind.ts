@@ -37,7 +37,6 @@ export const pgBackRestKind: RestoreKind = {
     };
   },
   buildSteps: buildServerSteps,
-  listWrongStops,
   data: volumesTarget,
   test: { of: PGBACKREST, open: openPgBackRestTest },
   readBack: readRepositoryBack,

@@ -57,7 +57,7 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
     const apart = { via: [], source: undefined, control: undefined, plannedAt: plan.createdAt };
     return copy && { ...planned, ...apart, part: { id, node, component }, data: copy.data, copy };
   };
-  const { recoveries = [], servers: printed } = 'restores' in plan ? plan : {};
+  const { recoveries, servers: printed } = plan;
   const isLatest = recoveries.some(({ logEnd }) => logEnd !== undefined) || source.options?.points?.at === 'latest';
   const isStopOpen = !isLatest && source.options?.accept?.includes(FIRST_STOP) !== true;
   const servers = [
@@ -75,8 +75,7 @@ export function buildServerSteps({ source, plan, nodes, down, reviewPoints }: Re
     nodes,
     recoveries.flatMap(({ parts }) => parts),
   );
-  const isEarlierPlan = recoveries.length === 0 && (printed?.restore.length ?? 0) > 0;
-  if (isEarlierPlan || servers.length < backups.length + recoveries.length)
+  if (servers.length < backups.length + recoveries.length)
     return { ...buildManualSteps(buildRestoreStepsForAllServers(backups), printed, down), ready };
   const steps = servers.map(buildStepsOfServer);
   const points = reviewPoints(async (run) =>
@@ -123,7 +122,7 @@ function mapSources(nodes: Recovering['nodes'], ids: readonly string[]): Map<str
   return new Map(all.filter(([id]) => ids.includes(id)));
 }
 
-/** For servers that the config does not have, and for plans of earlier versions, which have only text. */
+/** For servers that the config does not have. */
 function buildManualSteps(
   fromBackups: ServerSteps,
   fromLogs: ServerSteps | undefined,

@@ -1,6 +1,9 @@
 import { getKindOfArtifact } from '../../../../core/kinds/kinds.ts';
 import { listSnapshotReferences, RDS } from '../../../../core/kinds/rds.ts';
 import { ENDPOINT_LINE } from '../../../../core/restore/notes/databases.ts';
+import { type Manifest } from '../../../../core/sets/manifest.ts';
+import { type SourceSettings } from '../../../../core/snapshots/snapshots.ts';
+import { type Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { readSnapshotReference } from '../../../../vault/sets/snapshot-reference.ts';
 import type { PlannedPart, Planning, RestoreKind } from '../../contracts/kind.ts';
@@ -18,8 +21,6 @@ import { rdsTarget } from './target.ts';
 export const rdsKind: RestoreKind = {
   target: 'rds',
   plan: {
-    assertOptions: parseRdsChoices,
-    assertCorrections: assertRdsCorrections,
     chooseTargets: chooseSnapshots,
     addNeeds: async (plan, { ctx, set, options }) =>
       planRdsNeeds(
@@ -29,12 +30,6 @@ export const rdsKind: RestoreKind = {
         set.manifest.value,
       ),
   },
-  newNames: { revise: omitPendingRenames, prepare: returnOldNames },
-  listCopied: (vault, set) =>
-    mapConcurrent(listSnapshotReferences(set), async ({ component, artifact }) => {
-      const { settings } = await readSnapshotReference(vault, artifact);
-      return { component, settings };
-    }),
   findLog: findRdsLog,
   buildSteps: buildRdsSteps,
   checkUnused: checkRdsUnused,
@@ -45,6 +40,19 @@ export const rdsKind: RestoreKind = {
   },
   test: { of: RDS, open: openSnapshotTest },
 };
+
+/** For `--new-names` on a recovery that has begun. */
+export const NEW_NAMES = { revise: omitPendingRenames, prepare: returnOldNames };
+
+/** The components that a second account has copies of, with the settings that a restore there must replace. */
+export const listCopiedComponents = (
+  vault: Vault,
+  set: Pick<Manifest, 'components'>,
+): Promise<{ component: string; settings: SourceSettings }[]> =>
+  mapConcurrent(listSnapshotReferences(set), async ({ component, artifact }) => {
+    const { settings } = await readSnapshotReference(vault, artifact);
+    return { component, settings };
+  });
 
 async function chooseSnapshots({ configured, vault, set }: Planning): Promise<PlannedPart[]> {
   const copies = configured && (await findCrossRegionSnapshotCopies(configured, vault, set.manifest));

@@ -26,10 +26,6 @@ export const volumeKind: RestoreKind = {
     listLosses,
   },
   buildSteps,
-  replaceStorage: async (job, waits) => {
-    await replaceClaims(job);
-    if (waits) await waitForVolumeDatabases(job);
-  },
   data: volumesTarget,
   test: { of: VOLUME, open: (test) => ({ restore: (part) => testVolume(test, part) }) },
 };

@@ -106,7 +106,7 @@ async function findReadingProblem({ ctx, notes }: RunState, node: RecoveredNode,
   if (offset === undefined || toReach === undefined) return [toUncheckedNotice(node, app)];
 
   notes.getOrSet(APP_OFFSET_TO_REACH, id, toReach);
-  // A run that an earlier release began has noted no offset.
+  // The comparison has noted no offset if it could not read the app's database.
   const hasAdvanced = offset > notes.getOrSet(RESTORED_APP_OFFSET, id, offset);
   if (hasAdvanced || offset >= toReach) return [];
 

@@ -5,7 +5,7 @@ import { getRestoreKey } from '../../../../vault/layout/layout.ts';
 import { readIfTrusted, resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { type NodeSuspension, openSuspensions } from '../../../../vault/sets/suspensions.ts';
-import type { DatabasePlan } from '../../contracts/ledger.ts';
+import type { DatabaseOrFailoverPlan } from '../../contracts/ledger.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
 import { readOrWarn } from '../../shared/unread.ts';
@@ -13,11 +13,11 @@ import { readOrWarn } from '../../shared/unread.ts';
 /** The suspension whose schedule the recovered participant may lack. No fault here stops a recovery: `status` warns. */
 export async function findEarlierSuspension(
   source: StepSource,
-  plan: DatabasePlan,
+  plan: DatabaseOrFailoverPlan,
   node: RecoveredNode,
   component: string,
 ): Promise<NodeSuspension | undefined> {
-  if (plan.format === 'ledgerhold/failover-plan/1' || node.prepared === undefined) return undefined;
+  if ('moves' in plan || node.prepared === undefined) return undefined;
   const { choice } =
     listRestoredParts(plan).find((each) => each.node === node.name && each.component === component) ?? {};
   const restoredAt = choice?.kind === 'time' ? choice.at : findSetOf(node, component)?.manifest.sealedAt;

@@ -1,6 +1,6 @@
 import type { Notice } from '../../../../core/restore/notices.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
-import type { DatabasePlan, LedgerNeeds } from '../../contracts/ledger.ts';
+import type { DatabaseOrFailoverPlan, LedgerNeeds } from '../../contracts/ledger.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
 import { buildReadingSteps, listReadingNotices, noteAppOffsets } from './app-reading.ts';
@@ -19,7 +19,7 @@ import { assessPruningWindow } from './pruning-window.ts';
 export async function buildCantonNeeds(
   source: StepSource,
   node: RecoveredNode,
-  plan: DatabasePlan,
+  plan: DatabaseOrFailoverPlan,
 ): Promise<LedgerNeeds> {
   const needs = await buildParticipantNeeds(source, node, plan, { isScheduleSetByApp: false });
   const holdsAppsBack = node.control?.split !== undefined;
@@ -35,7 +35,7 @@ export const WHEN_TO_SUBMIT = 'They may continue after the recovery, unless its 
 export async function buildParticipantNeeds(
   source: StepSource,
   node: RecoveredNode,
-  plan: DatabasePlan,
+  plan: DatabaseOrFailoverPlan,
   { isScheduleSetByApp }: { readonly isScheduleSetByApp: boolean },
 ): Promise<LedgerNeeds> {
   const checksOnly = source.checksOnly === true;

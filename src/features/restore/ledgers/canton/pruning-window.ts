@@ -1,3 +1,4 @@
+import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
 import { listRestoredParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Notice } from '../../../../core/restore/notices.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
@@ -8,7 +9,7 @@ import type { Vault } from '../../../../core/vault.ts';
 import { mapConcurrent } from '../../../../io/async/map-concurrent.ts';
 import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { readSetRecoveryPoint, readStateTimeAtPoint } from '../../../../vault/sets/recovery-point.ts';
-import type { DatabasePlan } from '../../contracts/ledger.ts';
+import type { DatabaseOrFailoverPlan } from '../../contracts/ledger.ts';
 import type { StepSource } from '../../contracts/recovery.ts';
 import { findSetOf, type RecoveredNode } from '../../deployment/node.ts';
 import { readUnlessVaultLost } from '../../shared/unread.ts';
@@ -33,12 +34,12 @@ export interface PruningWindow {
 /** An app that sets the schedule at each start sets today's, so the window of the newest backup counts too. */
 export async function assessPruningWindow(
   source: StepSource,
-  plan: DatabasePlan,
+  plan: DatabaseOrFailoverPlan,
   node: RecoveredNode,
   group: ParticipantApps,
   isSetByApp: boolean,
 ): Promise<PruningWindow> {
-  if (plan.format === 'ledgerhold/failover-plan/1') return { notice: undefined, isScheduleExpected: false };
+  if ('moves' in plan) return { notice: undefined, isScheduleExpected: false };
 
   const { component } = group.participant;
   const restored = findSetOf(node, component)?.manifest;
@@ -92,7 +93,7 @@ function buildNotice(
 /** In milliseconds since 1970. Undefined if neither the participant nor one of its apps goes back. */
 async function findOldestRestoredTime(
   vault: Vault,
-  plan: RestorePlan | NetworkPlan,
+  plan: DatabasePlan,
   node: RecoveredNode,
   { participant, apps }: ParticipantApps,
 ): Promise<number | undefined> {

@@ -65,7 +65,7 @@ export async function updateMark(datadir: string, changes: Mark): Promise<void> 
   await writeFileAtomically(join(datadir, MARK_FILE), JSON.stringify(mark));
 }
 
-/** For a finished restore whose mark names no folder, as those of 0.3.0. */
+/** For a finished restore whose mark names no folder, as 0.3.0 has left them in users' data directories. */
 export async function forgetEmptiedDatadir(datadir: string): Promise<void> {
   const isEmptied = (await listFolderEntries(datadir)).every((name) => name.startsWith('.'));
   if (isEmptied && (await readMark(datadir)).plan !== undefined) await rm(join(datadir, MARK_FILE));

@@ -128,7 +128,7 @@ async function prepareApplyOptions(job: ChainJob, loaded: LoadedConfig | undefin
   const { binary: named, accept = [] } = request.chain ?? {};
   const binary = named === undefined ? (plan.binary ?? 'geth') : resolveProgramPath(named, ctx.resolvePath);
   const datadir = ctx.resolvePath(requireDatadir(request));
-  const genesis = resolveNetworkGenesisPath(job, loaded);
+  const genesis = resolveNetworkGenesisPath(job);
   const vault = await openPlanVault(ctx, plan);
   const config = findChainConfig(loaded, plan);
   const container = named === undefined ? plan.container : undefined;
@@ -150,14 +150,9 @@ async function prepareApplyOptions(job: ChainJob, loaded: LoadedConfig | undefin
 }
 
 /** The path of the network's own genesis. Throws `UsageError` if it is unknown. */
-function resolveNetworkGenesisPath({ ctx, plan, request }: ChainJob, loaded: LoadedConfig | undefined): string {
+function resolveNetworkGenesisPath({ ctx, plan, request }: ChainJob): string {
   if (request.chain?.genesis !== undefined) return ctx.resolvePath(request.chain.genesis);
-  if (plan.networkGenesis !== undefined) return plan.networkGenesis;
-  // In a plan without `start`, `plan.genesis` may be the copy modified for the import, not the network's genesis.
-  const isForImport = plan.start === undefined && plan.hazards.some((each) => each.includes('is only for the import'));
-  if (!isForImport) return requireGenesis({ genesis: plan.genesis });
-  const configured = findChainConfig(loaded, plan)?.restore?.genesis;
-  return requireGenesis({ genesis: configured === undefined ? undefined : loaded?.path(configured) });
+  return plan.networkGenesis ?? requireGenesis({ genesis: plan.genesis });
 }
 
 /**

@@ -82,7 +82,6 @@ export const requireDatabase = (target: LightningTarget): RunCondition => ({
   read: async (run) => {
     if (!(await hasDatabase(run, target))) return notDone('there is no database');
     const { lease } = await readSettings(target.folder);
-    // A run of 0.3.0 has no such note, and may have taken no lease.
     const taken = run.notes.get(REPLICA_LEASE);
     const isLockedOut = taken !== undefined && lease >= taken;
     return isLockedOut ? DONE : notDone('the old node may not be locked out');

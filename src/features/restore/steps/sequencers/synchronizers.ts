@@ -1,3 +1,4 @@
+import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
 import type { NodeControl } from '../../../../core/restore/deployments.ts';
 import { type NotedStanding, SEQUENCER_STANDING } from '../../../../core/restore/notes/sequencers.ts';
 import { listPlannedPeerHelp } from '../../../../core/restore/peer-help.ts';
@@ -12,7 +13,7 @@ import { parseRestartNotes } from '../../../../protocols/canton/orderer/state.ts
 import { queryOrWarn } from '../../../backup/warn.ts';
 import { type Context, findConfiguredContext } from '../../../shared/context.ts';
 import { openDatabase } from '../../../shared/databases/database-readers.ts';
-import type { DatabasePlan } from '../../contracts/ledger.ts';
+import type { DatabaseOrFailoverPlan } from '../../contracts/ledger.ts';
 import type { RunState, StepSource } from '../../contracts/recovery.ts';
 import { isInUse } from '../../deployment/clients.ts';
 import { findSetOf, type RecoveredNode, resolveRecoveredNode } from '../../deployment/node.ts';
@@ -53,8 +54,7 @@ export async function resolveSynchronizers(
 ): Promise<RunSynchronizer[]> {
   const ctx = findConfiguredContext(source.ctx);
   // Only the network's plan knows which other sequencers are restored.
-  const isPartOfNetwork = 'partOf' in plan && plan.partOf !== undefined;
-  if (ctx?.config.network !== plan.network || isPartOfNetwork) return [];
+  if (ctx?.config.network !== plan.network || plan.isPartial) return [];
 
   const ids = new Set(nodes.flatMap(({ name, parts }) => parts.map(({ component }) => `${name}/${component}`)));
   const helped = listPlannedPeerHelp(nodes.flatMap(({ sets }) => sets.map((set) => set.plan)));
