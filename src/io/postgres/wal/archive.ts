@@ -136,8 +136,7 @@ export interface ReplayedLog extends Pick<Span, 'missing'> {
 /** `from`: the end of the base backup to begin with. Resolves to the reason if the log is not known. Rejects with `ArchiveUnusable`. */
 export async function listReplayedLog(
   backrest: Backrest,
-  { repo, backup: label, timeline: planned, stop }: ServerRecovery,
-  plannedAt: number,
+  { repo, backup: label, timeline: planned }: ServerRecovery,
   from: 'start' | 'stop' = 'stop',
 ): Promise<ReplayedLog | string> {
   const info = await backrest.readInfo();
@@ -148,11 +147,6 @@ export async function listReplayedLog(
 
   const files = await backrest.listFiles({ repo, id });
   const timeline = planned ?? parseTimelineId(backup?.archive.stop ?? first);
-  const hasLaterTimeline = [...files.histories].some(([id, { storedAt }]) => id > timeline && storedAt <= plannedAt);
-  // Plans of 0.11.0 name no timeline if they stop at the end of the base backup.
-  if (from === 'stop' && planned === undefined && stop === 'immediate' && hasLaterTimeline)
-    return 'the plan does not say which timeline it follows';
-
   const { runs, segmentBytes, openLog } = await openTimeline(backrest, { repo, id }, files, timeline);
   for (const { segments, missing } of runs) {
     const index = findSegmentIndex(openLog(segments), first);

@@ -35,9 +35,9 @@ export async function readReplay(ctx: Context, server: PlannedServer): Promise<R
 }
 
 async function scanReplay(ctx: Context, server: PlannedServer): Promise<Replay> {
-  const { stanza, recovery, at, logEnd, plannedAt } = server;
+  const { stanza, recovery, at, logEnd } = server;
   const client = createPgBackRestClient(server, ctx.childEnv);
-  const log = await listReplayedLog(client, recovery, Date.parse(plannedAt), 'start');
+  const log = await listReplayedLog(client, recovery, 'start');
   if (typeof log === 'string') return { tablespaces: [], unread: [log], unreadBeforeStop: [log] };
 
   const { stop, keepsLaterCommits } = recovery;
