@@ -1,18 +1,16 @@
 import type { RestorePlanResult } from '../../../features/restore/plan/plan.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatChainRestorePlan } from './chain.ts';
-import { formatNetworkPlan } from './network-plan.ts';
-import { formatNodePlan } from './node-plan.ts';
+import { formatOutline } from './outline.ts';
 
 export function formatRestorePlan(result: RestorePlanResult, isVerbose: boolean, render: RenderAdvice): string[] {
   switch (result.kind) {
-    case 'node':
-      return formatNodePlan(result, render);
     case 'chain':
       return formatChainRestorePlan(result, isVerbose, render);
+    case 'node':
     case 'network':
     case 'servers':
-      return formatNetworkPlan(result, render);
+      return formatOutline(result.outline, render);
     case 'nodes':
       return [
         ...result.plans.flatMap((each) => [...formatRestorePlan(each, isVerbose, render), '']),

@@ -11,7 +11,7 @@ import { refuseOptions, UsageError, warnOfIgnoredOptions } from '../../shared/us
 import { openPlanVault } from '../../shared/vaults.ts';
 import type { ApplyResult } from '../contracts/results.ts';
 import type { ApplyRequest, Operation, RestoreTarget, SetJob } from '../contracts/target.ts';
-import { listKindsOfPlan, RESTORE_KINDS, replaceClaims, waitForVolumeDatabases } from '../kinds/kinds.ts';
+import { listKindsOfPlan, replaceClaims, waitForVolumeDatabases } from '../kinds/kinds.ts';
 import { getOwnRestore, isOwnPlan } from '../ledgers/ledgers.ts';
 import { markRestored, markUndone } from '../records/adoption.ts';
 import { assertNotRunning, findOpenRecovery } from '../records/open-recovery.ts';

@@ -1,12 +1,8 @@
 import type { SetNode } from '../../../config/nodes.ts';
-import type { Config } from '../../../config/schema.ts';
 import type { BackupKind } from '../../../core/kinds/kind.ts';
 import type { DatabasePlan } from '../../../core/restore/database-plan.ts';
 import type { Command, PlannedTarget, RestorePlan, Target } from '../../../core/restore/plan.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
-import type { CurrentNames } from '../../../core/restore/targets.ts';
-import type { Manifest } from '../../../core/sets/manifest.ts';
-import type { SourceSettings } from '../../../core/snapshots/snapshots.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
 import type { Context, VaultContext } from '../../shared/context.ts';

@@ -1,7 +1,6 @@
 import type { RestorableLog } from '../../../core/restore/choose-points.ts';
 import type { ClockStepChoice } from '../../../core/restore/clock-step.ts';
 import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import type { NetworkPlan } from '../../../core/restore/network-plan.ts';
 import type { ClockRange, Point } from '../../../core/restore/points.ts';
 import type { Context } from '../../shared/context.ts';
 import { UsageError } from '../../shared/usage-error.ts';

@@ -6,7 +6,7 @@ import type { RestorableLog } from '../../../core/restore/choose-points.ts';
 import { type ClockStepChoice, FIRST_STOP, findClockStepChoice } from '../../../core/restore/clock-step.ts';
 import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import { choosePointsWithLeaders } from '../../../core/restore/leading-points.ts';
-import { listReaderSourcePairs, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { listReaderSourcePairs } from '../../../core/restore/network-plan.ts';
 import {
   assertClockSkewWithinMargin,
   expandLostComponents,

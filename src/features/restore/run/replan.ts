@@ -5,7 +5,6 @@ import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { closeOpenStep } from '../../../core/restore/checkpoint.ts';
 import { listPartsOfAnyPlan } from '../../../core/restore/database-plan.ts';
-import { type ChosenPart, listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { POINTS_CHOSEN, POINTS_REVIEWED, RENAMING, UNUSED_COPY } from '../../../core/restore/notes/databases.ts';
 import { openNotes, type RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';

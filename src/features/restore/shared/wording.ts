@@ -25,11 +25,7 @@ export const describeStepsForOutsideMembers = (outside: readonly OutsideMembers[
 export const listOtherNodeCautionTexts = ({ cautions }: Pick<DatabasePlan, 'cautions'>): string[] =>
   cautions.filter(({ kind }) => kind === 'node').map(({ text }) => text);
 
-/** Troubleshooting for a server that is restored from archived WAL. */
-export const SERVER_TROUBLESHOOTING = [
-  'PostgreSQL exits with “recovery ended before configured recovery target was reached”: its archive lacks a later commit. Plan again with an earlier --at.',
-  'To go back, stop the nodes and PostgreSQL, and start it with the old data folder.',
-];
+export const REPAIRS_TITLE = 'No backup of these is consistent with the rest. What you can do instead:';
 
 export const formatPartId = ({ node, component }: Pick<PlanPart, 'node' | 'component'>): string =>
   `${node}/${component}`;

@@ -3,7 +3,6 @@ import { isChainNode } from '../../../config/order.ts';
 import type { NodeName } from '../../../core/names.ts';
 import { listPartsOfAnyPlan } from '../../../core/restore/database-plan.ts';
 import type { ServiceControl } from '../../../core/restore/deployments.ts';
-import { listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { PAUSE_STEP, RESUME_STEP } from '../../../core/restore/run-record.ts';
 import { byHand } from '../../../core/restore/steps.ts';
 import { computePlanDigest } from '../../../vault/records/restores.ts';

@@ -1,11 +1,6 @@
 import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import {
-  type ChosenPart,
-  listIdsSourcesFirst,
-  listRestoredParts,
-  type NetworkPlan,
-} from '../../../core/restore/network-plan.ts';
-import { getDatabaseNamesByComponent, type RestorePlan } from '../../../core/restore/plan.ts';
+import { type ChosenPart, listIdsSourcesFirst, listRestoredParts } from '../../../core/restore/network-plan.ts';
+import { getDatabaseNamesByComponent } from '../../../core/restore/plan.ts';
 import { DONE, guardSteps, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { DatabaseUnavailable } from '../../../io/postgres/errors.ts';

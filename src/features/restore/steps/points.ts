@@ -1,7 +1,7 @@
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
-import { addTransitiveReaders, type NetworkPlan } from '../../../core/restore/network-plan.ts';
+import { addTransitiveReaders } from '../../../core/restore/network-plan.ts';
 import {
   LAST_COMMITS_LOGGED,
   POINTS_CHOSEN,
@@ -12,7 +12,6 @@ import {
 } from '../../../core/restore/notes/databases.ts';
 import type { Note } from '../../../core/restore/notes/define.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
 import type { PointChoice } from '../../../core/restore/point-choice.ts';
 import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';

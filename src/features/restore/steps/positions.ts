@@ -2,7 +2,6 @@ import { defineError, type LedgerholdError, tryRead } from '../../../core/errors
 import type { NodeName } from '../../../core/names.ts';
 import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
 import { listPlannedChoices } from '../../../core/restore/fitting-sets.ts';
-import { listRestoredParts, type NetworkPlan } from '../../../core/restore/network-plan.ts';
 import {
   COMPARED_COUNTERS,
   COMPARED_IDENTITY,
@@ -12,7 +11,6 @@ import {
   RESTORED_STATE_UNREAD,
   UNCOMPARED_COUNT,
 } from '../../../core/restore/notes/databases.ts';
-import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -26,10 +24,9 @@ import { findSetOf, openRestoredDatabases, type RecoveredNode } from '../deploym
 import { comparePositionsAfterFailover } from '../failover/check.ts';
 import { pickAccessBeyondPlan } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
-import type { CheckablePlan } from '../shared/plan-file.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { isUnread } from '../shared/unread.ts';
-import { describeStepsForOutsideMembers, formatPartId, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
+import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
 import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
 import { findConflictsWithUnrestoredDatabases } from '../survey/other-nodes.ts';
 import { listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';

@@ -1,14 +1,8 @@
 import { readOrElse } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { type DatabasePlan } from '../../../core/restore/database-plan.ts';
-import {
-  type ChosenPart,
-  listRestoredDatabases,
-  listRestoredParts,
-  type NetworkPlan,
-} from '../../../core/restore/network-plan.ts';
+import { type ChosenPart, listRestoredDatabases, listRestoredParts } from '../../../core/restore/network-plan.ts';
 import { listPlannedPeerHelp } from '../../../core/restore/peer-help.ts';
-import { findLatestRestorePoint } from '../../../core/restore/points.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { getTargetForm } from '../../../core/restore/targets.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';

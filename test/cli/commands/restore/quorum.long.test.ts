@@ -130,8 +130,8 @@ describe('the kinds of GoQuorum networks', () => {
     expect(await runInShell(steps.map(({ run }) => run).join('\n'))).toMatchObject({ status: 0 });
     const hazards = ['The genesis in these steps is only for the import.'];
     await writeFile(join(cwd, 'older.json'), JSON.stringify({ ...older, steps, hazards }));
-    expect(await cli(['restore', 'apply', 'older.json', '--to', 'older'])).toMatchObject({ exit: 0 });
-    for (const datadir of ['data', 'by-hand', 'older'])
+    expect(await cli(['restore', 'apply', 'older.json', '--to', 'older'])).toMatchObject({ exit: 2 });
+    for (const datadir of ['data', 'by-hand'])
       expect(await read(`${datadir}/genesis.json`)).toBe(await read('genesis.json'));
   });
 

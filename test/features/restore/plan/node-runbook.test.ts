@@ -2,7 +2,9 @@ import { expect, test } from '@jest/globals';
 import { Instant } from '../../../../src/core/names.ts';
 import { RestorePlan } from '../../../../src/core/restore/plan.ts';
 import { DrillRecord } from '../../../../src/core/sets/drill.ts';
-import { formatNodeRunbook } from '../../../../src/features/restore/plan/runbooks/node.ts';
+import type { PlannedNode } from '../../../../src/features/restore/plan/node/planned.ts';
+import { outlineNodePlan } from '../../../../src/features/restore/plan/outline/node.ts';
+import { formatRunbook } from '../../../../src/features/restore/plan/runbooks/runbook.ts';
 
 const digest = '0'.repeat(64);
 const at = '2026-11-21T08:00:00.000Z';
@@ -66,6 +68,8 @@ const planned = {
   apply: 'ledgerhold restore apply plan.json --fenced',
   preview: 'ledgerhold restore apply plan.json --dry-run',
 };
+const formatCommand = (words: readonly string[]) => `ledgerhold ${words.join(' ')}`;
+const formatNodeRunbook = (node: PlannedNode) => formatRunbook(outlineNodePlan({ formatCommand }, node));
 const titles = (lines: readonly string[]) => lines.filter((line) => line.startsWith('## '));
 
 test('a node’s restore runbook lists its commands in order, and how long the last restore test took', () => {
@@ -83,7 +87,7 @@ test('a node’s restore runbook lists its commands in order, and how long the l
     steps: [{ name: 'restore app', milliseconds: 720_000, outcome: 'passed', text: '9 GB' }],
   });
   const undo = 'ledgerhold restore apply plan.json --fenced --undo';
-  const lines = formatNodeRunbook({ ...planned, drill }, undo);
+  const lines = formatNodeRunbook({ ...planned, drill });
   const commands = lines.filter((_, index) => lines[index - 1] === '```sh');
   expect(commands).toEqual(['docker compose stop participant', undo]);
   expect(titles(lines)).toEqual([

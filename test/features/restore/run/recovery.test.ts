@@ -219,12 +219,11 @@ describe('the record of an open recovery', () => {
     expect(await world.run()).toMatchObject({ ...RECOVERED, applied: [{ status: 'restored' }] });
   });
 
-  test('after the `resume` of 0.3.0 it continues only by its plan’s name, and pauses backups again', async () => {
+  test('it pauses backups again if their pause has ended meanwhile', async () => {
     await using world = await World.create({ isByHand: true });
     const { record } = await world.run();
     for (const { node, plan } of await listLastRuns(world.ctx))
       await appendSignedBackupGuardEntry(world, { node, plan, act: 'ended' });
-    await expect(world.run()).rejects.toThrow('its backups were resumed since');
     await world.run({ planFile: record.file });
     expect(await world.isPaused()).toBe(true);
   });

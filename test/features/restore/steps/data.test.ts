@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
 import { type DatabasePlan } from '../../../../src/core/restore/database-plan.ts';
-import type { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import type { PlannedSet, RunState } from '../../../../src/features/restore/contracts/recovery.ts';
 import { replaceExports } from '../../../support/restore/replace-exports.ts';
 

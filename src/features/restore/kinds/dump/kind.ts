@@ -2,7 +2,6 @@ import { DUMP } from '../../../../core/kinds/dump.ts';
 import { describeComparison } from '../../../../core/sets/comparison.ts';
 import type { RestoreKind } from '../../contracts/kind.ts';
 import { listDumpComponents } from './dumps.ts';
-import { assertNoForeignDatabases } from './load/other-node.ts';
 import { dumpPlanner } from './plan.ts';
 import { requireRoomAndRights } from './preconditions.ts';
 import { buildSqlSteps } from './steps.ts';

@@ -1,6 +1,4 @@
 import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
-import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { listPlacedComponents } from '../../../../core/restore/targets.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';

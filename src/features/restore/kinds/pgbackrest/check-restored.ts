@@ -1,7 +1,6 @@
 import { readOrElse } from '../../../../core/errors.ts';
 import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
 import { needsStopCheck } from '../../../../core/restore/log-stop.ts';
-import type { NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { PostgresSource } from '../../../../io/postgres/connection.ts';
 import type { Context } from '../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../shared/nodes.ts';

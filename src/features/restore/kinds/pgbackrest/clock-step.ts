@@ -57,13 +57,13 @@ export async function findClockStepLoss(
   server: PlannedServer,
   source: PostgresSource,
 ): Promise<ClockStepLoss> {
-  const { stanza, at, logEnd, recovery, plannedAt } = server;
+  const { stanza, at, logEnd, recovery } = server;
   if (logEnd !== undefined) return {};
 
   const { replayedTo } = await findReplayEnd(ctx, server, source);
   if (replayedTo === undefined) return { unchecked: 'the server does not say where its replay has ended' };
 
-  const log = await listReplayedLog(createPgBackRestClient(server, ctx.childEnv), recovery, Date.parse(plannedAt));
+  const log = await listReplayedLog(createPgBackRestClient(server, ctx.childEnv), recovery);
   if (typeof log === 'string') return { unchecked: log };
 
   const lastEarlier = await readLastEarlierCommit(log.stored, 0, at);

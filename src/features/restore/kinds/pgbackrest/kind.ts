@@ -5,7 +5,6 @@ import { ArchiveUnusable } from '../../../../io/postgres/wal/backrest.ts';
 import type { Planning, RestoreKind } from '../../contracts/kind.ts';
 import { chooseServerTargets } from '../volume/kind.ts';
 import { volumesTarget } from '../volume/target.ts';
-import { listWrongStops } from './check-restored.ts';
 import { addMissingStanza } from './needs.ts';
 import { readArchivedLog } from './plan/log.ts';
 import { findPgBackRestConfig, getServerKey } from './plan/servers.ts';

@@ -28,8 +28,8 @@ export async function queryLogStop(ctx: Context, server: PlannedServer, findPlac
 }
 
 async function listLogStop(ctx: Context, server: PlannedServer, findPlace: FindPlace): Promise<LogStop> {
-  const { stanza, recovery, at, logEnd, plannedAt } = server;
-  const log = await listReplayedLog(createPgBackRestClient(server, ctx.childEnv), recovery, Date.parse(plannedAt));
+  const { stanza, recovery, at, logEnd } = server;
+  const log = await listReplayedLog(createPgBackRestClient(server, ctx.childEnv), recovery);
   if (typeof log === 'string') return { unread: log };
 
   // `latest` and a last stop want every commit up to their position. Otherwise, a clock step may hide a later commit anywhere.

@@ -9,12 +9,10 @@ import { readSnapshotReference } from '../../../../vault/sets/snapshot-reference
 import type { PlannedPart, Planning, RestoreKind } from '../../contracts/kind.ts';
 import type { KindTest, SetTest } from '../../contracts/set-test.ts';
 import { openFileTest } from '../file/test.ts';
-import { parseRdsChoices } from './choices.ts';
 import { findRdsLog } from './log.ts';
 import { avoidUsedNames, planRdsNeeds } from './needs.ts';
 import { omitPendingRenames, returnOldNames } from './new-names.ts';
 import { findCrossRegionSnapshotCopies } from './other-region.ts';
-import { assertRdsCorrections } from './settings.ts';
 import { buildRdsSteps, checkRdsUnused } from './steps.ts';
 import { rdsTarget } from './target.ts';
 

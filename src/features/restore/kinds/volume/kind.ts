@@ -14,7 +14,6 @@ import { formatServerAddress } from '../../shared/server-address.ts';
 import { listHostedNeighborLosses } from '../../survey/neighbors.ts';
 import { readWithLedger } from '../file/test.ts';
 import { listCollationConditions } from './collations.ts';
-import { replaceClaims, waitForVolumeDatabases } from './replace-claims.ts';
 import { buildSharedServerSteps } from './shared-servers.ts';
 import { buildVolumeSteps } from './steps.ts';
 import { volumesTarget } from './target.ts';

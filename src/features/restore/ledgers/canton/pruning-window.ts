@@ -1,7 +1,6 @@
 import { type DatabasePlan } from '../../../../core/restore/database-plan.ts';
-import { listRestoredParts, type NetworkPlan } from '../../../../core/restore/network-plan.ts';
+import { listRestoredParts } from '../../../../core/restore/network-plan.ts';
 import type { Notice } from '../../../../core/restore/notices.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import { readNotes } from '../../../../core/sets/notes.ts';
 import { formatSeconds } from '../../../../core/time/format-seconds.ts';

@@ -16,14 +16,16 @@ import { writeNewFile } from '../../../shared/system/new-file.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { listPostRollbackWaits } from '../../failover/follow-ups.ts';
 import { mergePreflightItems } from '../../shared/foreseen.ts';
-import { writePlan } from '../../shared/plan-file.ts';
+import { toDatabasePlan, writePlan } from '../../shared/plan-file.ts';
 import { readUnlessVaultLost } from '../../shared/unread.ts';
 import { listHostedNeighborLosses } from '../../survey/neighbors.ts';
 import { type ConfiguredPart, prepareNodeWithNewestSetFallback } from '../../survey/parts.ts';
 import { buildRecovery } from '../build-recovery.ts';
 import { describeFallLosses } from '../falls.ts';
+import { outlineNetworkPlan } from '../outline/network.ts';
+import type { PlanOutline } from '../outline/outline.ts';
 import { joinRunbookLines } from '../runbooks/markdown.ts';
-import { formatNetworkRunbook } from '../runbooks/network.ts';
+import { formatRunbook } from '../runbooks/runbook.ts';
 import type { SetPlan } from '../set-plan.ts';
 
 /** The network's plan, in the folder with the plans of its nodes. */
@@ -38,11 +40,9 @@ export interface NetworkPlanResult {
   readonly steps: readonly ListedStep[];
   /** What a person must know before the first change. */
   readonly notices?: readonly Notice[];
-  /** The command that carries out the steps. */
-  readonly run: string;
+  readonly outline: PlanOutline;
   /** Null if nothing was written. */
   readonly folder: string | null;
-  readonly now: Date;
 }
 
 export interface PlannedComponent extends ConfiguredPart, Pick<NetworkPlan['parts'][number], 'lost'> {
@@ -63,17 +63,17 @@ interface NetworkPlanInput extends Pick<NetworkPlan, 'outside' | 'cautions'> {
   readonly checkOptions?: CommandOptions;
 }
 
-type ListedNetworkPlan = Pick<NetworkPlanResult, 'plan' | 'steps' | 'notices' | 'run'>;
+type ListedNetworkPlan = Pick<NetworkPlanResult, 'plan' | 'steps' | 'notices' | 'outline'>;
 
 /** Builds the network's plan, and writes its folder if it restores anything. */
 export async function writeNetworkPlan(ctx: Context, input: NetworkPlanInput): Promise<NetworkPlanResult> {
-  const { now, folder, parts, restores, servers } = input;
+  const { folder, parts, restores, servers } = input;
   const isPlanned = (restores ?? []).length > 0 || servers !== undefined;
   const listed = await buildNetworkPlan(ctx, input, isPlanned);
   if (isPlanned) await writePlanFolder(ctx.resolvePath(folder), listed, restores);
   // With `withRepairs`, the caller has accepted that some components are not restored.
   const status = isPlanned || parts.every(({ choice }) => choice.kind !== 'repair') ? 'planned' : 'repair-needed';
-  return { kind: restores ? 'network' : 'servers', status, ...listed, folder: isPlanned ? folder : null, now };
+  return { kind: restores ? 'network' : 'servers', status, ...listed, folder: isPlanned ? folder : null };
 }
 
 /** These schemas drop the fields that a plan does not store. */
@@ -108,11 +108,16 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
   });
   const source = { ctx, vault, identity: checkOptions?.identity };
   const { steps, notices = [] } = isPlanned ? await buildRecovery(source, network, file, plans) : { steps: [] };
+  const listed = {
+    steps: steps.map(toListedStep),
+    run: ctx.formatCommand(['restore', 'run', quoteShellPath(file)], checkOptions),
+    facts: notices.map(({ message }) => message),
+  };
   return {
     plan: { ...network, stop: listDirections(steps, 'stop'), start: listDirections(steps, 'start') },
-    steps: steps.map(toListedStep),
+    steps: listed.steps,
     notices,
-    run: ctx.formatCommand(['restore', 'run', quoteShellPath(file)], checkOptions),
+    outline: outlineNetworkPlan(toDatabasePlan(network, file, plans), listed, restores === undefined),
   };
 }
 
@@ -186,10 +191,7 @@ async function writePlanFolder(
   try {
     for (const { file, plan } of restores) await writePlan(join(path, basename(file)), plan);
     await writePlan(join(path, NETWORK_PLAN_FILE), listed.plan);
-    await writeNewFile(
-      join(path, 'runbook.md'),
-      joinRunbookLines(formatNetworkRunbook(listed.plan, listed.steps, listed.run, listed.notices)),
-    );
+    await writeNewFile(join(path, 'runbook.md'), joinRunbookLines(formatRunbook(listed.outline)));
   } catch (error) {
     await rm(path, { recursive: true });
     throw error;

@@ -6,6 +6,7 @@ import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
 import { withReadCache } from '../../../../vault/verify/read-cache.ts';
 import type { VaultContext } from '../../../shared/context.ts';
+import { writeNewFile } from '../../../shared/system/new-file.ts';
 import { formatVaultAddress } from '../../../shared/vaults.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
@@ -16,8 +17,11 @@ import { listWaitAdvice } from '../../steps/closing.ts';
 import { readMembersOutsidePlan } from '../../survey/members.ts';
 import { findConflictsWithUnrestoredDatabases } from '../../survey/other-nodes.ts';
 import { adviseOtherNodes } from '../network/vault-nodes.ts';
+import { outlineNodePlan } from '../outline/node.ts';
+import type { PlanOutline } from '../outline/outline.ts';
 import { planRecovery } from '../planner.ts';
-import { writeNodeRunbook } from '../runbooks/node.ts';
+import { joinRunbookLines } from '../runbooks/markdown.ts';
+import { formatRunbook } from '../runbooks/runbook.ts';
 import type { SynchronizerCaution } from '../synchronizers.ts';
 import type { PlannedNode } from './planned.ts';
 import { type NodeSurvey, surveyNode } from './survey.ts';
@@ -26,7 +30,8 @@ export interface NodePlanResult extends PlannedNode {
   readonly kind: 'node';
   readonly status: 'planned';
   /** The runbook's file, if one was requested. */
-  readonly runbook?: string;
+  readonly runbook: string | undefined;
+  readonly outline: PlanOutline;
 }
 
 /** Plans the restore of one node or chain. `alreadyPlannedSets`: the sets that were just planned for other nodes. */
@@ -43,8 +48,11 @@ export async function planNodeRestore(
   const survey = await surveyNode(ctx, request, { vault, now, earlier: alreadyPlannedSets });
   const planned = await createNodePlan(ctx, request, survey);
   await writePlan(ctx.resolvePath(planned.file), planned.plan);
-  const result = { kind: 'node', status: 'planned', ...planned } as const;
-  return request.runbook === true ? { ...result, runbook: await writeNodeRunbook(ctx, planned) } : result;
+
+  const runbook = request.runbook === true ? `${planned.file.replace(/\.json$/, '')}.md` : undefined;
+  const outline = outlineNodePlan(ctx, planned, runbook);
+  if (runbook !== undefined) await writeNewFile(ctx.resolvePath(runbook), joinRunbookLines(formatRunbook(outline)));
+  return { kind: 'node', status: 'planned', ...planned, runbook, outline };
 }
 
 /** Plans the node, and compares it with the other nodes. */

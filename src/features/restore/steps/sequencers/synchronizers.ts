@@ -13,7 +13,6 @@ import { parseRestartNotes } from '../../../../protocols/canton/orderer/state.ts
 import { queryOrWarn } from '../../../backup/warn.ts';
 import { type Context, findConfiguredContext } from '../../../shared/context.ts';
 import { openDatabase } from '../../../shared/databases/database-readers.ts';
-import type { DatabaseOrFailoverPlan } from '../../contracts/ledger.ts';
 import type { RunState, StepSource } from '../../contracts/recovery.ts';
 import { isInUse } from '../../deployment/clients.ts';
 import { findSetOf, type RecoveredNode, resolveRecoveredNode } from '../../deployment/node.ts';
