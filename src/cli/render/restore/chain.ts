@@ -20,7 +20,8 @@ export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boole
   const version = plan.clientVersion === undefined ? '' : ` ${plan.clientVersion}`;
   const more = steps.length - MAX_STEPS;
   const hazards = plan.hazards.filter((each) => isVerbose || !CLIENT_COMMANDS[plan.client].hazards.includes(each));
-  const afterwards = (plan.start?.network ?? []).filter(({ run }) => run.includes(LATE_NODE));
+  // The last direction for a lost network is about a node that turns up later.
+  const afterwards = (plan.start?.network ?? []).slice(-1);
   return [
     `Plan to restore ${plan.node} from ${set}, taken ${recoveryPoint} (${formatTimeAgo(recoveryPoint, now)})`,
     ...formatTable([

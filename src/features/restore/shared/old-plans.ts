@@ -1,3 +1,4 @@
+import { ChainRestorePlan } from '../../../core/restore/chain-plan.ts';
 import { openNotes } from '../../../core/restore/notes/notes.ts';
 import { ALL_STEPS } from '../../../core/restore/notes/run.ts';
 import type { RunRecord } from '../../../core/restore/run-record.ts';
@@ -6,7 +7,7 @@ import type { RunRecord } from '../../../core/restore/run-record.ts';
 
 const REQUIRED_FIELDS: ReadonlyMap<unknown, readonly string[]> = new Map([
   ['ledgerhold/network-restore-plan/1', ['outside']],
-  ['ledgerhold/chain-restore-plan/1', ['survivors', 'conflicts', 'start']],
+  [ChainRestorePlan.shape.format.value, ['survivors', 'conflicts', 'start']],
   ['ledgerhold/failover-plan/1', ['outside', 'waits', 'after']],
   ['ledgerhold/restore-plan/1', ['id', 'foreseen', 'changes']],
 ]);

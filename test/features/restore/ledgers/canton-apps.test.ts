@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { type DatabaseUsers, type Ingestion, ProbeRefused } from '../../../../src/core/aws/probe.ts';
+import type { DatabasePlan } from '../../../../src/core/restore/database-plan.ts';
 import { COMPARED_IDENTITY } from '../../../../src/core/restore/notes/databases.ts';
 import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
 import { assessOutcome } from '../../../../src/core/restore/outcome.ts';
-import type { DatabasePlan } from '../../../../src/features/restore/contracts/ledger.ts';
 import type { Run, StepSource } from '../../../../src/features/restore/contracts/recovery.ts';
 import type { RecoveredNode } from '../../../../src/features/restore/deployment/node.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';

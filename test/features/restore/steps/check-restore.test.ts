@@ -34,7 +34,7 @@ const NETWORK = {
   restores: [],
   parts: [{ node: 'bank', component: 'participant', choice: { kind: 'stay' } }],
 } as unknown as CheckablePlan;
-const FAILOVER = { format: 'ledgerhold/failover-plan/1' } as unknown as CheckablePlan;
+const FAILOVER = { format: 'ledgerhold/failover-plan/1', moves: [] } as unknown as CheckablePlan;
 
 describe.each([
   ['a network’s restore', NETWORK, 1],

@@ -106,7 +106,7 @@ function listWaysBack(plan: DatabasePlan): string[] {
 
   if (plan.node === undefined && isUndoable(plan)) {
     const isInRds = plan.restores.some((each) => listRdsTargets(each.plan).length > 0);
-    const endpoints = isInRds ? ', and use the old endpoints in RDS again' : '';
+    const endpoints = isInRds ? ', and for the databases in RDS use the old endpoints again' : '';
     lines.push(`To go back, stop all nodes, run each \`restore apply\` again with \`--undo\`${endpoints}.`);
   }
   return lines;
