@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { catchLedgerholdError, getErrorMessage, LedgerholdError } from '../../../core/errors.ts';
+import { catchLedgerholdError, LedgerholdError } from '../../../core/errors.ts';
 import type { FenceEvidence, OldNode } from '../../../core/restore/takeover.ts';
 import { HostUnreachable, RequestTimedOut } from '../../../io/http/http-errors.ts';
 import { RpcRefused } from '../../../io/http/json-rpc-errors.ts';
@@ -208,10 +208,10 @@ async function observeIfReachable(
     await rpc.callOnce('getinfo', []);
     return await observe();
   } catch (error) {
-    if (isUnreachableError(error))
-      return isNodeAbsent(error)
-        ? undefined
-        : { state: 'unknown', text: `a node may run at ${rpcUrl}: ${getErrorMessage(error)}` };
+    // A node that hangs may wake up. A tunnel to a lost one drops the connection, and the peers are asked too.
+    if (error instanceof RequestTimedOut && !isNodeAbsent(error))
+      return { state: 'unknown', text: `a node may run at ${rpcUrl}: ${error.message}` };
+    if (isUnreachableError(error)) return undefined;
     // For example, a node of another chain has taken over the old node's port.
     if (error instanceof WrongChainName) return { state: 'gone', text: `the node at ${rpcUrl} runs another chain` };
     if (!(error instanceof RpcRefused)) throw error;
