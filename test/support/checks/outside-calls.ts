@@ -42,12 +42,6 @@ function shouldFail(name: string): boolean {
 
 export const isVaultCall = (name: string): boolean => /^(read|list|stat) /.test(name);
 
-/** Each call fails once. One that is made again also fails for good. */
-export const listFailures = (calls: readonly OutsideCall[]): Failure[] => [
-  ...calls.map((call) => ({ ...call, isLasting: false })),
-  ...calls.filter(({ nth }) => nth === 2).map(({ name }) => ({ name, nth: 1, isLasting: true })),
-];
-
 function callVault(operation: string, { root }: { readonly root: string }, key: string): void {
   const name = `${operation} ${root.split('/').at(-1)}/${key}`;
   if (shouldFail(name)) throw new VaultUnavailable(`${root}: input/output error`, 'Check the disk.');

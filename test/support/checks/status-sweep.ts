@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { DemoNetwork } from '../sets/demo-network.ts';
-import { type Failure, listFailures, watchOutsideCalls } from './outside-calls.ts';
+import { type Failure, watchOutsideCalls } from './outside-calls.ts';
 
 const { FAULTS } = await import('./faults.ts');
 const { openFakeSite } = await import('./site.ts');
@@ -28,9 +28,16 @@ export function describeStatusSweep(checks: readonly string[], choose: (all: Fai
       const { result: first, calls } = await watchOutsideCalls(check);
       expect([first.exit, first.json()['error']]).toEqual([1, undefined]);
 
+      // A lasting failure of a call that is made only once is the same as a single one.
+      const repeated = calls.filter(({ nth }) => nth === 2);
+      const failures = [
+        ...calls.map((call) => ({ ...call, isLasting: false })),
+        ...repeated.map(({ name }) => ({ name, nth: 1, isLasting: true })),
+      ];
+
       const passed: Failure[] = [];
       let failedCalls = 0;
-      for (const failure of choose(listFailures(calls))) {
+      for (const failure of choose(failures)) {
         const { result, failed } = await watchOutsideCalls(check, failure);
         if (result.exit === 0) passed.push(failure);
         expect(result.exit === 70 ? result.stdout : '').toBe('');

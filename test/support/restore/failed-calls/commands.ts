@@ -1,7 +1,7 @@
 /** The sweeps of `restore run` on a real PostgreSQL. Import this file first, and the product only afterwards. */
 
 import { expect } from '@jest/globals';
-import { type Failure, isVaultCall, listFailures, watchOutsideCalls } from '../../checks/outside-calls.ts';
+import { type Failure, isVaultCall, type OutsideCall, watchOutsideCalls } from '../../checks/outside-calls.ts';
 import type { CliResult } from '../../cli/cli.ts';
 import { replaceExports } from '../replace-exports.ts';
 
@@ -15,7 +15,7 @@ type RunRecovery = (...args: string[]) => Promise<CliResult>;
 const BUG_EXIT_CODE = 70;
 
 /**
- * Repeats a refused recovery with each of its network calls failing, once and for good. It stays open, so that the
+ * Repeats a refused recovery with each of its logins and requests failing once, and each kind of call for good. It stays open, so that the
  * databases are restored only once. The sweep of Canton's recoveries fails the calls to the vault.
  */
 export async function expectNeverStarted(run: RunRecovery, hasStarted: () => Promise<boolean>): Promise<void> {
@@ -23,7 +23,12 @@ export async function expectNeverStarted(run: RunRecovery, hasStarted: () => Pro
   const { result, calls } = await watchOutsideCalls(runBriefly);
   expect([result.exit === 0, await hasStarted()]).toEqual([false, false]);
 
-  const failures: Failure[] = listFailures(calls.filter(({ name }) => !isVaultCall(name)));
+  // A query that fails once costs its session, like a login.
+  const isSession = ({ name }: OutsideCall) => /^(login|GET|POST) /.test(name);
+  const failures: Failure[] = [
+    ...calls.filter(isSession).map((call) => ({ ...call, isLasting: false })),
+    ...calls.filter(({ name, nth }) => nth === 1 && !isVaultCall(name)).map((call) => ({ ...call, isLasting: true })),
+  ];
   expect(failures).not.toEqual([]);
   for (const failure of failures) {
     const { exit, stdout } = (await watchOutsideCalls(runBriefly, failure)).result;
