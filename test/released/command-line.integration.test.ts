@@ -5,7 +5,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { ChainRestorePlan } from '../../src/core/restore/chain-plan.ts';
 import { NetworkPlan } from '../../src/core/restore/network-plan.ts';
-import { RestorePlan } from '../../src/core/restore/plan.ts';
+import { StoredRestorePlan } from '../../src/core/restore/stored-plan.ts';
 import { connectReplica } from '../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../src/features/lightning/identity.ts';
 import { startReplica } from '../fakes/lightning/replica.ts';
@@ -141,38 +141,38 @@ describe('what the releases stored', () => {
   });
 
   test.each([
-    ['third/restore.json', RestorePlan],
-    ['fourth/restore.json', RestorePlan],
-    ['fourth/pgbackrest/restore.json', RestorePlan],
+    ['third/restore.json', StoredRestorePlan],
+    ['fourth/restore.json', StoredRestorePlan],
+    ['fourth/pgbackrest/restore.json', StoredRestorePlan],
     ['fourth/chain-restore.json', ChainRestorePlan],
     ['fourth/canton/network/network.json', NetworkPlan],
-    ['fourth/canton/network/sync-1.json', RestorePlan],
-    ['fifth/restore.json', RestorePlan],
-    ['sixth/restore.json', RestorePlan],
-    ['seventh/restore.json', RestorePlan],
-    ['eighth/restore.json', RestorePlan],
-    ['ninth/restore.json', RestorePlan],
-    ['tenth/restore.json', RestorePlan],
-    ['eleventh/restore.json', RestorePlan],
-    ['twelfth/restore.json', RestorePlan],
-    ['twelfth/planned/restore.json', RestorePlan],
-    ['twelfth/paired/restore.json', RestorePlan],
+    ['fourth/canton/network/sync-1.json', StoredRestorePlan],
+    ['fifth/restore.json', StoredRestorePlan],
+    ['sixth/restore.json', StoredRestorePlan],
+    ['seventh/restore.json', StoredRestorePlan],
+    ['eighth/restore.json', StoredRestorePlan],
+    ['ninth/restore.json', StoredRestorePlan],
+    ['tenth/restore.json', StoredRestorePlan],
+    ['eleventh/restore.json', StoredRestorePlan],
+    ['twelfth/restore.json', StoredRestorePlan],
+    ['twelfth/planned/restore.json', StoredRestorePlan],
+    ['twelfth/paired/restore.json', StoredRestorePlan],
     ['twelfth/paired/network/network.json', NetworkPlan],
-    ['twelfth/paired/network/net-1.json', RestorePlan],
-    ['thirteenth/restore.json', RestorePlan],
-    ['thirteenth/planned/restore.json', RestorePlan],
-    ['fourteenth/restore.json', RestorePlan],
-    ['fourteenth/planned/restore.json', RestorePlan],
+    ['twelfth/paired/network/net-1.json', StoredRestorePlan],
+    ['thirteenth/restore.json', StoredRestorePlan],
+    ['thirteenth/planned/restore.json', StoredRestorePlan],
+    ['fourteenth/restore.json', StoredRestorePlan],
+    ['fourteenth/planned/restore.json', StoredRestorePlan],
   ])('the restore plan %s of an earlier release is still read with all its fields', (file, schema) => {
     const plan = JSON.parse(readFileSync(join(folder, file), 'utf8')) as Record<string, unknown>;
     expect(schema.parse(plan)).toMatchObject(plan);
   });
 
   test.each([
-    // Two more backups followed this plan.
-    ['fourth', 'PLAN_OUTDATED', ['validator-1', 'consortium']],
-    ['fourth/canton', 'APPROVED', ['sync']],
-    ['fourth/pgbackrest', 'APPROVED', ['bank']],
+    // The fourth release's plans do not say which keys and packages their backups lack.
+    ['fourth', 'PLAN_UNREADABLE', ['validator-1', 'consortium']],
+    ['fourth/canton', 'PLAN_UNREADABLE', ['sync']],
+    ['fourth/pgbackrest', 'PLAN_UNREADABLE', ['bank']],
     ['twelfth/planned', 'APPROVED', ['bank']],
     ['twelfth/paired', 'APPROVED', ['net']],
     ['thirteenth/planned', 'APPROVED', ['bank']],

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { RestorePlan } from '../../src/core/restore/plan.ts';
+import { StoredRestorePlan } from '../../src/core/restore/stored-plan.ts';
 import { runCli } from '../support/cli/cli.ts';
 import { getTimeAfterReleases, unpackRelease } from '../support/released.ts';
 
@@ -23,5 +23,5 @@ test('a backup that the twelfth release took in a delayed order keeps its verdic
 test('the twelfth release’s plan for RDS snapshots is still read with all its fields', () => {
   const plan = JSON.parse(readFileSync(join(cwd, 'restore.json'), 'utf8')) as Record<string, unknown>;
 
-  expect(RestorePlan.parse(plan)).toMatchObject(plan);
+  expect(StoredRestorePlan.parse(plan)).toMatchObject(plan);
 });

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -11,21 +11,20 @@ import { CANTON_ROLES } from '../support/sets/canton-facts.ts';
 import { connectPostgres } from '../support/sets/demo-network.ts';
 
 describeWithPostgres('what the fourth release stored', () => {
-  test('its config, plan and dumps restore a Canton node on a new machine', async () => {
+  test('its config and dumps restore a Canton node on a new machine', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ledgerhold-released-'));
     const server = await startThrowawayPostgres();
     try {
       unpackRelease('fourth', folder);
       const cwd = join(folder, 'canton');
-      // A plan names its servers, and this one has another port.
-      const plan = readFileSync(join(cwd, 'restore.json'), 'utf8');
-      writeFileSync(join(cwd, 'restore.json'), plan.replaceAll(/(?<=127\.0\.0\.1:)\d+/g, String(server.port)));
       const urls = Object.fromEntries(CANTON_ROLES.map((role) => [role.toUpperCase(), server.url(role)]));
       const options = { cwd, env: { ...process.env, ...urls }, now: getTimeAfterReleases };
       const run = async (...args: string[]) => (await runCli([...args, '--vault', 'vault', '--json'], options)).json();
 
       expect(await run('init', '--public-key', 'public-key.pem')).toMatchObject({ code: 'WRITTEN' });
-      expect(await run('restore', 'apply', 'restore.json', '--fenced')).toMatchObject({ code: 'RESTORED' });
+      expect(await run('restore', 'apply', 'restore.json', '--fenced')).toMatchObject({ code: 'PLAN_UNREADABLE' });
+      expect(await run('restore', 'plan', '--out', 'new.json')).toMatchObject({ code: 'PLANNED' });
+      expect(await run('restore', 'apply', 'new.json', '--fenced')).toMatchObject({ code: 'RESTORED' });
 
       const client = await connectPostgres(server.url('participant'));
       const { rowCount } = await client.query('TABLE ledger');
