@@ -157,6 +157,17 @@ describe('what a release before 0.12.0 has left', () => {
     });
   });
 
+  test('an open recovery whose plan is refused can be given up', async () => {
+    await using world = await WORLDS['dump without a deployment']();
+    const { record } = await world.run();
+    const plan = toReleasedForm(JSON.parse(readFileSync(record.file, 'utf8')));
+    writeFileSync(record.file, JSON.stringify({ ...plan, changes: undefined }));
+
+    await expect(world.run()).rejects.toMatchObject({ name: 'PlanUnreadable', remedy: UPGRADE_STEP });
+
+    expect(await world.commands.abandon()).toMatchObject({ state: 'abandoned' });
+  });
+
   test('an open recovery is refused with the upgrade step, changes nothing more, and can be given up', async () => {
     await using world = await WORLDS['dump without a deployment']();
     await world.run();
