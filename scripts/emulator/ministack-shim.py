@@ -23,6 +23,7 @@ says with which key each is encrypted.
 A restored instance has the tags and groups that were asked for and the key of its snapshot, and an instance can be renamed.
 RDS copies a snapshot, by its ARN also from another Region or from an account that shares it, and knows of no automated backups
 or blue/green deployments.
+A search by tags also finds log groups.
 A stack can add a rule to a security group, and refer to the address range of a VPC.
 
 With EMULATOR_POSTGRES, `rds_instances.py` puts a PostgreSQL server behind each RDS instance, and `ecs_tasks.py` runs Fargate tasks.
@@ -183,6 +184,10 @@ def resource_or_snapshot(service, method, path, headers, body, query, region, ac
 
 iam_actions.extract_resource_arn = resource_or_snapshot
 tagging._RESOURCE_TAG_COLLECTORS["rds"] = lambda: list(rds._tags.items())
+tagging._COLLECTORS["logs"] = lambda: [
+    (group["arn"].removesuffix(":*"), tagging._normalise_flat(group.get("tags") or {}))
+    for group in provisioners._cw_logs._log_groups.values()
+]
 
 BUCKETS = provisioners._RESOURCE_HANDLERS["AWS::S3::Bucket"]
 create_bucket = BUCKETS["create"]
