@@ -1,13 +1,14 @@
 import * as z from 'zod';
+import { MessageTest } from '../../src/core/checks/messages.ts';
 import { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../src/core/names.ts';
 import { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
-/** Measures in the vault whether every node could be restored now, and writes metrics. */
+/** Measures in the vault whether every node could be restored now, writes metrics, and sends new problems. */
 export const watchdog = defineStep({
   name: 'watchdog',
-  env: [...VAULT_ENV, 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY'],
+  env: [...VAULT_ENV, 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY', 'MESSAGE_TOPIC'],
   /** The schedule passes the watched nodes as input, because they would not fit into the Lambda's environment. */
   input: z.strictObject({
     network: NetworkName,
@@ -26,7 +27,9 @@ export const watchdog = defineStep({
     /** With `ofNetwork`: the nodes of all groups. This call also watches the kept backups of every other node. */
     watched: z.array(z.string()).optional(),
     nodes: z.array(WatchedNode).max(1000),
+    /** From `notify test`: sends a test message, and measures nothing. */
+    test: z.strictObject({ sender: z.string().max(300) }).optional(),
   }),
-  output: z.strictObject({ watched: z.int(), unreadable: z.int() }),
+  output: z.strictObject({ watched: z.int(), unreadable: z.int(), test: MessageTest.optional() }),
   errors: [],
 });

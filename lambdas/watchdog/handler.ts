@@ -1,6 +1,8 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import { SNSClient } from '@aws-sdk/client-sns';
 import { createAwsClient } from '../../src/aws/clients/create-client.ts';
+import { openMessageTopic } from '../../src/aws/deployment/messages.ts';
 import { createKeyInspector, describeKey, findKeyUnusableReason } from '../../src/aws/kms/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms/kms-signer.ts';
 import { fetchSecretVersionOrFault } from '../../src/aws/secrets/secret-states.ts';
@@ -17,10 +19,14 @@ import { serve } from '../serve.ts';
 import { createEmfGauges } from '../shared/emf-gauges.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
 import { watchdog } from './contract.ts';
+import { createMessenger } from './messages.ts';
 import { run } from './run.ts';
 
 /** Timeouts in milliseconds. Kept short, because the watchdog runs again in 5 minutes. */
 const LIMITS = { requestHandler: { requestTimeout: 20_000, throwOnRequestTimeout: true } };
+
+/** `notify test` waits for the answer, also if the subnets do not reach SNS. */
+const MESSAGE_LIMITS = { maxAttempts: 2, requestHandler: { requestTimeout: 5_000, throwOnRequestTimeout: true } };
 
 export const handler = serve(watchdog, run, (env, journal) => {
   const kms = createAwsClient(KMSClient, LIMITS);
@@ -29,12 +35,14 @@ export const handler = serve(watchdog, run, (env, journal) => {
   const [, , , region = '', account = ''] = env.BUCKET_KEY.split(':');
   const ports = createVersionedVaultPorts(env);
   const vault = withRequestLimit(ports.vault);
+  const topic = openMessageTopic(createAwsClient(SNSClient, MESSAGE_LIMITS), env.MESSAGE_TOPIC);
   return {
     ...ports,
     vault,
     journal,
     lookupProtocol: getProtocol,
     gauges: createEmfGauges(),
+    messenger: createMessenger({ vault, clock: ports.clock, topic, journal }),
     publicKeyPem: createKmsSigner(kms, env.SIGNING_KEY).publicKeyPem,
     keys: [env.SIGNING_KEY],
     vaultKeys: [env.ENVELOPE_KEY, env.BUCKET_KEY],

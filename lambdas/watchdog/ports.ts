@@ -5,6 +5,7 @@ import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { KeyPorts } from '../../src/vault/checks/keys.ts';
 import type { VaultCheckPorts } from '../../src/vault/checks/ports.ts';
+import type { Messenger } from './messages.ts';
 import type { ReplicationPorts } from './watch-replication.ts';
 
 export interface WatchdogPorts
@@ -27,4 +28,6 @@ export interface WatchdogPorts
   /** Lists the network's completed snapshots and the KMS keys they need: of these servers, or else of all. */
   readonly fetchSnapshotInventory: (network: string, servers?: readonly RdsRef[]) => Promise<SnapshotInventory>;
   readonly fetchSnapshotQuotas: () => Promise<SnapshotQuotas>;
+  /** If absent, problems are only logged. */
+  readonly messenger?: Messenger;
 }

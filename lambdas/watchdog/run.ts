@@ -2,12 +2,12 @@ import { awsAlarms } from '../../src/core/alarms/alarms.ts';
 import { getStackName } from '../../src/core/aws/deployed-names.ts';
 import { toAssessment } from '../../src/core/checks/assessment.ts';
 import type { Assessment } from '../../src/core/checks/findings.ts';
+import type { MessageFinding, Observation } from '../../src/core/checks/messages.ts';
 import { createStackSetup, type Setup } from '../../src/core/checks/remedy.ts';
-import {} from '../../src/core/checks/results.ts';
+import { isOutage } from '../../src/core/checks/results.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
-import type { Journal, LogFields } from '../../src/core/ports.ts';
+import type { Gauges, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
@@ -23,6 +23,7 @@ import { runCheckJob } from '../../src/vault/checks/run.ts';
 import { addWaits, createWaitPorts, type WaitPorts } from '../../src/vault/checks/waits.ts';
 import { resolveTrustedKeys, type Trust } from '../../src/vault/logs/trust.ts';
 import type { watchdog } from './contract.ts';
+import { createMeasurer, type Measurer, toUnmeasuredFinding } from './measurer.ts';
 import {
   emitBackupAge,
   emitDrillOutcome,
@@ -50,13 +51,18 @@ const RETENTION_GAUGES = {
 
 const CHECK_TIMEOUT_SECONDS = 120;
 
+export async function run(input: InputOf<typeof watchdog>, ports: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
+  if (input.test === undefined) return watch(input, ports);
+  return { watched: 0, unreadable: 0, test: await ports.messenger?.sendTest(input.network, input.test.sender) };
+}
+
 /** Runs the checks that need only the vault and AWS, and emits their gauges. What cannot be measured has no value. */
-export async function run(input: InputOf<typeof watchdog>, given: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
+async function watch(input: InputOf<typeof watchdog>, given: WatchdogPorts): Promise<OutputOf<typeof watchdog>> {
   const rds = createSnapshotWatch(input, given);
   const ports: WatchdogPorts = { ...given, gauges: rds.gauges };
   const { network, snapshots, ofNetwork, nodes } = input;
   const { vault, clock, gauges, journal } = ports;
-  const measurer = createMeasurer(ports);
+  const measurer = createMeasurer(journal);
   const setup = createStackSetup(input.stack ?? getStackName(network, { group: 1 }), network);
   const checked = new Map(nodes.map((watched) => [watched, toCheckedNode(watched)]));
   const readTrust = memoizeFirstCall<Trust>(async () =>
@@ -102,16 +108,9 @@ export async function run(input: InputOf<typeof watchdog>, given: WatchdogPorts)
   const findings = [...ofNodes, ...ofVault];
   // A retired node has no alarms of its own.
   const failed = [...ofNodes.filter(isReportedByCheckFailed), ...ofVault.filter(({ level }) => level === 'page')];
-  const unmeasured = measurer.failed.filter((name) => OUTSIDE_VAULT.includes(name));
+  const unmeasured = measurer.failures.filter(({ name }) => OUTSIDE_VAULT.includes(name));
   if (!isBlind) gauges.set('FailedChecks', failed.length + unreadable + unmeasured.length, { network });
-  const unconfirmed = findings.filter(({ alarm }) => alarm === 'KEY_UNCONFIRMED');
-  if (!isBlind) gauges.set('KeysUnconfirmed', unconfirmed.length, { network });
-  for (const name of ['HISTORY_GAP', 'POLICY_SHORTENED', 'READ_BACK_OVERDUE'] as const) {
-    const count = findings.filter(({ alarm }) => alarm === name).length;
-    if (count > 0) gauges.set(RETENTION_GAUGES[name], count, { network });
-  }
-  const disagreeing = findings.filter(({ alarm }) => alarm === 'COUNTERPARTY_DISAGREES');
-  if (!isBlind) gauges.set('Disagreements', disagreeing.length, { network });
+  emitNetworkCounts(findings, isBlind, { gauges, network });
   // Each stack has its own schedule, so its run must not speak for the others.
   if (!ofNetwork && nodes[0]) gauges.set('WatchdogRuns', 1, { network, node: nodes[0].node });
   const isSilent = isBlind && !(await isReportedByKeyEndangered(ports, measurer));
@@ -121,16 +120,62 @@ export async function run(input: InputOf<typeof watchdog>, given: WatchdogPorts)
     except: [...VAULT_CHECKS, KEYS_CHECK].map(({ id }) => id).join(' '),
     needs: 'the config or the running nodes; `ledgerhold status` has both',
   });
+
+  // Every gauge is out by now, so a message cannot delay or hide an alarm.
+  const observation = observeProblems(network, findings, measurer, { isBlind, isSilent });
+  await ports.messenger?.sendNewProblems({ ...observation, network, schedule: nameSchedule(input), setup });
+
   measurer.throwUnexpectedError();
   return { watched, unreadable };
 }
 
+/** No node is in two schedules, and only one measures the network. */
+const nameSchedule = ({ ofNetwork, nodes }: InputOf<typeof watchdog>): string =>
+  ofNetwork ? 'network' : `node-${nodes[0]?.node}`;
+
+/** A blind run has no findings, and a 0 would end a raised alarm. */
+function emitNetworkCounts(
+  findings: readonly Assessment['findings'][number][],
+  isBlind: boolean,
+  { gauges, network }: { readonly gauges: Gauges; readonly network: string },
+): void {
+  if (isBlind) return;
+  const count = (name: string) => findings.filter(({ alarm }) => alarm === name).length;
+
+  gauges.set('KeysUnconfirmed', count('KEY_UNCONFIRMED'), { network });
+  for (const [name, gauge] of Object.entries(RETENTION_GAUGES))
+    if (count(name) > 0) gauges.set(gauge, count(name), { network });
+  gauges.set('Disagreements', count('COUNTERPARTY_DISAGREES'), { network });
+}
+
+/** Joins the findings of the checks with those of the measurements, and with the failures that raise an alarm. */
+function observeProblems(
+  network: string,
+  checked: readonly Assessment['findings'][number][],
+  { findings: measured, failures }: Measurer,
+  { isBlind, isSilent }: Readonly<Record<'isBlind' | 'isSilent', boolean>>,
+): Observation {
+  const alarm = isSilent ? 'WATCHDOG_SILENT' : 'CHECK_FAILED';
+  const isExplainedByKey = isBlind && !isSilent;
+  const unmeasured = failures
+    .filter(({ name }) => name !== 'DrillAge')
+    .map((failure) => toUnmeasuredFinding(failure, network, alarm));
+  const findings = [...checked, ...measured, ...(isExplainedByKey ? [] : unmeasured)];
+
+  const undecided = checked.filter((each) => isOutage(each) || (each.severity === 'unknown' && each.level !== 'show'));
+  const unchecked = new Set([...undecided, ...unmeasured].map(({ subject }) => subject));
+  // An outage of the checks of the whole vault also hides what they had found for single nodes.
+  const isVaultUnchecked = isBlind || undecided.some((each) => each.subject === network && isOutage(each));
+  return { findings, isUnchecked: (subject) => isVaultUnchecked || unchecked.has(subject) };
+}
+
 /** Whether the vault is unreadable because of a key that pages by itself. Any other endangered key must hide nothing. */
-async function isReportedByKeyEndangered(ports: WatchdogPorts, { failed, tryMeasure }: Measurer): Promise<boolean> {
+async function isReportedByKeyEndangered(ports: WatchdogPorts, { failures, tryMeasure }: Measurer): Promise<boolean> {
   const faults: (string | undefined)[] = [];
   for (const key of ports.readingKeys ?? [])
     await tryMeasure('KeysEndangered', { key }, async () => void faults.push(await ports.findKeyProblem(key)));
-  return !failed.includes('KeysEndangered') && faults.some((fault = '') => /^(Disabled|Pending)/.test(fault));
+  const areKeysChecked = failures.every(({ name }) => name !== 'KeysEndangered');
+  return areKeysChecked && faults.some((fault = '') => /^(Disabled|Pending)/.test(fault));
 }
 
 /** An alarm for each node would count against the 500 resources of a stack, so the newer alarms share one. */
@@ -246,7 +291,7 @@ async function watchKeys(
   { network, keys }: InputOf<typeof watchdog>,
   snapshotKeys: readonly string[],
   ports: WatchdogPorts,
-): Promise<void> {
+): Promise<MessageFinding[]> {
   const all = [...ports.keys, ...ports.vaultKeys, ...keys, ...snapshotKeys];
   const inspectKey = async (key: string) =>
     all.includes(key) ? { fault: await ports.findKeyProblem(key) } : ports.inspectKey(key);
@@ -256,35 +301,5 @@ async function watchKeys(
   const assessment = toAssessment({ now, results, skipped: [], recovery: [] });
   logAssessment(ports.journal, assessment);
   ports.gauges.set('KeysEndangered', assessment.findings.length, { network });
-}
-
-interface Measurer {
-  /** The names of the measurements that have failed. */
-  readonly failed: readonly string[];
-  /** Resolves to false, and logs the error, if the measurement fails. */
-  tryMeasure(name: string, about: LogFields, measure: () => Promise<void>): Promise<boolean>;
-  /** Fails the Lambda if any measurement threw an unexpected error. Call it after all measurements. */
-  throwUnexpectedError(): void;
-}
-
-function createMeasurer({ journal }: WatchdogPorts): Measurer {
-  const bugs: unknown[] = [];
-  const failed: string[] = [];
-  return {
-    failed,
-    tryMeasure: async (name, about, measure) => {
-      try {
-        await measure();
-        return true;
-      } catch (error) {
-        failed.push(name);
-        journal.failure('not measured', { measure: name, ...about }, error);
-        if (!(error instanceof LedgerholdError)) bugs.push(error);
-        return false;
-      }
-    },
-    throwUnexpectedError: () => {
-      if (bugs.length > 0) throw bugs[0];
-    },
-  };
+  return assessment.findings;
 }

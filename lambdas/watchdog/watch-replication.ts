@@ -1,9 +1,11 @@
+import type { MessageFinding } from '../../src/core/checks/messages.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { Gauges, Journal } from '../../src/core/ports.ts';
 import { listReplicationConcerns, type Replicated } from '../../src/core/replication/posture.ts';
 import { detectRdsReplication, type RdsReplicationInfo } from '../../src/core/replication/rds-replication.ts';
 import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
+import { toMeasuredFinding } from './measurer.ts';
 
 export interface ReplicationPorts {
   readonly gauges: Gauges;
@@ -16,13 +18,13 @@ export interface ReplicationPorts {
   }) => Promise<RdsReplicationInfo>;
 }
 
-/** Counts the databases of a node that RDS does not replicate as the config declares. */
+/** Counts the databases of a node that RDS does not replicate as the config declares. Resolves to their faults. */
 export async function emitRdsReplicationFaultCount(
   network: string,
   { node, replication }: WatchedNode,
   { gauges, journal, lookupProtocol, fetchRdsReplicationInfo }: ReplicationPorts,
-): Promise<void> {
-  if (replication === undefined || fetchRdsReplicationInfo === undefined) return;
+): Promise<MessageFinding[]> {
+  if (replication === undefined || fetchRdsReplicationInfo === undefined) return [];
   const { laws } = lookupProtocol(replication.protocol);
   const parts: Replicated[] = [];
   for (const { component, role, rds, mode: declared } of replication.databases) {
@@ -35,4 +37,5 @@ export async function emitRdsReplicationFaultCount(
     .filter(({ level }) => level === 'fail');
   for (const { text, remedy } of failures) journal.note('replication fault', { node, text, remedy });
   gauges.set('ReplicationFaults', failures.length, { network, node });
+  return failures.map((failure) => toMeasuredFinding('REPLICATION_UNSAFE', node, failure));
 }

@@ -1,4 +1,5 @@
 import { ALARMS } from '../../src/core/alarms/alarms.ts';
+import type { MessageFinding } from '../../src/core/checks/messages.ts';
 import type { SnapshotInventory } from '../../src/core/copies/copies.ts';
 import { readOrElse } from '../../src/core/errors.ts';
 import { listData } from '../../src/core/kinds/kinds.ts';
@@ -8,9 +9,10 @@ import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import {
   type DeclaredQuotas,
   describeOverstatedQuotas,
+  formatQuotaRequest,
   getHighestQuotaPercent,
 } from '../../src/core/snapshots/quota.ts';
-import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
+import { type RdsRef, SnapshotKind } from '../../src/core/snapshots/snapshots.ts';
 import type { InputOf } from '../../src/core/step.ts';
 import type { Finding } from '../../src/core/verify/proof.ts';
 import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
@@ -22,6 +24,7 @@ import { toUnseenInRds } from '../../src/vault/sets/outside.ts';
 import { hasAllSnapshots, readBackupServers } from '../../src/vault/sets/snapshot-scope.ts';
 import { findMissingRdsSnapshots } from '../../src/vault/sets/status.ts';
 import type { watchdog } from './contract.ts';
+import { toMeasuredFinding } from './measurer.ts';
 import type { WatchdogPorts } from './ports.ts';
 
 /** What one call of the watchdog learns from RDS's listings. If they fail, everything else is still measured. */
@@ -104,7 +107,7 @@ export async function emitSnapshotQuota(
   network: string,
   declared: DeclaredQuotas,
   { fetchSnapshotQuotas, gauges, journal }: WatchdogPorts,
-): Promise<void> {
+): Promise<MessageFinding[]> {
   const quotas = await fetchSnapshotQuotas();
   const overstated = describeOverstatedQuotas(declared, quotas);
   const { level, aws } = ALARMS.SNAPSHOT_QUOTA;
@@ -120,4 +123,15 @@ export async function emitSnapshotQuota(
 
   const least = overstated.length === 0 ? 0 : aws.threshold + 1;
   gauges.set('SnapshotQuotaUsed', Math.max(least, getHighestQuotaPercent(quotas)), { network });
+
+  const findings = overstated.map((problem) => toMeasuredFinding('SNAPSHOT_QUOTA', network, problem));
+  for (const kind of SnapshotKind.options) {
+    const { used, max } = quotas[kind];
+    if (100 * used <= aws.threshold * max) continue;
+
+    const text = `the account has ${used} of its ${max} manual snapshots of ${kind}s, and every backup fails once the quota is full`;
+    const remedy = `Delete snapshots that you do not need, or run \`${formatQuotaRequest(kind, 2 * max)}\`.`;
+    findings.push({ ...toMeasuredFinding('SNAPSHOT_QUOTA', network, { text, remedy }), code: kind });
+  }
+  return findings;
 }

@@ -29,6 +29,8 @@ export class AlarmTopics extends Construct {
   readonly pages: Topic;
   /** The dashboard with the present findings. A second vault's account has none, and no stack with the config. */
   dashboardName: string | undefined;
+  /** Undefined if the app has given both topics. */
+  readonly key: Key | undefined;
 
   constructor(
     scope: Construct,
@@ -55,6 +57,7 @@ export class AlarmTopics extends Construct {
     // The public type has been `Topic` since the first release, although an app's own may be only an `ITopic`.
     this.all = (own.alarmTopic as Topic | undefined) ?? createTopic('All');
     this.pages = (own.pagerTopic as Topic | undefined) ?? createTopic('Pages');
+    this.key = masterKey;
     masterKey?.grantEncryptDecrypt(alarms);
     if (own.alarmTopic === undefined) this.all.grantPublish(alarms);
     if (own.pagerTopic === undefined) this.pages.grantPublish(alarms);

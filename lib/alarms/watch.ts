@@ -1,7 +1,11 @@
+import type { Topic } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
 import { getDashboardName } from '../../src/core/aws/deployed-names.ts';
+import { WATCHDOG_OUTPUT } from '../../src/core/checks/messages.ts';
+import { addStackOutput } from '../app/aws-target.ts';
 import type { ResourceProps } from '../props.ts';
 import type { Storage } from '../storage/storage.ts';
+import { allowSendingMessages, createMessageTopic } from './messages.ts';
 import { AlarmTopics, type Listeners } from './topics.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -12,15 +16,21 @@ export interface WatchProps {
   readonly own?: ResourceProps | undefined;
 }
 
-/** The watchdog of a network and the topics of its alarms. */
+/** The watchdog of a network and the topics of its alarms and messages. */
 export class Watch extends Construct {
   readonly watchdog: Watchdog;
   readonly topics: AlarmTopics;
+  readonly messageTopic: Topic;
 
   constructor(scope: Construct, id: string, { storage, listeners, own }: WatchProps) {
     super(scope, id);
-    this.watchdog = new Watchdog(this, storage);
     this.topics = new AlarmTopics(this, 'Topics', storage.network, listeners, own);
     this.topics.dashboardName = getDashboardName(storage.network, storage.namedRegion);
+
+    this.messageTopic = createMessageTopic(this, listeners.emails ?? [], this.topics.key);
+    this.watchdog = new Watchdog(this, storage, this.messageTopic.topicArn);
+    allowSendingMessages(this.watchdog.role, this.messageTopic, this.topics.key);
+    addStackOutput(this, WATCHDOG_OUTPUT, this.watchdog.lambda.functionArn);
+    addStackOutput(this, 'MessageTopic', this.messageTopic.topicArn);
   }
 }

@@ -3,6 +3,7 @@ import type { Role } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
 import { watchdog } from '../../lambdas/watchdog/contract.ts';
+import { MESSAGES_PREFIX } from '../../src/core/checks/messages.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import { ensureScheduleStack, isInCrowdedStack } from '../app/crowded.ts';
@@ -32,7 +33,7 @@ export interface WatchedGroup {
 /** More would outgrow the ten managed policies of a role. */
 const MAX_NAMED_SECRETS = 300;
 
-/** The Lambda that checks the vault every 5 minutes. It never writes to the vault or starts a run. */
+/** The Lambda that checks the vault every 5 minutes. It starts no run, and writes only which messages it has sent. */
 export class Watchdog extends StepLambda<typeof watchdog> {
   readonly scheduleRole: Role;
   readonly #network: string;
@@ -45,7 +46,7 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   /** The nodes of all groups. The first group's schedule reports damage of every other node in the vault. */
   readonly #watched = new Set<string>();
 
-  constructor(scope: Construct, storage: Storage) {
+  constructor(scope: Construct, storage: Storage, messageTopicArn: string) {
     super(scope, 'Watchdog', {
       step: watchdog,
       // Shorter than the 5 minutes until the next invocation.
@@ -56,8 +57,9 @@ export class Watchdog extends StepLambda<typeof watchdog> {
         SIGNING_KEY: storage.signingKey.keyArn,
         ENVELOPE_KEY: storage.envelopeKey.keyArn,
         BUCKET_KEY: storage.bucketKey.keyArn,
+        MESSAGE_TOPIC: messageTopicArn,
       },
-      grant: (role) => allowWatchdogReads(role, storage),
+      grant: (role) => allowCheckingVault(role, storage),
     });
     this.#network = storage.network;
     // No retries: the next scheduled invocation takes the same measurements.
@@ -123,8 +125,8 @@ export class Watchdog extends StepLambda<typeof watchdog> {
   }
 }
 
-function allowWatchdogReads(role: Role, storage: Storage): void {
-  storage.grantRead(role, DOCUMENTS);
+function allowCheckingVault(role: Role, storage: Storage): void {
+  storage.grant(role, { read: DOCUMENTS, writeOnce: [`${MESSAGES_PREFIX}*`], setsLocks: false });
   const documents = DOCUMENTS.map((pattern) => `${storage.network}/${pattern}`);
   allowReadingVersions(role, storage.bucket, documents, 'It looks for records that were deleted or overwritten.');
   addRolePermission(role, {

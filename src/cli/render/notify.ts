@@ -2,7 +2,7 @@ import type { ReceiverTest } from '../../features/serve/notifications/send-test.
 import { formatTable } from '../../features/shared/format.ts';
 import type { RenderAdvice } from '../command.ts';
 
-export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderAdvice): string[] {
+export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderAdvice, isOfStack = false): string[] {
   const listReceivers = (wanted: ReceiverTest['status']) =>
     tests.flatMap(({ status, receiver }) => (status === wanted ? receiver : [])).join(', ');
   const sent = listReceivers('sent');
@@ -11,9 +11,12 @@ export function formatNotifyTest(tests: readonly ReceiverTest[], render: RenderA
     ...(status === 'sent' ? [] : [[status, receiver, error?.message ?? reason ?? '']]),
     ...(error === undefined ? [] : [['', '', `→ ${render(error.remedy)}`]]),
   ]);
+  const success = isOfStack
+    ? `The watchdog sent a test message to ${sent}. Check that it arrived.`
+    : `Sent a test alarm and its all-clear to ${sent}. Check that both arrived.`;
   return [
-    ...(failed === '' ? [] : [`The test alarm did not reach ${failed}.`]),
-    ...(sent === '' ? [] : [`Sent a test alarm and its all-clear to ${sent}. Check that both arrived.`]),
+    ...(failed === '' ? [] : [`The test ${isOfStack ? 'message' : 'alarm'} did not reach ${failed}.`]),
+    ...(sent === '' ? [] : [success]),
     ...formatTable(rows),
   ];
 }

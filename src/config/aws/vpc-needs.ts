@@ -41,6 +41,7 @@ export function getFunctionNeeds(config: Config): RouteNeeds {
     'application-autoscaling': scalesServices,
     eks: planEksFunctions(config).some(({ placement }) => placement === undefined),
     cloudformation: recovers,
+    sns: (config.notify?.emails ?? []).length > 0,
   });
   const remote = recovers ? [IAM_ENDPOINT] : [];
   const unlocatedMembers = members.flatMap((each) => ('account' in each && each.bucket === undefined ? each.id : []));

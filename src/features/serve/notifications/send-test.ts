@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { getStackName } from '../../../core/aws/deployed-names.ts';
 import { LedgerholdError } from '../../../core/errors.ts';
 import { describeConfig } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
@@ -13,7 +14,7 @@ import { createReceivers } from './receivers.ts';
 export const NotifyTestJson = z.object({
   receivers: z.array(
     z.object({
-      /** Its key under `notify`. */
+      /** Its key under `notify`. With `--stack`, the address or protocol of a subscription. */
       receiver: z.string(),
       status: z.enum(['sent', 'failed', 'skipped']),
       /** Why it was skipped. */
@@ -27,12 +28,12 @@ export type ReceiverTest = Omit<Json<typeof NotifyTestJson>['receivers'][number]
   readonly error?: LedgerholdError;
 };
 
-const SENT_BY_SNS = 'SNS sends it, not this machine: publish a message to the stack’s topic to test it';
+const SENT_BY_SNS = 'SNS sends it, not this machine: run `ledgerhold notify test --stack NAME`';
 
 const SKIP_REASONS: Readonly<Record<string, string>> = {
   deadMansSwitch: 'a ping would report that backups work',
   emails: `without notify.smtp, only ${SENT_BY_SNS}`,
-  pager: SENT_BY_SNS,
+  pager: 'only the alarms of CloudWatch reach it: see docs/aws/watch.md#test-the-route',
 };
 
 /** Raises and clears the alarm `TEST` at all receivers at once, or only at one. Queues and stores nothing. */
@@ -42,7 +43,9 @@ export async function sendTestNotifications(ctx: Context, only?: string): Promis
   if (receivers.length === 0) {
     throw new UsageError(
       `${describeConfig(ctx)} has no ${only === undefined ? 'receiver that this machine sends to' : `notify.${only}`}`,
-      'Add slack, teams, pagerDuty, webhook, command, or emails with smtp under `notify`: see docs/notifications.md.',
+      ctx.config.aws === undefined
+        ? 'Add slack, teams, pagerDuty, webhook, command, or emails with smtp under `notify`: see docs/notifications.md.'
+        : `To test the messages of the deployment, run \`ledgerhold notify test --stack ${getStackName(ctx.config.network, { group: 1 })}\`.`,
     );
   }
   ctx.report({ type: 'progress', message: `sending to ${receivers.map(([key]) => key).join(', ')}` });

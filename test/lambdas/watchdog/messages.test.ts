@@ -1,0 +1,188 @@
+import { expect, test } from '@jest/globals';
+import { createMessenger } from '../../../lambdas/watchdog/messages.ts';
+import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
+import { run } from '../../../lambdas/watchdog/run.ts';
+import { MessageTopicUnavailable } from '../../../src/aws/deployment/messages.ts';
+import type { Message } from '../../../src/core/checks/messages.ts';
+import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
+import { NetworkName, NodeName } from '../../../src/core/names.ts';
+import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
+import { forwardVault } from '../../../src/vault/access/forward.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
+import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
+
+const SLOT = '2026-11-01T08:00:00Z';
+const KEY = 'arn:aws:kms:eu-central-1:111111111111:key/backups';
+const network = NetworkName.parse('toy-net');
+
+async function startWatch(names = ['toy-1']) {
+  const stored = new MemoryVault();
+  const keys = generateKeys();
+  for (const node of names) {
+    const fixture = { vault: stored, keys, now: () => new Date('2026-11-01T08:01:00Z') };
+    await runToyBackup(fixture, SLOT, { node: NodeName.parse(node) });
+  }
+
+  const world = {
+    time: Date.parse('2026-11-01T08:05:00Z'),
+    keyFault: undefined as string | undefined,
+    outage: undefined as string | undefined,
+    isTopicDown: false,
+    usedSnapshots: 0,
+  };
+  const requests: string[] = [];
+  const request = (key: string) => {
+    requests.push(key);
+    if (world.outage !== undefined) throw new VaultUnavailable(world.outage, 'Check the bucket’s policy.');
+  };
+  const vault: Vault = {
+    ...forwardVault(stored),
+    get: async (key, limit) => request(key) ?? stored.get(key, limit),
+    putOnce: async (key, body) => request(key) ?? stored.putOnce(key, body),
+    list: async function* (prefix, after) {
+      request(prefix);
+      yield* stored.list(prefix, after);
+    },
+  };
+
+  const messages: Message[] = [];
+  const publish = async (message: Message) => {
+    requests.push('publish');
+    if (world.isTopicDown) throw new MessageTopicUnavailable('SNS is away', 'Wait.');
+    messages.push(message);
+  };
+  const gauges = new Map<string, number>();
+  const ports: WatchdogPorts = {
+    vault,
+    gauges: { set: (name, value) => void gauges.set(name, value) },
+    journal: { note: () => {}, failure: () => {} },
+    keys: [KEY],
+    vaultKeys: [],
+    clock: { now: () => new Date(world.time) },
+    lookupProtocol: () => toyProtocol,
+    publicKeyPem: async () => keys.publicKey,
+    findKeyProblem: async () => world.keyFault,
+    inspectKey: async () => ({}),
+    listRetainedSets: async () => ({ all: [], byKey: new Map() }),
+    secretState: async () => ({}),
+    fetchSnapshotInventory: async () => ({ available: new Set(), keys: new Set() }),
+    fetchSnapshotQuotas: async () => ({
+      instance: { used: world.usedSnapshots, max: 100 },
+      cluster: { used: 0, max: 100 },
+    }),
+  };
+  const nodes = names.map((node) =>
+    WatchedNode.parse({ node, everySeconds: 14_400, timeZone: 'UTC', components: ['app', 'ledger'], credentials: [] }),
+  );
+  const input = { network, stack: 'Ledger', snapshots: true, ofNetwork: true, keys: [], nodes };
+
+  /** Starts an instance of the function. Each of its runs is 5 minutes after the last one, and resolves to its messages. */
+  const startInstance = () => {
+    const messenger = createMessenger({ ...ports, topic: { publish, listSubscriptions: async () => [] } });
+    return async (more = {}) => {
+      world.time += 300_000;
+      requests.length = 0;
+      await run({ ...input, ...more }, { ...ports, messenger });
+      return messages.splice(0);
+    };
+  };
+  const listOwnRequests = () => requests.filter((each) => each === 'publish' || each.startsWith('canary/'));
+  return { stored, world, gauges, startInstance, turn: startInstance(), listOwnRequests };
+}
+
+test('a new problem is sent once, with its node, cause and remedy', async () => {
+  const { stored, turn, startInstance } = await startWatch();
+  expect(await turn()).toEqual([]);
+
+  await stored.remove(`sets/toy-1/runs/${SLOT}/1/app.bin`);
+  const messages = await turn();
+  expect(messages).toEqual([
+    {
+      subject: 'Ledgerhold: SET_DAMAGED in toy-net: toy-1',
+      text: expect.stringMatching(/^Concerns: toy-1.*Cause: .*app\.bin.*Remedy: .*`ledgerhold .* --stack Ledger`/s),
+    },
+  ]);
+
+  expect([...(await turn()), ...(await startInstance()())]).toEqual([]);
+});
+
+test('while nothing changes, messages cost no request', async () => {
+  const { world, turn, listOwnRequests } = await startWatch();
+  for (const fault of [undefined, 'Disabled']) {
+    world.keyFault = fault;
+    await turn();
+    await turn();
+    expect(listOwnRequests()).toEqual([]);
+  }
+});
+
+test('a problem that comes back is sent again, also if another instance has seen it end', async () => {
+  const { world, turn, startInstance } = await startWatch();
+  world.keyFault = 'Disabled';
+  expect(await turn()).toHaveLength(1);
+
+  world.keyFault = undefined;
+  expect(await startInstance()()).toEqual([]);
+
+  world.keyFault = 'Disabled';
+  expect(await turn()).toMatchObject([{ text: expect.stringContaining(`${KEY} is in danger (Disabled)`) }]);
+});
+
+test('a failed message hides no alarm, and is sent by the next run', async () => {
+  const { world, gauges, turn, startInstance } = await startWatch();
+  Object.assign(world, { keyFault: 'Disabled', isTopicDown: true });
+  expect(await turn()).toEqual([]);
+  expect(Object.fromEntries(gauges)).toMatchObject({ KeysEndangered: 1, NodesWatched: 1 });
+
+  world.isTopicDown = false;
+  expect(await startInstance()()).toHaveLength(1);
+});
+
+test('an outage is sent in its third run, once for all nodes, and does not make an open problem new', async () => {
+  const { stored, world, turn } = await startWatch(['toy-1', 'toy-2']);
+  await stored.remove(`sets/toy-1/runs/${SLOT}/1/app.bin`);
+  expect(await turn()).toHaveLength(1);
+
+  const counts = [];
+  const messages = [];
+  for (const n of [1, 2, 3, 4]) {
+    world.outage = `S3 denies request ${n}`;
+    const sent = await turn();
+    counts.push(sent.length);
+    messages.push(...sent);
+  }
+  expect(counts).toEqual([0, 0, 1, 0]);
+  expect(messages[0]?.subject).toMatch(/WATCHDOG_SILENT in toy-net: toy-1, toy-2/);
+
+  world.outage = undefined;
+  expect(await turn()).toEqual([]);
+});
+
+test('a message has no password or token, but keeps the ARN of a secret', async () => {
+  const { world, turn } = await startWatch();
+  const secret = crypto.randomUUID();
+  const arn = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:login-AbCdEf';
+  world.keyFault = `postgres://app:${secret}@db/app password=${secret} Bearer ${secret} https://h/?token=${secret} ${arn} `;
+
+  const [message] = await turn();
+  expect(message?.text).toContain(arn);
+  expect(message?.text).not.toContain(secret);
+});
+
+test('a quota that fills up is one problem, although its number changes', async () => {
+  const { world, turn } = await startWatch();
+  const texts = [];
+  for (const used of [70, 71, 80]) {
+    world.usedSnapshots = used;
+    texts.push(...(await turn()).map(({ text }) => text));
+  }
+  expect(texts).toEqual([expect.stringMatching(/71 of its 100 .*request-service-quota-increase/s)]);
+});
+
+test('a test message says that it is one, and measures nothing', async () => {
+  const { gauges, turn } = await startWatch();
+  expect(await turn({ test: { sender: 'ann' } })).toEqual([
+    { subject: expect.stringContaining('TEST'), text: expect.stringMatching(/^This is a test.* ann ran/) },
+  ]);
+  expect(gauges.size).toBe(0);
+});
