@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { createTimeFormatter } from '../../core/reports/period.ts';
 import { type Control, RESULT_LABELS, type Report } from '../../core/reports/report.ts';
+import { formatCount } from '../../core/text/format-count.ts';
 import type { WrittenReport } from '../../features/reports/report.ts';
 import type { VerifiedReport } from '../../features/reports/verify-report.ts';
 import { formatTable } from '../../features/shared/format.ts';
@@ -31,9 +32,21 @@ export function formatWrittenReport(
   return [
     formatHeading(report),
     ...formatTable(shown.flatMap((each) => buildControlRows(each, render))),
+    ...formatActivity(report),
     `${report.signer === null ? 'Wrote the report, without a signature' : 'Wrote and signed the report'}: ${page}`,
     `Keep it together with ${others.map((path) => basename(path)).join(' and ')}.`,
     ...(stored === null ? [] : [`Stored in the vault as ${stored}`]),
+  ];
+}
+
+/** What a reader of the report will ask about, although it changes no result. */
+function formatActivity({ events = [], access = [] }: Report): string[] {
+  const removed = access.filter(({ kind, opensNewest }) => kind === 'recipient' && !opensNewest);
+  const kinds = [...new Set(events.map(({ kind }) => kind))].join(', ');
+
+  return [
+    ...(events.length === 0 ? [] : [`It lists ${formatCount(events.length, 'event')}: ${kinds}.`]),
+    ...removed.map(({ key, backups }) => `${key} does not open the newest backup, but still opens ${backups}.`),
   ];
 }
 

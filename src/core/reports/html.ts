@@ -1,8 +1,10 @@
+import { formatCount } from '../text/format-count.ts';
 import { escapeInvisible } from '../text/printable.ts';
 import { needsAttention, sortWorstFirst } from './order.ts';
 import { createTimeFormatter, type FormatTime } from './period.ts';
 import {
   type Basis,
+  type Citation,
   type Control,
   type ControlResult,
   OPTIONAL_CONTROLS,
@@ -65,6 +67,8 @@ ${formatAttention(controls)}
 <h2>Controls</h2>
 ${controls.map((control, index) => formatControl(control, index + 1, report, formatTime))}
 ${formatUnconfigured(controls)}
+${formatEvents(report, formatTime)}
+${formatKeyAccess(report)}
 ${formatScope(report, signing, formatTime)}
 ${formatFold(markup`<h2>What this report does not show</h2>`, formatLimits(limits))}
 ${formatFold(markup`<h2>How to read this report</h2>`, formatLegend())}
@@ -143,6 +147,42 @@ function formatUnconfigured(controls: readonly Control[]): Content {
   return markup`<p class="soft">These controls are not configured: ${absent.map(([, title]) => title).join('; ')}.</p>`;
 }
 
+function formatEvents({ events }: Report, formatTime: FormatTime): Content {
+  if (events === undefined) return '';
+  const heading = markup`<h2 id="events">Recoveries, copies and key changes</h2>`;
+  if (events.length === 0) return markup`${heading}<p class="soft">The vault records none in this period.</p>`;
+
+  const rows = events.map(({ at, node, by, text, basis, evidence }) => {
+    const actor = by === null ? '' : markup`<p class="soft">By ${by}</p>`;
+    return markup`<tr><th scope="row">${node}</th><td>${formatTime(at)}</td><td>${formatBasis(basis)}</td><td>${text}${actor}${formatCitations(evidence)}</td></tr>\n`;
+  });
+  return markup`${heading}
+<table>
+<thead><tr><th scope="col" class="subject">Node</th><th scope="col" class="outcome">Time</th><th scope="col" class="grade">Basis</th><th scope="col">Event and evidence</th></tr></thead>
+<tbody>${rows}</tbody>
+</table>`;
+}
+
+function formatKeyAccess({ access = [] }: Report): Content {
+  if (access.length === 0) return '';
+
+  const rows = access.map(({ node, key, count, backups, opensNewest }) => {
+    const name = key === null ? 'None is named: not encrypted, or older than this record' : markup`<code>${key}</code>`;
+    const removed = opensNewest || key === null ? '' : markup`<p class="soft">It does not open the newest backup.</p>`;
+    return markup`<tr><th scope="row">${node}</th><td>${name}</td><td>${formatCount(count, 'backup')}: ${backups}${removed}</td></tr>\n`;
+  });
+  return markup`<h2 id="access">Keys that open the kept backups</h2>
+<table>
+<thead><tr><th scope="col" class="subject">Node</th><th scope="col">Recipient or KMS key</th><th scope="col">Backups in this vault</th></tr></thead>
+<tbody>${rows}</tbody>
+</table>`;
+}
+
+function formatCitations(evidence: readonly Citation[]): Markup {
+  const cited = evidence.map(({ key, sha256 }) => markup`<code title="${sha256}">${key} ${sha256.slice(0, 16)}</code>`);
+  return markup`<p class="cited">${cited}</p>`;
+}
+
 const formatLimits = (limits: readonly string[]): Markup =>
   markup`<ul>${limits.map((limit) => markup`<li>${limit.split('`').map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`))}</li>`)}</ul>`;
 
@@ -180,9 +220,8 @@ ${rows.length === 0 ? '' : table}`;
 function formatRow(row: Row, report: Report, formatTime: FormatTime): Markup {
   const { subject, result, basis, text, details, evidence } = row;
   const list = details.length === 0 ? '' : markup`<ul>${details.map((detail) => markup`<li>${detail}</li>`)}</ul>`;
-  const cited = evidence.map(({ key, sha256 }) => markup`<code title="${sha256}">${key} ${sha256.slice(0, 16)}</code>`);
   return markup`<tr><th scope="row">${subject}</th><td>${formatResult(result)}</td><td>${formatBasis(basis)}</td>
-<td>${text}${formatTimeline(row, report, formatTime)}${list}<p class="cited">${cited}</p></td></tr>
+<td>${text}${formatTimeline(row, report, formatTime)}${list}${formatCitations(evidence)}</td></tr>
 `;
 }
 

@@ -102,6 +102,34 @@ export const Control = z.strictObject({
 });
 export type Control = z.infer<typeof Control>;
 
+/** Something that happened in the period. It is listed, and not judged. */
+export const ReportEvent = z.strictObject({
+  kind: z.enum(['recovery', 'copy', 'key change']),
+  at: Instant,
+  node: z.string(),
+  /** Who acted, with the reason that they gave. Null if the vault does not say. */
+  by: z.string().nullable(),
+  text: z.string(),
+  basis: Basis,
+  evidence: z.array(Citation),
+});
+export type ReportEvent = z.infer<typeof ReportEvent>;
+
+/** The kept backups of a node that one key opens, at the time of the report. */
+export const KeyAccess = z.strictObject({
+  node: z.string(),
+  /** `unnamed`: the backups name no key. They are not encrypted, or are older than that record. */
+  kind: z.enum(['recipient', 'kms', 'unnamed']),
+  /** An age recipient, or the ARN of a KMS key. */
+  key: z.string().nullable(),
+  count: z.int(),
+  /** Their ids, as ranges. */
+  backups: z.string(),
+  /** False for a key that has been removed, and still opens older backups. */
+  opensNewest: z.boolean(),
+});
+export type KeyAccess = z.infer<typeof KeyAccess>;
+
 export const Report = z.strictObject({
   format: z.literal('ledgerhold/report/1'),
   /** Null if neither the vault nor a config names it. */
@@ -117,6 +145,9 @@ export const Report = z.strictObject({
   trustedKeys: z.array(z.string()),
   result: ControlResult.exclude(['not-applicable']),
   controls: z.array(Control),
+  /** Oldest first. Reports of releases up to 0.12.0 have neither this nor `access`. */
+  events: z.array(ReportEvent).optional(),
+  access: z.array(KeyAccess).optional(),
   /** What the report cannot show. */
   limits: z.array(z.string()),
 });

@@ -23,7 +23,7 @@ export const RestoreEntry = z.strictObject({
   set: z.string().optional(),
   manifest: Sha256.optional(),
   at: Instant,
-  /** Who acted: `user` is the OS user name, and `by` is a longer form for display. */
+  /** Who acted: `user` is the OS user name, or on AWS the caller in STS, and `by` is a longer form for display. */
   user: z.string().min(1),
   by: z.string().min(1),
   /** For an `approved` entry: when the approval of the plan expires. */
@@ -53,15 +53,21 @@ export const RestoreEntry = z.strictObject({
 });
 export type RestoreEntry = z.infer<typeof RestoreEntry>;
 
+const FOREIGN_SET = 'a backup that is not among its own';
+
 /** Describes what was restored, when and by whom. */
 export function describeRestoreEntry(entry: RestoreEntry): string {
-  const { act, set = 'a backup that is not among its own', at, by, databases = [] } = entry;
+  const { act, set = FOREIGN_SET, at, by, databases = [] } = entry;
   if (act === 'undone') return `no longer from ${set}: undone at ${at}, by ${by}`;
+  return `${describeRestoreSource(entry)}, at ${at}, by ${by}: ${databases.map(({ database }) => database).join(', ')}`;
+}
+
+/** Says to which backup, time or standby the databases of a `restored` entry went. */
+export function describeRestoreSource({ set = FOREIGN_SET, databases = [] }: RestoreEntry): string {
   const [to] = databases.flatMap((each) => each.to ?? []).toSorted((a, b) => Date.parse(a) - Date.parse(b));
   const isStandby = databases.some(({ position }) => position !== undefined);
   const how = isStandby ? `to a standby, with all until ${to}` : `to ${to} by transaction logs`;
-  const from = to === undefined ? `from ${set}` : how;
-  return `${from}, at ${at}, by ${by}: ${databases.map(({ database }) => database).join(', ')}`;
+  return to === undefined ? `from ${set}` : how;
 }
 
 /** Lists when a component was found consistent with a restored source, in epoch milliseconds. */

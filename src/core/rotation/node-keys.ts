@@ -52,10 +52,17 @@ export const replaceEncryptionKeys = (
 });
 
 /** Every KMS key without which a part of the set is lost, from its manifest's facts. */
-export const listSetKmsKeys = (facts: Facts): readonly string[] => [
+export const listSetKmsKeys = (facts: Facts): readonly string[] =>
+  listNotedKeys(facts, [KMS_KEYS, SEALED_WITH, VOLUME_KEY]);
+
+/** The KMS keys that decrypt a part of the set. */
+export const listEncryptingKmsKeys = (facts: Facts): readonly string[] =>
+  listNotedKeys(facts, [SEALED_WITH, VOLUME_KEY]);
+
+const listNotedKeys = (facts: Facts, notes: readonly string[]): string[] => [
   ...new Set(
     Object.entries(facts).flatMap(([name, text]) =>
-      [KMS_KEYS, SEALED_WITH, VOLUME_KEY].some((note) => name.endsWith(`.${note}`)) ? splitWords(text) : [],
+      notes.some((note) => name.endsWith(`.${note}`)) ? splitWords(text) : [],
     ),
   ),
 ];

@@ -71,8 +71,8 @@ async function readIfPresent(path: string): Promise<Uint8Array | undefined> {
   throw new UsageError(`${path} is not a file, or too large for a report`, 'Name the .html file of a report.');
 }
 
-async function verifyCitations(vault: Vault, { controls }: Report): Promise<Finding[]> {
-  const cited = controls.flatMap(({ rows }) => rows.flatMap(({ evidence }) => evidence));
+async function verifyCitations(vault: Vault, { controls, events = [] }: Report): Promise<Finding[]> {
+  const cited = [...controls.flatMap(({ rows }) => rows), ...events].flatMap(({ evidence }) => evidence);
   const findings = await mapConcurrent(new Map(cited.map((each) => [each.key, each.sha256])), async ([key, digest]) => {
     const bytes = await vault.get(key);
     if (bytes !== undefined && sha256(bytes) === digest) return [];

@@ -32,6 +32,8 @@ export interface ReportedBackup extends RecoveryPoint, Citation {
   readonly isExpired: boolean;
   /** Whether a schedule has started the run. */
   readonly isScheduled?: boolean;
+  /** The fingerprint of the key that has signed it. */
+  readonly signer?: string;
   /** Absent for a chain. */
   readonly set?: { readonly manifest: Manifest; readonly receipts: readonly EndReceipt[] };
 }
@@ -207,7 +209,9 @@ async function readSets(
     if (manifest === undefined || receipts.length < endReceipts.length) return [{ ...backup, status: 'violated' }];
     const dataAt = Date.parse(getRecoveryPoint(manifest, receipts));
     const isScheduled = manifest.reason === 'schedule';
-    return [{ ...backup, dataAt, status: report.status, isScheduled, set: { manifest, receipts } }];
+    return [
+      { ...backup, dataAt, status: report.status, isScheduled, signer: manifest.signer, set: { manifest, receipts } },
+    ];
   });
   return read.flat();
 }
@@ -228,7 +232,8 @@ async function readChainRuns(
     const times = { sealedAt: Date.parse(manifest.sealedAt), dataAt: Date.parse(point ?? manifest.sealedAt) };
     const known = point === undefined && status === 'proven' ? 'unknown' : status;
     const isScheduled = manifest.reason === 'schedule';
-    return { id: formatSetId(node, seq), seq, key, sha256, ...times, status: known, isExpired: false, isScheduled };
+    const run = { id: formatSetId(node, seq), seq, key, sha256, signer: manifest.signer };
+    return { ...run, ...times, status: known, isExpired: false, isScheduled };
   };
   const runs: ReportedBackup[] = [];
   for await (const run of mapLazilyInGrowingBatches(seals.toReversed(), readRun)) {

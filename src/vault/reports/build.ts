@@ -16,8 +16,10 @@ import { takeInventory } from '../sets/inventory.ts';
 import type { OutsideListings } from '../sets/outside.ts';
 import { listFoundDamage } from '../verify/recorded-damage.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
+import { listAccessLimits, listKeyAccess } from './access.ts';
 import { type ReportedNode, type ReportFacts, readNodeBackups } from './backups.ts';
 import { assessEncryption } from './encryption.ts';
+import { listEvents } from './events.ts';
 import { assessLedgerHistory } from './history.ts';
 import { listHoldRows } from './holds.ts';
 import { assessIntegrity } from './integrity.ts';
@@ -89,6 +91,7 @@ export async function buildVaultReport(options: ReportOptions): Promise<Report> 
   // The vault's present state alone says nothing about the period.
   const isAssessed = controls.some(({ id, result }) => !PRESENT_CONTROLS.includes(id) && result === 'met');
   const worst = pickWorstResult(controls);
+  const { events, limits } = isReadable ? await listEvents(facts) : { events: [], limits: [] };
   return {
     format: 'ledgerhold/report/1',
     network: verified.network ?? policy?.network ?? null,
@@ -101,7 +104,9 @@ export async function buildVaultReport(options: ReportOptions): Promise<Report> 
     trustedKeys: [...new Set(publicKeys.map(toFingerprint))],
     result: worst === 'not-met' || (worst === 'met' && isAssessed) ? worst : 'unknown',
     controls,
-    limits: listLimits(verified, policy),
+    events,
+    access: listKeyAccess(facts),
+    limits: [...limits, ...listAccessLimits(facts), ...listLimits(verified, policy)],
   };
 }
 

@@ -50,6 +50,7 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     `Signing key     ${fingerprint}`,
     ...recipients.map((each) => `Encrypted to    ${each}`),
     ...(kms === undefined ? [] : [`Encrypted by    ${kms}`]),
+    ...formatStackKey(source.config),
     '',
     ...formatKeptSettings(source.config),
     ...formatPgBackRestNeeds(source.config),
@@ -87,6 +88,12 @@ export async function formatRecoveryPage(source: PageSource): Promise<string> {
     '',
     ...formatStandardTools({ isKmsOnly: kms !== undefined && recipients.length === 0 }),
   ].join('\n');
+}
+
+/** A deployment also encrypts to a key of its own, which the config does not name beside `recipients`. */
+function formatStackKey({ aws, encryption }: PageSource['config']): string[] {
+  if (aws === undefined || encryption === 'none' || encryption.recipients === undefined) return [];
+  return ['Also opened by  the stack’s KMS key Backups, with --identity kms and the role that restores'];
 }
 
 function formatStandardTools({ isKmsOnly }: { readonly isKmsOnly: boolean }): string[] {

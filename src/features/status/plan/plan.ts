@@ -150,5 +150,8 @@ function describeEncryption(config: Config): string {
       : 'NO: encryption: none';
   }
   if (encryption.kms !== undefined) return `by KMS, ${encryption.kms}`;
-  return `by age, to ${formatCount(encryption.recipients.length, 'recipient')}`;
+
+  const byAge = `by age, to ${formatCount(encryption.recipients.length, 'recipient')}`;
+  const isOnAws = config.nodes.some((node) => runsOnAws(config, node));
+  return isOnAws ? `${byAge}; the stack’s KMS key Backups decrypts them too` : byAge;
 }
