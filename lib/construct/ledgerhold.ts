@@ -19,6 +19,7 @@ import { markIfCrowded } from '../app/crowded.ts';
 import { withConfigFile } from '../app/read-config.ts';
 import { addRemarks } from '../app/remarks.ts';
 import { createSecondVaultStack, type SecondVaultStack } from '../copies/second-vault-stack.ts';
+import { addNetworkTags } from '../network/network-tags.ts';
 import { buildEcsPermissions, listServiceConstructs } from '../operator/ecs-deployment.ts';
 import { hasEksNode } from '../operator/eks-deployment.ts';
 import { type GrantContext, grantOperator } from '../operator/grants.ts';
@@ -80,6 +81,8 @@ export class Ledgerhold extends Construct implements IConnectable {
   readonly alarmTopic: ITopic;
   /** Gets the alarms that should wake a person. */
   readonly pagerTopic: ITopic;
+  /** Gets the node, the cause and the remedy of each new problem, as text for people. */
+  readonly messageTopic: ITopic;
   /** Its alarms in this account. The `node.id` of each starts with its name in docs/alarms.md. */
   readonly alarms: readonly Alarm[];
   /** The alarms that should wake a person. */
@@ -186,10 +189,13 @@ export class Ledgerhold extends Construct implements IConnectable {
     this.signingKey = storage.signingKey;
     this.alarmTopic = watch.topics.all as ITopic;
     this.pagerTopic = watch.topics.pages as ITopic;
+    this.messageTopic = watch.messageTopic as ITopic;
     this.connections = networks.connections;
     const parts = scopes.flatMap(({ node }) => node.children).filter((each) => !foreign.has(each));
     const ofNodes = listRestoreLogins(parsed.config.nodes, parsed.restoreTokens, logins, secrets);
-    this.#grants = { ...grants, ...ofNodes, parts, secondVault: second };
+    const watchdogArn = watch.watchdog.lambda.functionArn;
+    this.#grants = { ...grants, ...ofNodes, parts, secondVault: second, watchdogArn };
+    for (const part of parts) addNetworkTags(part, network);
     const created = parts.flatMap(({ node }) => node.findAll());
     this.alarms = created.filter((each) => each instanceof Alarm);
     this.pagingAlarms = created.flatMap((each) => (each instanceof Alarms ? each.paging : []));
@@ -206,7 +212,7 @@ export class Ledgerhold extends Construct implements IConnectable {
     return grantOperator(grantee, this.#storage, 'read', this.#grants);
   }
 
-  /** Like `grantRead`, and allows starting backups and restore tests. */
+  /** Like `grantRead`, and allows starting backups and restore tests, and `notify test`. */
   grantBackup(grantee: IGrantable): Grant {
     return grantOperator(grantee, this.#storage, 'backup', this.#grants);
   }
@@ -219,6 +225,11 @@ export class Ledgerhold extends Construct implements IConnectable {
   /** Like `grantRead`, and allows placing and releasing holds. It may sign, so trust it like a signer. */
   grantHold(grantee: IGrantable): Grant {
     return grantOperator(grantee, this.#storage, 'hold', this.#grants);
+  }
+
+  /** Like `grantRead`, and allows inviting, changing, suspending and removing members. It cannot decrypt or sign. */
+  grantMembers(grantee: IGrantable): Grant {
+    return grantOperator(grantee, this.#storage, 'members', this.#grants);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { type App, type Environment, Stack, Tags } from 'aws-cdk-lib';
 import type { Config } from '../../src/config/schema.ts';
+import { getNetworkTags } from './network-tags.ts';
 
 /** A stack of a network. It is protected against deletion, and its resources have the config's tags. */
 export class NetworkStack extends Stack {
@@ -7,7 +8,7 @@ export class NetworkStack extends Stack {
   constructor(app: App, { network, aws }: Config, name: string, description: string, env?: Environment) {
     const stackEnv = env ?? (aws && { account: aws.account, region: aws.region });
     super(app, name, { description, terminationProtection: true, ...(stackEnv && { env: stackEnv }) });
-    const tags = { ...aws?.tags, network, 'managed-by': 'ledgerhold' };
+    const tags = { ...aws?.tags, ...getNetworkTags(network) };
     for (const [key, value] of Object.entries(tags)) Tags.of(this).add(key, value);
   }
 }

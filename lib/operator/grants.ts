@@ -14,6 +14,7 @@ import {
 import type { ISecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Construct, type IConstruct } from 'constructs';
 import {
+  getDeliveryDispatchMachineName,
   getRecoveryMachineName,
   getSnapshotCopyPattern,
   getSnapshotPrefix,
@@ -64,6 +65,7 @@ const LEVELS = {
   backup: ['read', 'backup'],
   maintenance: ['read', 'maintenance'],
   hold: ['read', 'hold'],
+  members: ['read', 'members'],
   restore: ['read', 'backup', 'restore'],
 } as const;
 type Level = keyof typeof LEVELS;
@@ -88,6 +90,8 @@ export interface GrantContext {
   /** The constructs whose logs a person who restores may read. */
   readonly parts?: readonly IConstruct[];
   readonly secondVault?: SecondPlace | undefined;
+  /** For `notify test`, which only people run. */
+  readonly watchdogArn?: string;
 }
 
 /** A stack that ours refers to cannot refer back to the vault, so the policy for a role there is in our stack. */
@@ -356,8 +360,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
   // A config file without `aws.objectLock` has the default. The day more is for a clock that is ahead.
   const lockDays = Math.max(storage.lock.recordDays, storage.lock.artifactDays, DEFAULT_LOCK.recordDays) + 1;
   const boundedLock = { NumericLessThanEqualsIfExists: { 's3:object-lock-remaining-retention-days': lockDays } };
-  const writeSigned = (patterns: string[], otherActions: string[] = []): Permission[] => [
-    [['kms:Sign'], [signingKey.keyArn]],
+  const write = (patterns: string[], otherActions: string[] = []): Permission[] => [
     [
       ['s3:PutObject', 's3:PutObjectRetention', ...otherActions],
       patterns.map((key) => bucket.arnForObjects(`${network}/${key}`)),
@@ -365,6 +368,7 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
     ],
     [['kms:GenerateDataKey'], listBucketKeyArns(bucketKey), via('s3')],
   ];
+  const writeSigned: typeof write = (...args) => [[['kms:Sign'], [signingKey.keyArn]], ...write(...args)];
   const areKeysKnown = (context.secretArns ?? []).length === 0 && listSecretArns(context).every(isDefinedInApp);
   const knownKeys = [...new Set([...logins].flatMap(({ encryptionKey }) => encryptionKey?.keyArn ?? []))];
   const secretKeys = areKeysKnown && knownKeys.length <= MAX_LISTED_ARNS ? knownKeys : [formatAnyKeyArn(storage)];
@@ -401,10 +405,14 @@ function listPermissions(storage: Storage, context: GrantContext): Record<Level,
     ],
     backup: [
       [['states:StartExecution'], [machines]],
-      [['lambda:InvokeFunction'], listProbeArnPatterns(storage)],
+      [['lambda:InvokeFunction'], [...listProbeArnPatterns(storage), context.watchdogArn ?? []].flat()],
     ],
     hold: writeSigned(['holds/*', `${HOLD_STATEMENTS_PREFIX}*`, 'keys/*.pem']),
     maintenance: writeSigned(['maintenance/*', 'keys/*.pem', 'format.json']),
+    members: [
+      ...write(['members/*', 'format.json']),
+      [['states:StartExecution'], [arn('states', `stateMachine:${getDeliveryDispatchMachineName(network)}`)]],
+    ],
     restore: [
       [['states:StartExecution'], ofWorkflow('stateMachine')],
       [['states:StopExecution'], ofWorkflow('execution', ':*')],
