@@ -5,6 +5,7 @@ import { ConfigInvalid } from '../../src/config/parse.ts';
 import type { Config } from '../../src/config/schema.ts';
 import type { Settings } from '../props.ts';
 import { PropsInvalid } from '../props-invalid.ts';
+import { toPropPath } from './prop-paths.ts';
 import { isPlainObject } from './prop-values.ts';
 
 /** A config in which a valid text stands in for each token, so that the schema can check the rest. */
@@ -46,10 +47,12 @@ export function parseDocumentWithTokens(scope: Construct, file: string, document
     if (!(error instanceof ConfigInvalid)) throw error;
     const lines = error.problems.map(({ path, message, nearest }) => {
       const value = path.split(/[.[\]]+/).reduce<unknown>((at, key) => (key ? Object(at)[key] : at), document);
-      if (Token.isUnresolved(value)) return `  ${path}: must be known at synthesis, so it cannot be a token`;
-      return `  ${path}: ${message}${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`;
+      if (Token.isUnresolved(value))
+        return `  ${toPropPath(path)}: must be known at synthesis, so it cannot be a token`;
+      return `  ${toPropPath(path)}: ${message}${nearest === undefined ? '' : ` (did you mean ${nearest}?)`}`;
     });
-    const remedy = 'Correct the props. The paths are those of `ledgerhold.yaml`.';
+    const remedy =
+      'Correct the props. A path that is not a prop is a key under `settings`, of the construct or the node.';
     throw new PropsInvalid(['the props of Ledgerhold are invalid:', ...new Set(lines)].join('\n'), remedy);
   }
 }

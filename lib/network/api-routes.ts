@@ -59,9 +59,11 @@ export function requireRoutes(
     if (gap === undefined) return [];
 
     const missing = describeMissingRoutes(gap);
-    if (gap.isCertain) return [`${caller} would run in isolated subnets. Add ${missing}, or choose other \`${prop}\`.`];
+    const refusal = `${caller} would run in isolated subnets. Add ${missing}, or choose other \`${prop}\`.`;
     const warning = `${caller} runs in subnets whose routes this app does not know. Check that they have ${missing}.`;
-    Annotations.of(scope).addWarningV2(warningId, warning);
+    // An error of the validation would hide the refusals for other subnets until the next synthesis.
+    if (gap.isCertain) addRefusal(scope, 'ledgerhold:no-way-out', refusal);
+    else Annotations.of(scope).addWarningV2(warningId, warning);
     return [];
   };
   scope.node.addValidation({ validate });

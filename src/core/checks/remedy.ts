@@ -61,15 +61,18 @@ export const createStackSetup = (stack: string, network: string): Setup => ({
 export const PROP_NAMES: Readonly<Record<string, string>> = {
   'aws.drills': 'testRestoreEvery',
   'aws.drills.fargate': 'testRestoreInFargate',
+  'aws.retained': 'retained',
   dumpJobs: 'dumpJobs',
   enabled: 'enabled',
   'encryption.recipients': 'recipients',
   every: 'every',
   'restore.genesis': 'genesis',
+  'restore.image': 'clientImage',
   'restore.keySecrets': 'keySecrets',
   'restore.storeState': 'storeState',
   retention: 'retention',
   secondVault: 'secondVault',
+  'signing.earlier': 'earlierKeys',
 };
 
 /** The commands that work with `--vault` and `--public-key` in place of a config. */
@@ -85,7 +88,7 @@ export interface RenderedRemedy {
 /** Writes a remedy for one setup, and lists what its reader can run or set, in the order of the text. */
 export function renderRemedy(remedy: Remedy, setup: Setup): RenderedRemedy {
   const parts = [remedy].flat().flatMap((part): (string | RemedyAction)[] => {
-    if (typeof part === 'string') return splitCommands(part, setup);
+    if (typeof part === 'string') return splitCommands(setup.kind === 'construct' ? nameProps(part) : part, setup);
     return part.type === 'deploy' ? [describeDeployment(setup)] : [{ ...part, text: describeSetting(part, setup) }];
   });
   const all = parts.filter((part) => typeof part !== 'string');
@@ -99,6 +102,19 @@ export function renderRemedy(remedy: Remedy, setup: Setup): RenderedRemedy {
     ...(actions.length > 0 && { actions }),
   };
 }
+
+/** A key that the construct names differently, unless the sentence says that it means the config file's. */
+const CONFIG_KEY =
+  /(?<!config key )`((?:aws\.(?!account|region)|restore\.|encryption\.recipients|signing\.earlier|secondVault\.s3\.bucket)[\w.]*)(?=[`:])(?!` in a config file)/g;
+
+function toPropName(key: string): string {
+  if (key === 'secondVault.s3.bucket') return 'secondVault.bucket';
+  if (key.startsWith('aws.retained.')) return key.slice('aws.'.length);
+  return PROP_NAMES[key] ?? `settings.${key}`;
+}
+
+/** Errors and other plain remedies name the keys of a config file, which a CDK app does not have. */
+const nameProps = (text: string): string => text.replace(CONFIG_KEY, (_, key: string) => `\`${toPropName(key)}`);
 
 const NEEDS_CONFIG = 'That needs the config: a member asks the network’s operator.';
 
@@ -121,7 +137,7 @@ function splitCommands(text: string, { formatCommand }: Setup): (string | Remedy
 
 function describeSetting({ key, value }: Setting, { kind }: Setup): string {
   const quote = (name: string) => `\`${name}${value === undefined ? '' : `: ${value}`}\``;
-  if (kind === 'construct') return `the prop ${quote(PROP_NAMES[key] ?? `settings.${key}`)}`;
+  if (kind === 'construct') return `the prop ${quote(toPropName(key))}`;
   return kind === 'chart' ? `${quote(key)} under \`config\` in the chart’s values` : quote(key);
 }
 

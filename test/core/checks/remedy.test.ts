@@ -73,6 +73,20 @@ describe('a remedy', () => {
     },
   );
 
+  test.each([
+    ['Set `encryption.recipients`.', 'Set `recipients`.'],
+    ['Add the key to `aws.secretKeys`.', 'Add the key to `settings.aws.secretKeys`.'],
+    ['Set `restore.keyKeptElsewhere: true`.', 'Set `settings.restore.keyKeptElsewhere: true`.'],
+    ['Use `genesis`, or `restore.genesis` in a config file.', 'Use `genesis`, or `restore.genesis` in a config file.'],
+  ])('names props for a CDK app, and keys for a config file: %s', (text, forApp) => {
+    const render = (stack: string, remedy: string) => renderRemedy(remedy, createStackSetup(stack, 'acme')).remedy;
+    expect([render('Ledger', text), render('Ledger', forApp), render('Ledgerhold-acme', text)]).toEqual([
+      forApp,
+      forApp,
+      text,
+    ]);
+  });
+
   test.each(Object.values(PROP_NAMES))('names a prop that the construct has: %s', (name) => {
     expect(readFileSync(new URL('../../../lib/props.ts', import.meta.url), 'utf8')).toContain(`readonly ${name}?:`);
   });

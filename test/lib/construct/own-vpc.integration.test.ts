@@ -87,7 +87,43 @@ test('isolated subnets fail the synthesis, which names the missing endpoints', (
     vpc.addGatewayEndpoint('S3', { service: GatewayVpcEndpointAwsService.S3 });
     return { vpc, vpcSubnets: ISOLATED };
   });
-  expect(() => Template.fromStack(stack)).toThrow('VPC endpoints for kms, secretsmanager, states, rds, ec2, or choose');
+  Annotations.fromStack(stack).hasError(
+    '*',
+    Match.stringLikeRegexp('for kms, secretsmanager, states, rds, ec2, or choose'),
+  );
+});
+
+test('one synthesis names the endpoints that the functions, the messages and a chain lack', () => {
+  const rpc = 'http://10.0.0.1:8545';
+  const chain = { name: 'chain', protocol: 'ethereum', client: 'besu', monitor: rpc, validators: { a: rpc } } as const;
+  const { stack } = createBackup((vpc) => {
+    const place = { vpc, vpcSubnets: ISOLATED };
+    return { ...place, notify: { emails: ['ops@example.com'] }, nodes: [{ ...chain, ...place }] };
+  });
+
+  const annotations = Annotations.fromStack(stack);
+  annotations.hasError('*', Match.stringLikeRegexp('each function would run in isolated subnets.*, sns, or choose'));
+  annotations.hasError('*', Match.stringLikeRegexp('chain runs in subnets without a route out'));
+});
+
+test('an invalid prop is named as a prop, and not by its key in a config file', () => {
+  expect(() => createBackup(() => ({ recipients: ['nobody'], snapshotQuota: -1 }))).toThrow(
+    /^(?=.*\n {2}recipients\[0\]: )(?=.*\n {2}snapshotQuota)/s,
+  );
+});
+
+test('every resource that can have tags has those of the network, and no resource of the app has them', () => {
+  const { stack } = createBackup(() => ({ testRestoreEvery: Duration.days(30), recoveryWorkflow: true }));
+  const resources = Object.entries<{ Type: string }>(Template.fromStack(stack).toJSON()['Resources']);
+  const isTagged = (resource: object) => /"managed-by".{1,12}"ledgerhold"/.test(JSON.stringify(resource));
+
+  const ours = resources.filter(([id]) => id.startsWith('Backup'));
+  const untagged = new Set(ours.filter(([, each]) => !isTagged(each)).map(([, { Type }]) => Type));
+  expect(
+    [...untagged].filter((type) => !/Policy$|Alias|Schedule$|Dashboard|InvokeConfig|Association|gress$/.test(type)),
+  ).toEqual([]);
+  expect(ours.length).toBeGreaterThan(100);
+  expect(resources.filter(([id, each]) => !id.startsWith('Backup') && isTagged(each))).toEqual([]);
 });
 
 describe('a second vault in another Region', () => {

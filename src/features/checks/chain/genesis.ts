@@ -6,6 +6,7 @@ import {
   catchErrorAsFinding,
   toFailFinding,
   toOkFinding,
+  toSkippedFinding,
   toUnreadFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
@@ -18,6 +19,7 @@ import {
 } from '../../../protocols/ethereum/restore/genesis-check.ts';
 import { describeGenesisFormError } from '../../../protocols/ethereum/seals/consensus.ts';
 import { readStoredGenesis } from '../../../vault/chain/genesis.ts';
+import { getManifestLog, readHeadManifest } from '../../../vault/logs/manifest-log.ts';
 import {
   compareGenesisWithNodeRules,
   listNamedNodes,
@@ -47,6 +49,12 @@ export async function checkGenesis(
     ctx.isProbing
       ? [...(await checkChainClient(ctx, node, rules, monitor.getVersion?.())), ...(await checkNodeSetup(ctx, node))]
       : [];
+  // A stack's config has no path: the deployed function has the file, and stores it with the first backup.
+  if (file === undefined && ctx.stack !== undefined && (await isBeforeFirstBackup(ctx, name))) {
+    const text = `${name}: the stack stores its genesis with the first backup, so it is not checked yet`;
+    const remedy = `Run \`ledgerhold backup --node ${name}\`, and then \`ledgerhold doctor\` again.`;
+    return [toSkippedFinding('GENESIS_NOT_STORED_YET', text, remedy), ...(await checkClient(undefined))];
+  }
   if (file === undefined)
     return [
       toWarnFinding(
@@ -104,6 +112,9 @@ export async function checkGenesis(
     ];
   });
 }
+
+const isBeforeFirstBackup = async ({ vault }: CheckContext, node: string): Promise<boolean> =>
+  (await readHeadManifest(vault, getManifestLog({ kind: 'chain' }), node)) === undefined;
 
 async function readStoredText(ctx: CheckContext, node: string): Promise<string | undefined> {
   const stored = await readStoredGenesis(ctx.vault, node, await ctx.readTrustedKeys());
