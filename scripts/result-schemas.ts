@@ -92,6 +92,7 @@ export {
   StatusJson as StatusResult,
   VaultStatusJson as VaultStatusResult,
 } from '../src/features/status/network/json.ts';
+export { StacksStatusJson as StacksStatusResult } from '../src/features/status/network/stacks-json.ts';
 export { BackupPlanJson as BackupPlanResult } from '../src/features/status/plan/json.ts';
 export {
   ChainBackupDetailsJson as ChainBackupDetailsResult,

@@ -46,6 +46,8 @@ export interface GlobalFlags {
   readonly stack?: string;
   /** The name of the command, unless it only tests or reads. A config for a rehearsal refuses it. */
   readonly changingCommand?: string;
+  /** The command records who runs it, or counts approvals, so on AWS it first asks STS. */
+  readonly namesActor?: boolean;
   readonly json: boolean;
   readonly quiet: boolean;
   readonly verbose?: boolean;

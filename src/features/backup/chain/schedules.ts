@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import type { EthereumNode } from '../../../config/nodes.ts';
 import { isChainNode } from '../../../config/order.ts';
 import { getInitialChainSettings } from '../../../config/sets/every.ts';
@@ -7,6 +6,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { readNewestStoredSettings, updateChainSettings } from '../../../vault/chain/settings.ts';
 import { initOrAssertVaultNetwork } from '../../../vault/logs/format.ts';
 import type { Context } from '../../shared/context.ts';
+import { formatCallerName } from '../../shared/requests/caller.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { openVault, openWritableVault } from '../../shared/vaults.ts';
 import type { ChainSchedule, ChainSchedules } from './schedules-json.ts';
@@ -45,7 +45,7 @@ export async function setChainSchedule(ctx: Context, request: ChainScheduleReque
   }
   const vault = await openWritableVault(ctx.config.vault, ctx);
   await initOrAssertVaultNetwork(vault, network);
-  const ports = { vault, clock: ctx.clock, network, by: `${ctx.actor}@${hostname()}` };
+  const ports = { vault, clock: ctx.clock, network, by: formatCallerName(ctx) };
   await updateChainSettings(ports, node.name, getInitialChainSettings(node), { enabled, timesADay });
   return readCurrentChainSchedule(vault, node);
 }
