@@ -8,6 +8,7 @@ import {
   type VaultAccess,
   type VaultContext,
 } from '../features/shared/context.ts';
+import { identifyActor } from '../features/shared/requests/caller.ts';
 import { RehearsalOnly } from '../features/shared/requests/rehearsal.ts';
 import { getAsOf } from '../features/shared/vaults.ts';
 import { createBaseContext } from './base-context.ts';
@@ -24,7 +25,9 @@ export async function loadContext(cli: CliContext, access: VaultAccess = {}): Pr
   for (const warning of times.flatMap((asOf) => listAsOfWarnings(asOf, cli.clock.now())))
     cli.warn(`in the config, ${warning}`);
 
-  return createContext(createBaseContext(cli), loaded, pickAccess(access));
+  const base = createBaseContext(cli);
+  const actor = cli.flags.namesActor === true ? await identifyActor(base, loaded.config) : base.actor;
+  return createContext({ ...base, actor }, loaded, pickAccess(access));
 }
 
 /** Loads the config if there is one. With `--vault`, an invalid config only fails a command that reads it. */

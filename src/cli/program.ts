@@ -33,9 +33,9 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
     .version(version, '--version', 'print the version')
     .option('-c, --config <file>', `the config file; or set ${CONFIG_VARIABLE}`, defaultConfig)
     .addOption(
-      new Option('--stack <name>', 'use the config of this deployment on AWS; or set LEDGERHOLD_STACK').conflicts(
-        'config',
-      ),
+      new Option('--stack <name>', 'use the config of this deployment on AWS; or set LEDGERHOLD_STACK')
+        .argParser((name: string, earlier: string[] = []) => [...new Set([...earlier, name])])
+        .conflicts('config'),
     )
     .option('--json', 'print the result as one JSON object, on the last line of stdout')
     .option('--quiet', 'do not print progress to stderr')
@@ -54,7 +54,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
       const hasSource =
         named ?? vault ?? (streams.env?.[CONFIG_VARIABLE] || program.getOptionValueSource('config') === 'cli');
       const needsNone = !page && ['init', 'member', 'demo', 'completion', 'postgres'].includes(program.args[0] ?? '');
-      if (stack && !hasSource && !needsNone) program.setOptionValue('stack', stack);
+      if (stack && !hasSource && !needsNone) program.setOptionValue('stack', [stack]);
     })
     .hook('preSubcommand', async (program, subcommand) => {
       // A completion script needs the options of all commands.
@@ -87,24 +87,43 @@ function ignoreCaseOfChoices(command: Command): void {
   command.commands.forEach(ignoreCaseOfChoices);
 }
 
+type GlobalOptions = Partial<Omit<GlobalFlags, 'stack'>> & { readonly stack?: readonly string[] };
+
+/** Otherwise, the commands that change something record who runs them. A dry run of a recovery counts approvals. */
+const NAMES_ACTOR: Readonly<Record<string, boolean>> = {
+  report: true,
+  'restore run': true,
+  'restore apply': true,
+  backup: false,
+  doctor: false,
+};
+
 /** Commander calls an action with the arguments one by one, then options and command. */
 function createHandlerFactory(runHandler: HandlerRunner): HandlerFactory {
   return <Options>(run: (context: CliContext, options: Options, args: readonly string[]) => Promise<CommandResult>) =>
     async (...received: unknown[]) => {
       const command = received.at(-1) as Command;
       // Includes the options of the parent command.
-      const { config, stack, json, quiet, verbose, ...options } = command.optsWithGlobals<Partial<GlobalFlags>>();
+      const { config, stack: stacks = [], json, quiet, verbose, ...options } = command.optsWithGlobals<GlobalOptions>();
+      const path = getCommandPath(command);
+      if (stacks.length > 1 && path !== 'status')
+        command.error(`${path} takes one --stack, but got ${stacks.join(', ')}; only status takes several`);
+
+      const stack = stacks.length === 1 ? stacks[0] : undefined;
+      const isChanging = !isHarmless(path, options);
       const flags = {
         config: config ?? DEFAULT_CONFIG,
         json: json === true,
         quiet: quiet === true,
         verbose: verbose === true,
         ...(stack !== undefined && { stack }),
-        ...(!isHarmless(getCommandPath(command), options) && { changingCommand: getCommandPath(command) }),
+        ...(isChanging && { changingCommand: path }),
+        namesActor: NAMES_ACTOR[path] ?? isChanging,
       };
       if (stack !== undefined && command.name() === 'init' && !('page' in options || 'retained' in options))
         command.error('init takes --stack only with --page or --retained');
       // Commander does not know the types of options. Each command declares them.
-      await runHandler(flags, (context) => run(context, options as Options, command.args));
+      const given = stacks.length > 1 ? { ...options, stacks } : options;
+      await runHandler(flags, (context) => run(context, given as Options, command.args));
     };
 }

@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import * as z from 'zod';
 import { getChainCompanionNode } from '../../config/chain/payloads.ts';
 import {
@@ -13,6 +12,7 @@ import { resolveTrustedKeys } from '../../vault/logs/trust.ts';
 import { type MaintenanceWriter, updateMaintenance } from '../../vault/records/maintenance.ts';
 import { openSigner, requireNamedOrOnlyNode } from '../shared/config.ts';
 import type { Context } from '../shared/context.ts';
+import { formatCallerName } from '../shared/requests/caller.ts';
 import { isNewMachine } from '../shared/requests/rehearsal.ts';
 import { parseRequestTime } from '../shared/requests/request-time.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
@@ -40,7 +40,7 @@ export async function announceMaintenance(ctx: Context, request: MaintenanceRequ
   if (reason === '' || reason.length > MAX_REASON_LENGTH)
     throw new UsageError(`--reason needs 1 to ${MAX_REASON_LENGTH} characters`, 'Say in a few words what is done.');
   const until = toInstant(resolveEnd(ctx, request));
-  const by = `${ctx.actor}@${hostname()}`;
+  const by = formatCallerName(ctx);
   return updateMaintenance(await openWriter(ctx), (recorded, now) =>
     nodes.map((node) => ({
       node,

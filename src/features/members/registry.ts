@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import { type Member, MemberId } from '../../core/members/members.ts';
 import type { Vault } from '../../core/vault.ts';
 import { initOrAssertVaultNetwork } from '../../vault/logs/format.ts';
@@ -6,6 +5,7 @@ import type { CheckPorts } from '../../vault/members/check.ts';
 import { readMember } from '../../vault/members/members.ts';
 import { limitDestination } from '../../vault/members/rate-limit.ts';
 import type { Context } from '../shared/context.ts';
+import { formatCallerName } from '../shared/requests/caller.ts';
 import { findBackgroundRateLimit } from '../shared/transfer/background-rate.ts';
 import { UsageError } from '../shared/usage-error.ts';
 import { openWritableVault } from '../shared/vaults.ts';
@@ -19,7 +19,7 @@ export interface OpenRegistry extends CheckPorts {
 
 /** Opens the config's vault for writing, and initializes it if it is new. */
 export async function openOrInitializeMemberRegistry(ctx: Context): Promise<OpenRegistry> {
-  const { actor, clock, signal, config } = ctx;
+  const { clock, signal, config } = ctx;
   const vault = await openWritableVault(config.vault, ctx);
   await initOrAssertVaultNetwork(vault, config.network);
 
@@ -32,7 +32,7 @@ export async function openOrInitializeMemberRegistry(ctx: Context): Promise<Open
     signal,
     network: config.network,
     openDestination: limit === undefined ? open : (member) => limitDestination(open(member), limit),
-    by: `${actor}@${hostname()}`,
+    by: formatCallerName(ctx),
   };
 }
 

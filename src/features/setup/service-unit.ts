@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Config } from '../../config/schema.ts';
+import { readUserName } from '../../io/system/user.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { MANUAL_FOLDER, PACKAGE_ROOT } from '../shared/system/package-root.ts';
 import { writeIfAbsent } from './create-keys.ts';
@@ -32,7 +33,7 @@ export function listVaultFolders(
  * null if another file has that name.
  */
 export async function writeServiceUnit(
-  { actor, childEnv, report }: BaseContext,
+  { childEnv, report }: BaseContext,
   configFile: string,
   vaultFolders: readonly string[],
   sockets: readonly string[] = [],
@@ -50,7 +51,7 @@ export async function writeServiceUnit(
   const settings: Readonly<Record<string, string>> = {
     Documentation: `file:${escapeSpecifiers(encodeURI(join(MANUAL_FOLDER, 'one-machine/set-up.md')))}`,
     ExecStart: command.map((word) => quote(word).replaceAll('$', '$$$$')).join(' '),
-    User: [actor, ...inherited.map((name) => `Environment=${quote(`${name}=${childEnv[name]}`)}`)].join('\n'),
+    User: [readUserName(), ...inherited.map((name) => `Environment=${quote(`${name}=${childEnv[name]}`)}`)].join('\n'),
     EnvironmentFile: `-${escapeSpecifiers(join(folder, SECRETS_FOLDER, 'env'))}`,
     ReadWritePaths: writable.map(quote).join(' '),
     ProtectHome: `read-only\n# For password commands.\nReadWritePaths=${logins.join(' ')}`,

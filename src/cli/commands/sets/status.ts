@@ -4,6 +4,7 @@ import type { Assessment } from '../../../core/checks/findings.ts';
 import { createAssessor } from '../../../features/checks/assess.ts';
 import { RunbookJson, readRunbook } from '../../../features/shared/advice/runbook.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
+import { UsageError } from '../../../features/shared/usage-error.ts';
 import { StatusJson, toStatusJson, VaultStatusJson } from '../../../features/status/network/json.ts';
 import { createNetworkStatusReader } from '../../../features/status/network/status.ts';
 import type { CliContext, CommandResult, HandlerFactory } from '../../command.ts';
@@ -12,11 +13,14 @@ import { formatAssessment } from '../../render/assessment.ts';
 import { formatNetworkStatus } from '../../render/sets/status.ts';
 import { formatOverview, type Overview } from '../../render/status/overview.ts';
 import { getCheckExitCode } from '../status-codes.ts';
+import type { StatusReader } from './status-of-stacks.ts';
 
 interface Options extends VaultAccess {
   readonly watch?: boolean;
   readonly check?: boolean;
   readonly runbook?: string;
+  /** Set if `--stack` was given more than once. */
+  readonly stacks?: readonly string[];
 }
 
 /** How often `--watch` refreshes. Not more often, because each refresh of an S3 vault costs several requests. */
@@ -34,16 +38,31 @@ export function define(command: Command, act: HandlerFactory): void {
 
 async function runStatus(cli: CliContext, options: Options): Promise<CommandResult> {
   if (options.runbook !== undefined) return printRunbook(cli, options.runbook);
-  const read = await (options.vault === undefined ? openNetworkStatus : openVaultStatus)(cli, options);
+  const { stacks } = options;
+  const read = await (stacks === undefined ? openStatus(cli, options) : openSeveralStacks(cli, stacks, options));
   for (;;) {
-    const { assessment, ...result } = await read();
-    if (options.watch !== true || !(await cli.redraw(result.text, result.terminal))) {
-      return options.check === true && assessment.needsAttention
-        ? { ...result, exit: getCheckExitCode(assessment), code: 'NEEDS_ATTENTION' }
-        : { ...result, exit: 0 };
-    }
+    const result = await read();
+    if (options.watch !== true || !(await cli.redraw(result.text, result.terminal))) return result;
     await sleep(WATCH_INTERVAL_MS, undefined, { signal: cli.signal });
   }
+}
+
+async function openStatus(cli: CliContext, options: Options): Promise<StatusReader> {
+  const read = await (options.vault === undefined ? openNetworkStatus : openVaultStatus)(cli, options);
+  return async () => {
+    const { assessment, ...result } = await read();
+    return options.check === true && assessment.needsAttention
+      ? { ...result, exit: getCheckExitCode(assessment), code: 'NEEDS_ATTENTION' }
+      : { ...result, exit: 0 };
+  };
+}
+
+async function openSeveralStacks(cli: CliContext, stacks: readonly string[], options: Options): Promise<StatusReader> {
+  if (options.vault !== undefined)
+    throw new UsageError('--vault cannot be used with several --stack', 'Leave it out: each stack names its vault.');
+
+  const { openStacksStatus } = await import('./status-of-stacks.ts');
+  return openStacksStatus(cli, stacks, (ofStack) => openStatus(ofStack, options));
 }
 
 async function printRunbook(cli: CliContext, name: string): Promise<CommandResult> {
@@ -53,14 +72,14 @@ async function printRunbook(cli: CliContext, name: string): Promise<CommandResul
   return { exit: 0, code: 'RUNBOOK', data, schema: RunbookJson, text, isDocument: true };
 }
 
-type StatusReader = () => Promise<Omit<CommandResult, 'exit'> & { assessment: Assessment; text: string[] }>;
+type AssessmentReader = () => Promise<Omit<CommandResult, 'exit'> & { assessment: Assessment; text: string[] }>;
 
 const getViewOptions = ({ flags, renderAdvice }: CliContext): Pick<Overview, 'isVerbose' | 'render'> => ({
   isVerbose: flags.verbose === true,
   render: renderAdvice,
 });
 
-async function openNetworkStatus(cli: CliContext, options: Options): Promise<StatusReader> {
+async function openNetworkStatus(cli: CliContext, options: Options): Promise<AssessmentReader> {
   const read = createNetworkStatusReader(await loadContext(cli, options), { isThorough: options.check === true });
   return async () => {
     const result = await read();
@@ -76,7 +95,7 @@ async function openNetworkStatus(cli: CliContext, options: Options): Promise<Sta
   };
 }
 
-async function openVaultStatus(cli: CliContext, options: Options): Promise<StatusReader> {
+async function openVaultStatus(cli: CliContext, options: Options): Promise<AssessmentReader> {
   const assess = createAssessor(await loadVaultContext(cli, options));
   return async () => {
     const assessment = await assess();

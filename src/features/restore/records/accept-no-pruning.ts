@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import * as z from 'zod';
 import { isSetNode } from '../../../config/order.ts';
 import { listParticipants } from '../../../protocols/canton/ingestion.ts';
@@ -6,6 +5,7 @@ import { acceptSuspension, openSuspensions } from '../../../vault/sets/suspensio
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
+import { formatCallerName } from '../../shared/requests/caller.ts';
 
 export const AcceptNoPruningJson = z.object({
   node: z.string(),
@@ -27,7 +27,7 @@ export async function acceptNoPruning(
     const suspension = await findSuspension(node.name, component);
     if (suspension === undefined || suspension.endedAt !== undefined) continue;
 
-    await acceptSuspension(ports, suspension, `${ctx.actor}@${hostname()}`);
+    await acceptSuspension(ports, suspension, formatCallerName(ctx));
     accepted.push({ component, since: suspension.since });
   }
   return { node: node.name, accepted };

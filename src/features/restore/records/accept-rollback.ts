@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import * as z from 'zod';
 import { isSetNode } from '../../../config/order.ts';
 import { formatSetId } from '../../../core/names.ts';
@@ -9,6 +8,7 @@ import { listSnapshotSources, type SnapshotSource } from '../../backup/snapshot-
 import { requireNamedOrOnlyNode } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
 import type { Json } from '../../shared/json.ts';
+import { formatCallerName } from '../../shared/requests/caller.ts';
 import { readOrWarn } from '../shared/unread.ts';
 import { findReplacementSince } from '../survey/replaced-sources.ts';
 
@@ -32,7 +32,7 @@ export async function acceptRollback(
   const node = config.name;
   const vault = await ctx.openVault();
   const ports = { vault, clock: ctx.clock };
-  const by = `${ctx.actor}@${hostname()}`;
+  const by = formatCallerName(ctx);
 
   const rollbacks = await acceptOpenRollbacks(ports, node, by);
   const accepted = rollbacks.map(({ seq, drops }) => ({ set: formatSetId(node, seq), drops }));

@@ -1,3 +1,4 @@
+import { countPeople, getPersonName } from '../../../core/aws/caller.ts';
 import { isExecutionArn } from '../../../core/aws/executions.ts';
 import { defineError } from '../../../core/errors.ts';
 import type { Clock } from '../../../core/ports.ts';
@@ -12,7 +13,7 @@ export const ApprovalMissing = defineError(
   'refused',
   (node: string, requiredPeople: number, approvers: readonly string[]) => [
     `a restore of ${node} needs ${requiredPeople} people, and ${approvers.length === 0 ? 'nobody else' : `only ${approvers.join(', ')}`} has approved this plan`,
-    'Have another person review the plan, and run `ledgerhold restore approve PLAN` under their own user name. An approval expires after 24 hours.',
+    'Have another person review the plan, and run `ledgerhold restore approve PLAN` under their own user name, or on AWS as their own IAM user or role session name. An approval expires after 24 hours.',
   ],
 );
 
@@ -30,7 +31,7 @@ export async function assertApproved(
     await resolveTrustedKeys(vault, publicKeys),
     clock.now(),
   );
-  const others = approvers.filter((each) => each !== user);
-  const people = others.length + (isExecutionArn(user) ? 0 : 1);
+  const others = approvers.filter((each) => getPersonName(each) !== getPersonName(user));
+  const people = countPeople(isExecutionArn(user) ? approvers : [...approvers, user]);
   if (people < requiredPeople) throw new ApprovalMissing(plan.node, requiredPeople, others);
 }

@@ -1,0 +1,96 @@
+import { expect, test } from '@jest/globals';
+import { readRestoreLog } from '../../../src/vault/sets/backup-guard.ts';
+import { runCli } from '../../support/cli/cli.ts';
+import { readRequestBody, serve } from '../../support/loopback.ts';
+import { startStack } from '../../support/restore/rds-stack.ts';
+
+const WATCHDOG = '<member><OutputKey>LedgerholdWatchdog</OutputKey><OutputValue>watchdog</OutputValue></member>';
+const NO_STACK = '<ErrorResponse><Error><Code>ValidationError</Code><Message>no</Message></Error></ErrorResponse>';
+
+/** The test's stack, with a watchdog. A stack named `Gone` does not exist, and STS names `caller.name`. */
+async function startAccount(more = '') {
+  const stack = await startStack({ more });
+  const formation = process.env['AWS_ENDPOINT_URL_CLOUDFORMATION'] ?? '';
+  const state = { caller: 'ann', answer: {} };
+
+  const aws = await serve(async (request, response) => {
+    const body = await readRequestBody(request);
+    if (request.url?.includes('/functions/watchdog/')) return response.end(JSON.stringify(state.answer));
+    if (body.includes('StackName=Gone')) return response.writeHead(400).end(NO_STACK);
+    if (body.includes('GetCallerIdentity')) {
+      const result = `<Arn>arn:aws:sts::111111111111:assumed-role/OnCall/${state.caller}</Arn>`;
+      return response.end(`<R><GetCallerIdentityResult>${result}</GetCallerIdentityResult></R>`);
+    }
+    const described = await (await fetch(formation, { method: 'POST', body })).text();
+    return response.end(described.replace('<Outputs>', `$&${WATCHDOG}`));
+  });
+  for (const service of ['CLOUDFORMATION', 'LAMBDA', 'STS']) process.env[`AWS_ENDPOINT_URL_${service}`] = aws.origin;
+
+  const stop = async () => {
+    await aws[Symbol.asyncDispose]();
+    await stack[Symbol.asyncDispose]();
+  };
+  const run = (...args: string[]) => runCli(args, { cwd: stack.folder, now: stack.now });
+  return { ...stack, state, cli: run, [Symbol.asyncDispose]: stop };
+}
+
+test('`status` shows every stack, also beside one that cannot be read, and exits with the worst code', async () => {
+  await using account = await startAccount();
+  const both = await account.cli('status', '--stack', 'Gone', '--stack', 'Ledger', '--json');
+  expect(both.json()).toMatchObject({
+    ok: false,
+    stacks: [
+      { stack: 'Gone', exit: 2, error: { name: 'NoStackConfig' } },
+      { stack: 'Ledger', exit: 0, assessment: { recovery: [{ node: 'bank', restorable: 'yes' }] } },
+    ],
+  });
+  expect(both.exit).toBe(2);
+
+  account.rds.state.snapshots.clear();
+  const damaged = await account.cli('--stack', 'Ledger', '--stack', 'Other', 'status', '--check', '--stack', 'Gone');
+  expect(damaged.exit).toBe(1);
+  expect(damaged.stdout).toMatch(/^Stack Ledger\n.*--stack Ledger.*\nStack Other\n.*--stack Other.*\nStack Gone\n/s);
+});
+
+test('any other command refuses a second stack, but not the same one twice', async () => {
+  await using account = await startAccount();
+  expect(await account.json('backup', '--stack', 'Other')).toMatchObject({
+    error: { message: 'backup takes one --stack, but got Ledger, Other; only status takes several' },
+  });
+  expect(await account.json('list', '--stack', 'Ledger')).toMatchObject({ ok: true });
+});
+
+test('a report, an approval and a recovery name the caller in STS, and two sessions are two people', async () => {
+  await using account = await startAccount('restore: { people: 2 }\n');
+  const ann = 'arn:aws:sts::111111111111:assumed-role/OnCall/ann';
+  expect(await account.json('report', '--out', 'audit')).toMatchObject({ report: { createdBy: ann } });
+
+  await account.json('restore', 'plan', '--out', 'plan.json');
+  expect(await account.json('restore', 'approve', 'plan.json')).toMatchObject({ approval: { user: ann } });
+  expect(JSON.stringify(await account.run('plan.json'))).toContain('needs 2 people');
+
+  account.state.caller = 'bob';
+  await account.run('plan.json');
+  const restored = (await readRestoreLog(account.vault, 'bank')).filter(({ act }) => act === 'restored');
+  expect(restored).toMatchObject([{ user: expect.stringMatching(/OnCall\/bob$/) }]);
+});
+
+test('`notify test --stack` fails for each address that gets no message', async () => {
+  await using account = await startAccount('notify: { emails: [a@example.com, b@example.com, c@example.com] }\n');
+  const subscriptions = [
+    { protocol: 'email', address: 'a@example.com', isConfirmed: true },
+    { protocol: 'email', address: 'b@example.com', isConfirmed: false },
+  ];
+  account.state.answer = { test: { outcome: 'sent', subscriptions } };
+  expect(await account.json('notify', 'test')).toMatchObject({
+    code: 'NOT_SENT',
+    receivers: [
+      { receiver: 'a@example.com', status: 'sent' },
+      { receiver: 'b@example.com', status: 'failed', error: { message: 'the subscription is not confirmed' } },
+      { receiver: 'c@example.com', status: 'failed', error: { remedy: expect.stringContaining('aws sns subscribe') } },
+    ],
+  });
+
+  account.state.answer = { errorMessage: 'Task timed out' };
+  expect(await account.json('notify', 'test')).toMatchObject({ code: 'WATCHDOG_UNAVAILABLE' });
+});
