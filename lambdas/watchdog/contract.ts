@@ -5,10 +5,13 @@ import { NetworkName } from '../../src/core/names.ts';
 import { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
+/** An optional variable, because an update does not change a function's code and variables at once: the topic's ARN. */
+export const MESSAGE_TOPIC = 'MESSAGE_TOPIC';
+
 /** Measures in the vault whether every node could be restored now, writes metrics, and sends new problems. */
 export const watchdog = defineStep({
   name: 'watchdog',
-  env: [...VAULT_ENV, 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY', 'MESSAGE_TOPIC'],
+  env: [...VAULT_ENV, 'SIGNING_KEY', 'ENVELOPE_KEY', 'BUCKET_KEY'],
   /** The schedule passes the watched nodes as input, because they would not fit into the Lambda's environment. */
   input: z.strictObject({
     network: NetworkName,

@@ -18,7 +18,7 @@ import { createCachedRetainedSetsReader } from '../../src/vault/rotation/retaine
 import { serve } from '../serve.ts';
 import { createEmfGauges } from '../shared/emf-gauges.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
-import { watchdog } from './contract.ts';
+import { MESSAGE_TOPIC, watchdog } from './contract.ts';
 import { createMessenger } from './messages.ts';
 import { run } from './run.ts';
 
@@ -35,14 +35,15 @@ export const handler = serve(watchdog, run, (env, journal) => {
   const [, , , region = '', account = ''] = env.BUCKET_KEY.split(':');
   const ports = createVersionedVaultPorts(env);
   const vault = withRequestLimit(ports.vault);
-  const topic = openMessageTopic(createAwsClient(SNSClient, MESSAGE_LIMITS), env.MESSAGE_TOPIC);
+  const topicArn = process.env[MESSAGE_TOPIC];
+  const topic = topicArn && openMessageTopic(createAwsClient(SNSClient, MESSAGE_LIMITS), topicArn);
   return {
     ...ports,
     vault,
     journal,
     lookupProtocol: getProtocol,
     gauges: createEmfGauges(),
-    messenger: createMessenger({ vault, clock: ports.clock, topic, journal }),
+    messenger: topic ? createMessenger({ vault, clock: ports.clock, topic, journal }) : undefined,
     publicKeyPem: createKmsSigner(kms, env.SIGNING_KEY).publicKeyPem,
     keys: [env.SIGNING_KEY],
     vaultKeys: [env.ENVELOPE_KEY, env.BUCKET_KEY],

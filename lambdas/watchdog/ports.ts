@@ -29,5 +29,5 @@ export interface WatchdogPorts
   readonly fetchSnapshotInventory: (network: string, servers?: readonly RdsRef[]) => Promise<SnapshotInventory>;
   readonly fetchSnapshotQuotas: () => Promise<SnapshotQuotas>;
   /** If absent, problems are only logged. */
-  readonly messenger?: Messenger;
+  readonly messenger?: Messenger | undefined;
 }

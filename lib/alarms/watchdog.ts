@@ -2,7 +2,7 @@ import { Duration, Lazy, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type { Construct } from 'constructs';
-import { watchdog } from '../../lambdas/watchdog/contract.ts';
+import { MESSAGE_TOPIC, watchdog } from '../../lambdas/watchdog/contract.ts';
 import { MESSAGES_PREFIX } from '../../src/core/checks/messages.ts';
 import type { WatchedNode } from '../../src/core/checks/watched-node.ts';
 import type { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
@@ -57,11 +57,11 @@ export class Watchdog extends StepLambda<typeof watchdog> {
         SIGNING_KEY: storage.signingKey.keyArn,
         ENVELOPE_KEY: storage.envelopeKey.keyArn,
         BUCKET_KEY: storage.bucketKey.keyArn,
-        MESSAGE_TOPIC: messageTopicArn,
       },
       grant: (role) => allowCheckingVault(role, storage),
     });
     this.#network = storage.network;
+    this.lambda.addEnvironment(MESSAGE_TOPIC, messageTopicArn);
     // No retries: the next scheduled invocation takes the same measurements.
     this.lambda.configureAsyncInvoke({ retryAttempts: 0, maxEventAge: Duration.minutes(5) });
     this.scheduleRole = createScheduleRole(this, {

@@ -124,7 +124,7 @@ describe('the watchdog', () => {
     });
   });
 
-  test('the monitoring Lambda may read backup metadata, but may not write, or read dumps or secrets', () => {
+  test('the monitoring Lambda may read backup metadata, but may not read dumps or secrets, and writes only its messages', () => {
     const policies = made.template.findResources('AWS::IAM::Policy');
     const own = Object.entries(policies).filter(([id]) => id.includes('WatchdogRole'));
     const actions = own.flatMap(([, { Properties }]) =>
@@ -134,6 +134,7 @@ describe('the watchdog', () => {
       'ec2:DescribeSecurityGroups',
       'kms:Decrypt',
       'kms:DescribeKey',
+      'kms:GenerateDataKey',
       'kms:GetPublicKey',
       'logs:CreateLogStream',
       'logs:PutLogEvents',
@@ -146,16 +147,32 @@ describe('the watchdog', () => {
       'rds:DescribeDBSnapshots',
       'rds:DescribeDBSubnetGroups',
       'rds:DescribeOptionGroups',
+      's3:AbortMultipartUpload',
       's3:GetLifecycleConfiguration',
       's3:GetObject',
       's3:GetObjectVersion',
       's3:ListBucket',
       's3:ListBucketVersions',
+      's3:PutObject',
       'secretsmanager:DescribeSecret',
+      'sns:ListSubscriptionsByTopic',
+      'sns:Publish',
       'xray:PutTelemetryRecords',
       'xray:PutTraceSegments',
     ]);
     expect(JSON.stringify(own)).not.toContain('/runs/*');
+
+    const statements: { Action: string | string[] }[] = own.flatMap(([, each]) => each['Properties'].PolicyDocument.Statement);
+    const writes = statements.filter(({ Action }) => Action.includes('s3:PutObject'));
+    expect(JSON.stringify(writes).match(/\/acme\/[^"]*/g)).toEqual(['/acme/canary/messages/*']);
+  });
+
+  test('the addresses of `notify.emails` are subscribed to its messages, which no alarm uses', () => {
+    const Subscription = [{ Protocol: 'email', Endpoint: 'ops@example.com' }];
+    const [topic = '', ...others] = Object.keys(made.template.findResources('AWS::SNS::Topic', { Properties: { Subscription } }));
+
+    expect([topic, others]).toEqual([expect.stringContaining('Messages'), []]);
+    expect(JSON.stringify(made.template.findResources('AWS::CloudWatch::Alarm'))).not.toContain(topic);
   });
 });
 

@@ -130,7 +130,8 @@ describe('the database probe', () => {
 
   test('subnets without a route to the APIs are refused, for the probe and for the step that invokes it', () => {
     const { stack } = createProbedStack((vpc) => ({ vpc }));
-    expect(() => readResources(stack)).toThrow(/endpoints for rds, secretsmanager,.*endpoints for lambda,/s);
+    for (const missing of ['rds, secretsmanager', 'lambda'])
+      Annotations.fromStack(stack).hasError('*', Match.stringLikeRegexp(`endpoints for ${missing},`));
   });
 
   test('imported subnets get a warning', () => {
@@ -366,7 +367,8 @@ describe('with resources that the app defines', () => {
   });
 
   test('each alarm notifies the user’s own SNS topic once, with no warning about missing recipients', () => {
-    template.resourceCountIs('AWS::SNS::Topic', 1);
+    // The other one is for the watchdog's messages.
+    template.resourceCountIs('AWS::SNS::Topic', 2);
     const alarms = Object.entries(template.findResources('AWS::CloudWatch::Alarm')).filter(
       ([id]) => !id.startsWith('Loss'),
     );
