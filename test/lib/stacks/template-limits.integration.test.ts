@@ -96,9 +96,10 @@ test.each([
 );
 
 test.each([
-  { resources: 124, settings: { aws: { objectLock: { renew: false } } } },
+  // The changelog states the one more for the topic of messages.
+  { resources: 125, settings: { aws: { objectLock: { renew: false } } } },
   // The changelog states these seven more.
-  { resources: 131, settings: {} },
+  { resources: 132, settings: {} },
 ])('a stack with one node has room for all but $resources resources, with $settings', ({ resources, settings }) => {
   const app = new App({ outdir, context: { [UNBUNDLED]: true } });
   const stack = new Stack(app, 'Mine');
