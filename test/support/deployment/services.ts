@@ -130,6 +130,10 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       record({ action: `ec2:${action}`, resource: '*' });
       return response.end(encode(action, {}));
     }
+    if (service === 'sns' && action === 'Publish') {
+      record({ action: 'sns:Publish', resource: params['TopicArn'] });
+      return response.end(encode(action, { MessageId: 'message' }));
+    }
     if (action === 'AssumeRole') {
       record({ action: 'sts:AssumeRole', resource: params['RoleArn'] });
       const AccessKeyId = params['RoleArn'].split('/').at(-1);
