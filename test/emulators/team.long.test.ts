@@ -68,7 +68,8 @@ describeWithEmulator('ministack', 'a team’s messages, duties and teardown', (p
 
   beforeAll(async () => {
     emulator = await startMinistack(python, { enforced: true });
-    aws = createAwsCli(emulator);
+    // For SQS, this AWS CLI ignores the variable with the endpoint.
+    aws = (...args) => createAwsCli(emulator)('--endpoint-url', emulator.endpoint, ...args);
     await createDatabase(new RDSClient(emulator.connection), 'acme-participant');
     example = await ExampleApp.prepare(emulator);
     example.source = SOURCE;
@@ -150,7 +151,8 @@ describeWithEmulator('ministack', 'a team’s messages, duties and teardown', (p
       '--no-enable-termination-protection',
     );
     await example.runCdk('destroy', '--force', 'Ledger');
-    await runShellCommand(commands, { env, cwd: emulator.home });
+    const toEmulator = `aws() { command aws --endpoint-url ${emulator.endpoint} "$@"; }`;
+    await runShellCommand(`${toEmulator}\n${commands}`, { env, cwd: emulator.home });
 
     expect(await list('logs', 'describe-log-groups', 'logGroups[].logGroupName')).toEqual(['theirs']);
     expect(await list('secretsmanager', 'list-secrets', 'SecretList[].Name')).toEqual([

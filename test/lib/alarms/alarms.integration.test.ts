@@ -162,14 +162,18 @@ describe('the watchdog', () => {
     ]);
     expect(JSON.stringify(own)).not.toContain('/runs/*');
 
-    const statements: { Action: string | string[] }[] = own.flatMap(([, each]) => each['Properties'].PolicyDocument.Statement);
+    const statements: { Action: string | string[] }[] = own.flatMap(
+      ([, each]) => each['Properties'].PolicyDocument.Statement,
+    );
     const writes = statements.filter(({ Action }) => Action.includes('s3:PutObject'));
     expect(JSON.stringify(writes).match(/\/acme\/[^"]*/g)).toEqual(['/acme/canary/messages/*']);
   });
 
   test('the addresses of `notify.emails` are subscribed to its messages, which no alarm uses', () => {
     const Subscription = [{ Protocol: 'email', Endpoint: 'ops@example.com' }];
-    const [topic = '', ...others] = Object.keys(made.template.findResources('AWS::SNS::Topic', { Properties: { Subscription } }));
+    const [topic = '', ...others] = Object.keys(
+      made.template.findResources('AWS::SNS::Topic', { Properties: { Subscription } }),
+    );
 
     expect([topic, others]).toEqual([expect.stringContaining('Messages'), []]);
     expect(JSON.stringify(made.template.findResources('AWS::CloudWatch::Alarm'))).not.toContain(topic);
