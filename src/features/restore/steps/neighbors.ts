@@ -1,3 +1,4 @@
+import { ProbeUnavailable } from '../../../core/aws/probe.ts';
 import { type LedgerholdError } from '../../../core/errors.ts';
 import {
   describeNeighborLoss,
@@ -130,13 +131,17 @@ function reportUnlisted({ isDryRun }: RunState, failures: readonly LedgerholdErr
   return cannotTell(`the server’s databases could not be listed: ${seen.detail}`);
 }
 
-/** A server that is lost, emptied or out of reach shows no neighbors. The plan and the outcome say so. */
+/**
+ * A server that is lost, emptied or out of reach shows no neighbors, and the plan and the outcome say so. Neither does an
+ * older probe, which fails at this question alone. One that always fails holds up the other checks.
+ */
 const isServerInUse = (failure: LedgerholdError): boolean =>
   isServerFullError(failure) ||
   (isUnread(failure instanceof DatabaseUnseen ? failure.cause : failure) &&
     !admitsNoClient(failure) &&
     !isRoleMissing(failure) &&
-    !isRefusedQuestion(failure));
+    !isRefusedQuestion(failure) &&
+    !(failure.cause instanceof ProbeUnavailable));
 
 interface Unaccepted {
   readonly neighbors?: string;
