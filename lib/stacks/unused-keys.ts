@@ -8,8 +8,8 @@ import { buildBackupProps } from './backup-props.ts';
 /** Whoever writes these expects them to work without a machine that runs `serve`. */
 const MISLEADING_KEY = /^(notify\.|secondVault\.|restoreTests$)/;
 
-/** Restore tests take the database's name from these, in the config that the stack stores. */
-const STORED_KEY = /\.positions\.(url|databaseName)$/;
+/** Restore tests and the recovery workflow read these in the config that the stack stores. */
+const STORED_KEY = /\.(positions\.(url|databaseName)|eks\.replicasIgnored)$/;
 
 /**
  * Gives a copy of the config that notices which keys are read. Once the stacks are built from it, `listRemarks` names

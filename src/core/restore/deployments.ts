@@ -229,7 +229,7 @@ function buildEksControl(eks: EksWorkloads): NodeControl {
     return {
       stop: {
         run: `${formatBlockCommand(eks, 'set', names)} && ${scaleTo(0)}`,
-        why: `block and stop ${what}, ${where}`,
+        why: `block and stop ${what}, ${where}; if the cluster lacks the start block’s manifest, suspend Argo CD or Flux first`,
       },
       start: { run: start.join(' && '), why: `lift the block, and start ${what}, ${where}` },
     };

@@ -1,9 +1,18 @@
+import { toWorkloadScope } from '../../../core/restore/deployments.ts';
 import { quoteShellArg, quoteShellPath } from '../../../core/text/shell-quote.ts';
 import type { SpliceNode } from '../schema.ts';
 
 type Deployment = NonNullable<SpliceNode['deployment']>;
 export type Compose = NonNullable<Deployment['compose']>;
 export type Kubernetes = NonNullable<Deployment['kubernetes']>;
+
+/** A person uses kubectl and Helm on EKS as on any other cluster. */
+export function findKubernetes(deployment: Deployment | undefined): Kubernetes | undefined {
+  if (deployment?.eks === undefined) return deployment?.kubernetes;
+
+  const { namespace, deployments } = toWorkloadScope(deployment.eks);
+  return { namespace, deployments: [...deployments] };
+}
 
 /** One manual step: a title, and the commands to paste. */
 export interface ManualStep {

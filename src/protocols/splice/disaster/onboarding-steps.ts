@@ -9,6 +9,7 @@ import {
   explainPlaceholders,
   hasOption,
   hasSponsorOptionInStartCommand,
+  findKubernetes,
   type Kubernetes,
   type ManualStep,
   parsePartyHint,
@@ -45,7 +46,8 @@ interface DeploymentSteps {
 }
 
 export function buildOnboardingSteps(node: SpliceNode, onboarding: Onboarding): ManualStep[] {
-  const { compose, kubernetes } = node.deployment ?? {};
+  const compose = node.deployment?.compose;
+  const kubernetes = findKubernetes(node.deployment);
   const { id, file, valuesFile, walletSteps, backup, podExec } = onboarding;
   const { onboard, settle, remove } =
     kubernetes === undefined || valuesFile === undefined

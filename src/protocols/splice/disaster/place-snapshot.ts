@@ -7,6 +7,7 @@ import {
   type Compose,
   formatSteps,
   hasSponsorOptionInStartCommand,
+  findKubernetes,
   type Kubernetes,
   type ManualStep,
   SPLICE_FOLDER,
@@ -79,7 +80,8 @@ function buildMigrationSteps(
   file: string,
   { formatCommand }: LedgerCommandPorts,
 ): ManualStep[] {
-  const { compose, kubernetes } = deployment ?? {};
+  const compose = deployment?.compose;
+  const kubernetes = findKubernetes(deployment);
   const removeSnapshotCommand = formatCommand(`splice remove-snapshot --node ${record.node} --at ${record.confirmed}`);
   const steps =
     kubernetes === undefined

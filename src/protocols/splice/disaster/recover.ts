@@ -10,7 +10,7 @@ import type { DumpCommandPorts, LedgerCommand, LedgerCommandPorts } from '../../
 import { type IdentitiesFacts, parseIdentitiesFacts } from '../identities-schema.ts';
 import type { SpliceNode } from '../schema.ts';
 import { readAppRecords } from './app-records.ts';
-import { formatSteps } from './deployment.ts';
+import { findKubernetes, formatSteps } from './deployment.ts';
 import { IdentitiesUnusable, NameRefused, NoIdentities } from './errors.ts';
 import { RecoverJson } from './json.ts';
 import { buildOnboardingSteps, formatTemporaryValues, type Onboarding } from './onboarding-steps.ts';
@@ -65,7 +65,7 @@ export const recover: LedgerCommand<SpliceNode, DumpCommandPorts> = {
         ports,
       );
       const chooseValuesFile = async (name: string) =>
-        node.deployment?.kubernetes &&
+        findKubernetes(node.deployment) &&
         ports.resolveNewFilePath(join(dirname(await source.chooseFile(name)), `values-${name}.yaml`));
       const reserved = await reserveParticipantId(ports.records, {
         name: newId,
