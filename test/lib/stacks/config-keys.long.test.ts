@@ -104,6 +104,8 @@ test('no config key is silently ignored by an AWS deployment', () => {
   // Restore tests read these from the published document, which is left out here.
   const stored = ['participant.inApp', 'first.positions.url', 'first.positions.databaseName'];
   const effective = new Set(stored.map((key) => `nodes[].components.${key}`));
+  // The recovery workflow reads it there too.
+  effective.add('nodes[].deployment.eks.replicasIgnored');
   // The second account's quota decides only about warnings.
   for (const kind of ['instances', 'clusters']) effective.add(`secondVault.snapshotQuota.${kind}`);
   // It only tells whether two databases share a volume, which can change their order.

@@ -27,7 +27,7 @@ import type { NodeOptions } from '../../fakes/multichain/node.ts';
 import { buildQbftSeal, buildToyChain, type ToyChain } from '../chain/toy-chain.ts';
 import { buildBranch, extendChain } from '../chain/toy-network.ts';
 import { startLightningRpc } from '../lightning-rpc.ts';
-import { serve, serveTcp } from '../loopback.ts';
+import { readRequestBody, serve, serveTcp } from '../loopback.ts';
 import { startNodeWithAllKeys } from '../multichain.ts';
 import { writeFakeBackrest } from '../postgres/fake-backrest.ts';
 import { recordOverdueRead } from '../read-back/overdue.ts';
@@ -253,6 +253,17 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       site.setNodes(node.replace(/ }$/, ', deployment: { compose: { dir: ./gone } } }')),
     ),
     message: /gone does not exist/,
+  },
+  'start-block': {
+    cause: afterUsers(async (site, { node }) => {
+      const answer = (body: string) => ({ answer: JSON.parse(body || '{}').verb === 'listBlocks' ? ['participant'] : [] });
+      const lambda = await serve(async (request, response) => {
+        response.end(JSON.stringify(answer(await readRequestBody(request))));
+      });
+      process.env['AWS_ENDPOINT_URL_LAMBDA'] = site.keep(lambda).origin;
+      await site.setNodes(addKeys(node, 'deployment: { eks: { cluster: a, namespace: b, deployments: [participant] } }'));
+    }),
+    message: /left the start of users blocked/,
   },
   state: {
     cause: afterUsers((site) => {

@@ -72,6 +72,26 @@ const withStandby = (keys: object) => {
 /** Small configs with the keys that examples/on-aws leaves out. Values differ, so that a template shows whose they are. */
 export const DEPLOYABLE: readonly object[] = [
   withStandby({ password: createSecret(), required: true }),
+  withNodes(
+    ...[
+      {
+        eks: {
+          cluster: 'eks-cluster',
+          namespace: 'eks-namespace',
+          deployments: ['eks-participant'],
+          apps: ['eks-app'],
+          replicasIgnored: true,
+          subnets: ['subnet-0e0e0e0e'],
+          securityGroups: ['sg-0e0e0e0e'],
+        },
+      },
+      { kubernetes: { namespace: 'validator', deployments: ['participant'] } },
+      { ecs: { cluster: 'unused-cluster', services: ['unused-service'] } },
+      { compose: { dir: '.' } },
+      { systemd: { units: ['node'] } },
+      { commands: { start: 'true', stop: 'true' } },
+    ].map((deployment, n) => ({ ...canton, name: `n${n}`, components: { participant: { rds: `db-${n}` } }, deployment })),
+  ),
   // Without aspects, only the ARN of the delivery role shows the path.
   withKeys({
     aws: { ...aws, rolePath: '/company/', recoveryWorkflow: true },

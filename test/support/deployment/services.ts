@@ -88,6 +88,12 @@ export async function serveAws(resources: readonly Resource[], hooks: ServiceHoo
       record({ action: 'lambda:GetAccountSettings', resource: '*' });
       return response.end(JSON.stringify({ AccountLimit: { UnreservedConcurrentExecutions: 10 } }));
     }
+    if (service === 'eks') {
+      const { account, region } = resources.find(({ name }) => name === role) ?? {};
+      const resource = `arn:aws:eks:${region}:${account}:cluster/${request.url?.split('/')[2]}`;
+      record({ action: 'eks:DescribeCluster', resource });
+      return response.writeHead(404, { 'x-amzn-errortype': 'ResourceNotFoundException' }).end('{}');
+    }
     if (service === 'lambda') {
       const name = request.url?.split('/')[3] ?? '';
       const resource = resources.find((each) => each.name === name)?.arn ?? name;
