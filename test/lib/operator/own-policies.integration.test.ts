@@ -151,6 +151,7 @@ async function startNodes() {
     protocol: canton
     vpc: ${VPC}
     probe: { subnets: [subnet-0a1b2c3d], securityGroups: [sg-0a1b2c3d] }
+    deployment: { eks: { cluster: ledger, namespace: validator, deployments: [participant] } }
     components:
       participant:
         rds: probed
@@ -524,11 +525,14 @@ describe('with the construct’s grants and the stack’s name', () => {
     expect(await runAs(role, command)).toEqual({ exit, denials: [] });
   });
 
-  test('with the `read` grant, `status` succeeds although it may not invoke the probe', async () => {
-    expect(await runAs('read', 'status')).toEqual({
-      exit: 0,
-      denials: [expect.stringMatching(/lambda:InvokeFunction .*_Probe_probed$/)],
-    });
+  test('with the `read` grant, `status` succeeds although it may not invoke a node’s functions', async () => {
+    const { exit, denials } = await runAs('read', 'status');
+
+    expect([exit, ...denials.toSorted()]).toEqual([
+      0,
+      expect.stringMatching(/lambda:InvokeFunction .*_Eks_probed$/),
+      expect.stringMatching(/lambda:InvokeFunction .*_Probe_probed$/),
+    ]);
   });
 
   test('the CDK construct’s `hold` and `maintenance` grants allow their commands', () => {

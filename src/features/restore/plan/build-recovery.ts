@@ -34,7 +34,7 @@ export function toDeploymentSteps(
   plan: RestorePlan,
   steps: readonly Step[],
 ): DeploymentSteps {
-  const { compose, kubernetes } = findSetNode(ctx, plan.network, plan.node)?.deployment ?? {};
-  const kind = (compose && 'compose') ?? (kubernetes && 'kubernetes') ?? 'other';
+  const { compose, kubernetes, eks } = findSetNode(ctx, plan.network, plan.node)?.deployment ?? {};
+  const kind = (compose && 'compose') ?? ((kubernetes ?? eks) && 'kubernetes') ?? 'other';
   return { kind, stop: listDirections(steps, 'stop'), start: listDirections(steps, 'start') };
 }

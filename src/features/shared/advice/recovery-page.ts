@@ -144,7 +144,8 @@ function formatStackRecovery({ stack, config: { aws, nodes } }: PageSource): str
 /** The config's addresses work only inside the cluster. */
 function formatChartRecovery({ signing, nodes }: PageSource['config']): string[] {
   const [node] = nodes;
-  const namespace = node?.protocol === 'splice' ? node.deployment?.kubernetes?.namespace : undefined;
+  const cluster = node?.deployment?.kubernetes ?? node?.deployment?.eks;
+  const namespace = node?.protocol === 'splice' ? cluster?.namespace : undefined;
   if (signing.keyFile !== POD_KEY_FILE || namespace === undefined) return [];
   return [
     `In Kubernetes, first install Splice’s charts again. Add --namespace ${namespace} to the first command, and follow what it prints instead of the second.`,
