@@ -256,12 +256,16 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   'start-block': {
     cause: afterUsers(async (site, { node }) => {
-      const answer = (body: string) => ({ answer: JSON.parse(body || '{}').verb === 'listBlocks' ? ['participant'] : [] });
+      const answer = (body: string) => ({
+        answer: JSON.parse(body || '{}').verb === 'listBlocks' ? ['participant'] : [],
+      });
       const lambda = await serve(async (request, response) => {
         response.end(JSON.stringify(answer(await readRequestBody(request))));
       });
       process.env['AWS_ENDPOINT_URL_LAMBDA'] = site.keep(lambda).origin;
-      await site.setNodes(addKeys(node, 'deployment: { eks: { cluster: a, namespace: b, deployments: [participant] } }'));
+      await site.setNodes(
+        addKeys(node, 'deployment: { eks: { cluster: a, namespace: b, deployments: [participant] } }'),
+      );
     }),
     message: /left the start of users blocked/,
   },

@@ -90,7 +90,12 @@ export const DEPLOYABLE: readonly object[] = [
       { compose: { dir: '.' } },
       { systemd: { units: ['node'] } },
       { commands: { start: 'true', stop: 'true' } },
-    ].map((deployment, n) => ({ ...canton, name: `n${n}`, components: { participant: { rds: `db-${n}` } }, deployment })),
+    ].map((deployment, n) => ({
+      ...canton,
+      name: `n${n}`,
+      components: { participant: { rds: `db-${n}` } },
+      deployment,
+    })),
   ),
   // Without aspects, only the ARN of the delivery role shows the path.
   withKeys({

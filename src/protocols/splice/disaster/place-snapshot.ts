@@ -5,9 +5,9 @@ import type { SpliceNode } from '../schema.ts';
 import {
   buildStartCommand,
   type Compose,
+  findKubernetes,
   formatSteps,
   hasSponsorOptionInStartCommand,
-  findKubernetes,
   type Kubernetes,
   type ManualStep,
   SPLICE_FOLDER,
