@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isOlderVersion } from '../../../core/parsing/versions.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
-import { buildAgentJar } from '../../../io/process/java-agent.ts';
+import { buildAgentJar, type Instruction } from '../../../io/process/java-agent.ts';
 import type { ProgramEnd } from '../../../io/process/program.ts';
 import { getLowercasedGenesisConfig } from './rules.ts';
 
@@ -12,6 +12,9 @@ import { getLowercasedGenesisConfig } from './rules.ts';
 
 /** From here on the import makes that choice itself, and the class that the agent calls is gone. */
 const FAST_BESU = '26.4.0';
+
+/** Before this, the agent may not call `setupLogging`. */
+const FIRST_WITH_PUBLIC_LOGGING = '23.4.0';
 
 const CRYPTO = 'org/hyperledger/besu/crypto';
 const ALGORITHM = `${CRYPTO}/SignatureAlgorithmType`;
@@ -45,7 +48,7 @@ export async function importWithAgent(setup: ImportSetup, run: RunImport): Promi
   if (version !== undefined && !isOlderVersion(version, FAST_BESU)) return run(environment);
   const jar = join(setup.work, 'ledgerhold-agent.jar');
   const { eccurve } = getLowercasedGenesisConfig(JSON.parse(await readFile(setup.genesis, 'utf8')));
-  await writeFile(jar, buildBesuAgent(typeof eccurve === 'string' ? eccurve : 'secp256k1'));
+  await writeFile(jar, buildBesuAgent(typeof eccurve === 'string' ? eccurve : 'secp256k1', version));
   // Besu's start script evaluates the variable as shell words.
   const options =
     `${environment['BESU_OPTS'] ?? ''} ${quoteShellArg(`-javaagent:${setup.toClientPath?.(jar) ?? jar}`)}`.trim();
@@ -63,10 +66,14 @@ export async function importWithAgent(setup: ImportSetup, run: RunImport): Promi
   return run(environment);
 }
 
-const buildBesuAgent = (curve: string): Uint8Array =>
-  buildAgentJar([
-    // As Besu's `main` does, before any class has a logger.
-    ['invokestatic', 'org/hyperledger/besu/Besu', 'setupLogging', '()V'],
+function buildBesuAgent(curve: string, version: string | undefined): Uint8Array {
+  // As Besu's `main` does, before any class has a logger.
+  const setUpLogging: Instruction[] = isOlderVersion(version, FIRST_WITH_PUBLIC_LOGGING)
+    ? []
+    : [['invokestatic', 'org/hyperledger/besu/Besu', 'setupLogging', '()V']];
+
+  return buildAgentJar([
+    ...setUpLogging,
     ['ldc_w', curve],
     ['invokestatic', ALGORITHM, 'create', `(Ljava/lang/String;)L${ALGORITHM};`],
     ['invokestatic', `${CRYPTO}/SignatureAlgorithmFactory`, 'setInstance', `(L${ALGORITHM};)V`],
@@ -74,3 +81,4 @@ const buildBesuAgent = (curve: string): Uint8Array =>
     ['ldc_w', AGENT_RAN],
     ['invokevirtual', 'java/io/PrintStream', 'println', '(Ljava/lang/String;)V'],
   ]);
+}

@@ -66,3 +66,11 @@ test.each([
   await play([[0]], config);
   expect(readFileSync(jar, 'latin1').match(/secp256.1/g)).toEqual([curve]);
 });
+
+test.each([
+  ['22.10.3', false],
+  ['23.4.0', true],
+])('the agent for Besu %s calls its `setupLogging` only if that is public: %s', async (version, isCalled) => {
+  await play([[0]], {}, version);
+  expect(readFileSync(jar, 'latin1').includes('setupLogging')).toBe(isCalled);
+});
