@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Instant, NetworkName, NodeName, Seq, Sha256 } from '../names.ts';
+import { MAX_VAULT_DOCUMENT_BYTES } from '../parsing/input-limits.ts';
 
 /** A node's public key, as in its enode URL. */
 export const NodeId = z.string().regex(/^[0-9a-f]{128}$/, { error: 'write the 128 digits between enode:// and @' });
@@ -56,3 +57,6 @@ export function chooseNodeId(
 ): string {
   return recorded === undefined || isValidator(seen) === true ? seen : recorded;
 }
+
+/** For one file or folder of a node. Its record has the bytes in base64 twice over. */
+export const MAX_NODE_FILE_BYTES = MAX_VAULT_DOCUMENT_BYTES / 4;

@@ -96,7 +96,7 @@ run('a Besu validator under Compose is recovered, but never onto a new chain', a
 
   machine.changeRestore(['files'], ['config/besu/config.toml']);
   expect(await machine.run('backup')).toMatchObject({ exit: 0 });
-  expect((await machine.run('doctor')).stdout).toContain('permissions_config.toml');
+  expect((await machine.run('doctor')).stdout).toContain(`no backup has: ${machine.at('config/besu')}`);
   const { hash } = (await machine.ask('eth_getBlockByNumber', '0xa', false)) as { hash: string };
 
   await machine.compose('stop');

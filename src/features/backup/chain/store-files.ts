@@ -3,9 +3,13 @@ import { statSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
-import { type FileContents, formatNodeId, type StoredNodeFile } from '../../../core/chain/identity.ts';
+import {
+  type FileContents,
+  formatNodeId,
+  MAX_NODE_FILE_BYTES,
+  type StoredNodeFile,
+} from '../../../core/chain/identity.ts';
 import { defineError, LedgerholdError } from '../../../core/errors.ts';
-import { MAX_VAULT_DOCUMENT_BYTES } from '../../../core/parsing/input-limits.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { decodeText } from '../../../core/text/decode-text.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
@@ -21,9 +25,6 @@ import { readMacKey } from '../store-config.ts';
 import { formatOtherKeyRemedy, listBackedUpPaths, type OwnNode, readOwnNode } from './own-node.ts';
 
 export const NodeFileUnusable = defineError('NodeFileUnusable', 'usage');
-
-/** A record has the bytes in base64 twice over. */
-const MAX_BYTES = MAX_VAULT_DOCUMENT_BYTES / 4;
 
 type Ports = Pick<SigningPorts, 'vault' | 'clock'> & { readonly warn: (text: string) => void };
 
@@ -186,9 +187,9 @@ async function readContents(path: string, isKey: boolean): Promise<{ contents: F
     const stats = await stat(join(path, name));
     if (!stats.isFile()) continue;
     bytes += stats.size + name.length;
-    if (bytes > MAX_BYTES)
+    if (bytes > MAX_NODE_FILE_BYTES)
       throw new NodeFileUnusable(
-        `it has more than ${formatBytes(MAX_BYTES)}`,
+        `it has more than ${formatBytes(MAX_NODE_FILE_BYTES)}`,
         'Name only keys and settings, and no database.',
       );
     contents[name] = await readFile(join(path, name), 'base64');

@@ -15,7 +15,12 @@ import { compareWithRunningNode, type NodeComparison } from '../../restore/ledge
 import { assertImagePresent } from '../../restore/ledgers/chain/container.ts';
 import { tryReadConfigFile } from '../../restore/ledgers/chain/import-options.ts';
 import { findMountProblem } from '../../restore/ledgers/chain/mounted-datadir.ts';
-import type { ServiceFiles } from '../../restore/ledgers/chain/service-files.ts';
+import {
+  describeLeftOut,
+  findMountedFiles,
+  LEFT_OUT_REMEDY,
+  mergeWithMounted,
+} from '../../restore/ledgers/chain/mounted-files.ts';
 import { resolveProgram } from '../../restore/ledgers/chain/settings.ts';
 import { describeUnsavedFiles, listUnsavedFiles } from '../../restore/ledgers/chain/unsaved-files.ts';
 import type { CheckContext } from '../check.ts';
@@ -27,7 +32,7 @@ export async function checkNodeSetup(ctx: CheckContext, node: EthereumNode): Pro
 
   const findings = [
     ...(comparison === undefined ? [] : toFindings(comparison)),
-    ...(await checkReferencedFiles(ctx, node, comparison?.files)),
+    ...(await checkReferencedFiles(ctx, node, comparison)),
     ...(hasDifference ? [] : await checkContainer(ctx, node)),
   ];
   return findings.map((finding) => ({ ...finding, text: `${node.name}: ${finding.text}` }));
@@ -45,9 +50,10 @@ function toFindings({ differences, unchecked }: NodeComparison): CheckFinding[] 
 async function checkReferencedFiles(
   ctx: CheckContext,
   node: EthereumNode,
-  ofProcess: ServiceFiles | undefined,
+  comparison: NodeComparison | undefined,
 ): Promise<CheckFinding[]> {
   const { client, restore } = node;
+  const { files: ofProcess, mounts: ofService } = comparison ?? {};
   const { container } = resolveProgram(client, restore, ctx.path);
   const datadir = restore?.datadir === undefined ? 'DATADIR' : ctx.path(restore.datadir);
   const setup = { client, places: { args: restore?.args ?? [], container, datadir }, environment: ctx.childEnv };
@@ -55,13 +61,30 @@ async function checkReferencedFiles(
   // A start script may copy the key to where the client reads it.
   const needsKeyFile = restore?.keyFile === undefined && restore?.keyKeptElsewhere !== true && !hasKeySecrets(node);
 
-  const unsaved = listUnsavedFiles({
+  const isBackedUp = (path: string) =>
+    listBackedUpPaths(ctx.config, node).some((each) => isWithin(ctx.path(each), path));
+  const named = listUnsavedFiles({
     ...setup,
     configText: await tryReadConfigFile(setup),
     seen: [ofProcess?.files ?? [], (needsKeyFile && ofProcess?.keyFile) || []].flat(),
-    isBackedUp: (path) => listBackedUpPaths(ctx.config, node).some((each) => isWithin(ctx.path(each), path)),
+    isBackedUp,
     isKeyKeptElsewhere: restore?.keyKeptElsewhere === true,
   });
+
+  const mounted = findMountedFiles({
+    client,
+    mounts: ofService ?? container?.mounts ?? {},
+    datadir,
+    configFolder: ctx.path('.'),
+    isBackedUp: (path) => isBackedUp(path) || path === ofProcess?.keyFile || named.some((each) => isWithin(each, path)),
+  });
+  const findings = toUnsavedFindings(ctx, mergeWithMounted(named, mounted));
+  if (mounted.leftOut.length > 0)
+    findings.push(toSkippedFinding('NODE_NOT_COMPARED', describeLeftOut(mounted), LEFT_OUT_REMEDY));
+  return findings;
+}
+
+function toUnsavedFindings(ctx: CheckContext, unsaved: readonly string[]): CheckFinding[] {
   if (unsaved.length === 0) return [];
 
   // A member's copy cannot hold a node's files.

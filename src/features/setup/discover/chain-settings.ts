@@ -6,6 +6,7 @@ import type { ComposeProject } from '../../../core/restore/compose-call.ts';
 import type { Client } from '../../../protocols/ethereum/clients.ts';
 import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
+import { isWithin } from '../../../protocols/ethereum/restore/mounts.ts';
 import {
   adviseMount,
   type ComposeModel,
@@ -14,11 +15,19 @@ import {
   locateServicePath,
   readServiceMounts,
   type ServiceMounts,
+  type UnmountedData,
 } from '../../restore/ledgers/chain/compose-service.ts';
 import { type ImageDefaults, readImageDefaults } from '../../restore/ledgers/chain/image-defaults.ts';
+import { compareDatadirs, locateSplitDatadir } from '../../restore/ledgers/chain/mounted-datadir.ts';
+import {
+  describeLeftOut,
+  findMountedFiles,
+  LEFT_OUT_REMEDY,
+  mergeWithMounted,
+} from '../../restore/ledgers/chain/mounted-files.ts';
 import { readRunningClient } from '../../restore/ledgers/chain/running-service.ts';
 import { readDeclaredClient, type ServiceClient, tryReadHostFile } from '../../restore/ledgers/chain/service-client.ts';
-import { locateServiceFiles, mayExist } from '../../restore/ledgers/chain/service-files.ts';
+import { locateServiceFiles, mayExist, type ServiceFiles } from '../../restore/ledgers/chain/service-files.ts';
 import type { DiscoveryContext } from './discovery.ts';
 import { selectServiceArgs } from './service-args.ts';
 
@@ -78,18 +87,40 @@ export async function describeService(
   if (unseen !== undefined) warn(unseen);
 
   const user = running?.user ?? service.user;
-  const { keyFile, files = [] } = seen === undefined ? {} : locateServiceFiles(client, seen, volumes);
+  const datadir =
+    seen?.datadir &&
+    locateDatadir(client, found, volumes, { inContainer: seen.datadir, program: running?.program }, warn);
+  const named = seen && locateServiceFiles(client, seen, volumes);
+  const keyFile = named?.keyFile ?? findMountedKey(node, volumes);
+  const files = addMountedFiles(ctx, client, volumes, { datadir, keyFile, files: named?.files ?? [] });
   return {
     restore: {
       container: { image, service: name, ...(user !== undefined && { user }), mounts: volumes.mounts },
       binary: chooseBinary(client, running?.program, defaults),
-      datadir: seen?.datadir && locateDatadir(found, volumes, seen.datadir, warn),
-      keyFile: keyFile ?? findMountedKey(node, volumes),
+      datadir,
+      keyFile,
       files: files.length > 0 ? files : undefined,
     },
     args: seen && chooseArgs(client, seen, volumes, warn),
     genesis: seen && (await readGenesis(seen, volumes)),
   };
+}
+
+/** Adds what only a start script reads to the files that options name. */
+function addMountedFiles(
+  ctx: DiscoveryContext,
+  client: Client,
+  { mounts }: ServiceMounts,
+  { datadir, keyFile, files }: ServiceFiles & { readonly datadir: string | undefined },
+): string[] {
+  const unnamed = datadir === undefined ? [] : CLIENT_COMMANDS[client].unnamedFiles.map((name) => join(datadir, name));
+  const isBackedUp = (path: string) => path === keyFile || [...files, ...unnamed].some((each) => isWithin(each, path));
+
+  const mounted = findMountedFiles({ client, mounts, datadir, configFolder: ctx.resolvePath('.'), isBackedUp });
+  if (mounted.leftOut.length > 0)
+    ctx.report({ type: 'warning', message: `${describeLeftOut(mounted)}. ${LEFT_OUT_REMEDY}` });
+
+  return mergeWithMounted(files, mounted);
 }
 
 /** Names the keys to fill in. `failure`: why the process was not seen. */
@@ -118,17 +149,25 @@ function chooseBinary(
 }
 
 function locateDatadir(
+  client: Client,
   { project, name }: FoundService,
   volumes: ServiceMounts,
-  inContainer: string,
+  { inContainer, program }: Pick<UnmountedData, 'inContainer' | 'program'>,
   warn: (message: string) => void,
 ): string {
   const mounted = locateServicePath(volumes, inContainer);
   if (mounted !== undefined) return mounted;
 
+  const split = locateSplitDatadir(client, volumes, inContainer);
+  if (split !== undefined) {
+    const problem = compareDatadirs({ client, service: name, datadir: split }, volumes, inContainer);
+    if (problem !== undefined) warn(`A recovery would fail, because ${problem.text}. ${problem.remedy}`);
+    return split;
+  }
+
   const advised = join(project.dir, `${name}-data`);
   warn(
-    `The service ${name} keeps its data in ${inContainer}, which is no folder of this machine. A recovery needs one. ${adviseMount(advised, inContainer)}`,
+    `The service ${name} keeps its data in ${inContainer}, which is no folder of this machine. A recovery needs one. ${adviseMount({ service: name, datadir: advised, inContainer, program })}`,
   );
   return advised;
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
@@ -22,6 +22,7 @@ const SECRET = randomUUID();
 let cwd: string;
 let stops: AsyncDisposableStack;
 let url: string;
+let ownNode: AsyncDisposableStack;
 
 const at = (path: string) => join(cwd, path);
 const read = (path: string) => readFileSync(at(path), 'utf8');
@@ -47,7 +48,8 @@ beforeEach(async () => {
   stops = new AsyncDisposableStack();
   cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-running-node-'));
   stops.defer(() => rmSync(cwd, { recursive: true }));
-  ({ url } = stops.use(await startFakeEthereumNode({ blocks, dialect: 'besu', nodeId: KEYS.own.id })));
+  ownNode = stops.use(new AsyncDisposableStack());
+  ({ url } = ownNode.use(await startFakeEthereumNode({ blocks, dialect: 'besu', nodeId: KEYS.own.id })));
 
   const volumes = ['data', 'config'].map((name) => ({ type: 'bind', source: at(name), target: `/node/${name}` }));
   const validator = { image: 'besu:1', ports: [{ published: new URL(url).port }], volumes };
@@ -70,6 +72,7 @@ beforeEach(async () => {
       image*) echo '${JSON.stringify(image)}';;
       *--entrypoint=id*) echo 'uid=0(root) gid=0(root)';;
       *--entrypoint=cat*) cat "image$last";;
+      *silent*--version) ;;
       *besu:23*--version) echo besu/v23.4.1/linux-x86_64;;
       *--version) echo besu/v26.2.0/linux-x86_64;;
     esac`,
@@ -108,6 +111,89 @@ test('`init` takes the options, the user and the files from the process, and bac
   await cli('restore', 'key', '--identity', 'identity.txt', '--to', 'restored');
   expect(read('restored')).toBe(KEYS.own.text);
   expect((await cli('doctor', '--verbose')).text).toContain('the restored data would suit the running node');
+});
+
+test('the files that only a start script reads are backed up, and `doctor` names those that no backup has', async () => {
+  write('config/QBFTgenesis.json', '{}');
+  write('data/node.env', 'ROLE=validator');
+  write('data/core', 'x'.repeat(2 ** 21));
+  startBesu(['--data-path=data', '--static-nodes-file=config/peers.json']);
+
+  const { text } = await cli('init', url);
+
+  expect(readRestore().files).toEqual([at('data/node.env'), at('config')]);
+  expect(text).toContain(`mounts what no backup has: ${at('data/core')}`);
+  expect((await cli('doctor')).text).not.toContain('reads files that no backup has');
+
+  const config = parseDocument(read('ledgerhold.yaml'));
+  config.setIn(['nodes', 0, 'restore', 'files'], [at('config/peers.json')]);
+  write('ledgerhold.yaml', config.toString());
+  expect((await cli('doctor')).text).toContain(`no backup has: ${at('data/node.env')}, ${at('config')}`);
+});
+
+/** Backs up a node whose start script is mounted and copies the key, and loses its folders. Its recovery ends at the import. */
+async function loseNode(): Promise<() => ReturnType<typeof cli>> {
+  write('config/start.sh', '#!/bin/sh\n');
+  write('config/nodekey', KEYS.own.text);
+  startBesu(['--data-path=data', '--static-nodes-file=config/peers.json']);
+  await cli('init', url);
+  await cli('backup');
+
+  await ownNode.disposeAsync();
+  for (const folder of ['data', 'config']) rmSync(at(folder), { recursive: true });
+  write('genesis.json', '{"config":{}}');
+  const config = parseDocument(read('ledgerhold.yaml'));
+  config.setIn(['nodes', 0, 'restore', 'genesis'], 'genesis.json');
+  config.setIn(['nodes', 0, 'restore', 'container', 'user'], `${process.getuid?.()}:${process.getgid?.()}`);
+  write('ledgerhold.yaml', config.toString());
+
+  return () => cli('restore', 'run', '--fenced', '--identity', 'identity.txt', '--done', 'find-survivors');
+}
+
+test('a mounted script comes back executable, and no copy of the key comes back before the blocks', async () => {
+  const recover = await loseNode();
+
+  expect((await recover()).text).toContain('Import the blocks');
+
+  expect(statSync(at('config/start.sh')).mode & 0o777).toBe(0o700);
+  expect(statSync(at('config/peers.json')).mode & 0o777).toBe(0o600);
+  expect(existsSync(at('config/nodekey'))).toBe(false);
+});
+
+test('a recovery refuses an image that is newer than that of the node’s service', async () => {
+  const recover = await loseNode();
+  write('compose.yaml', read('compose.yaml').replace('besu:1', 'besu:23'));
+
+  expect((await recover()).text).toContain('Set `restore.container.image: besu:23`');
+  expect(existsSync(at('data'))).toBe(false);
+});
+
+test('`init` advises no volume that would hide the client', async () => {
+  const java = ['java', '-Dbesu.home=/srv/besu/26.2.0', 'org.hyperledger.besu.Besu', '--data-path=/srv/besu'];
+  startBesu([]);
+  write('processes', formatProcessList([java], 1000));
+
+  expect((await cli('init', url)).text).toContain(`Add \`- ${at('validator-data')}:/data\``);
+});
+
+test('a service that mounts only parts of its data directory must also mount Besu’s metadata', async () => {
+  const mount = (...names: string[]) => {
+    const volumes = names.map((name) => ({ type: 'bind', source: at(`host/${name}`), target: `/node/${name}` }));
+    const validator = { image: 'besu:1', ports: [{ published: new URL(url).port }], volumes };
+    write('compose.yaml', JSON.stringify({ name: 'net', services: { validator } }));
+  };
+  write('host/database/LOCK', '');
+  write('host/keys/key', KEYS.own.text);
+  mount('database', 'keys');
+  startBesu(['--data-path=/node', '--node-private-key-file=keys/key']);
+  const advice = `Add \`- ${at('host/DATABASE_METADATA.json')}:/node/DATABASE_METADATA.json\``;
+
+  expect((await cli('init', url)).text).toContain(advice);
+  expect(readRestore().datadir).toBe(at('host'));
+  expect(await compare({})).toEqual(differs(advice));
+
+  mount('database', 'keys', 'DATABASE_METADATA.json');
+  expect(await compare({})).toEqual(SUITS);
 });
 
 test('the options of a config file that only the container has go into the config', async () => {
@@ -199,6 +285,17 @@ test('the default storage format is that of each side’s version of Besu', asyn
 
   startBesu(['--data-path=data', BONSAI]);
   expect(await compare(old)).toEqual(differs(`Write ${BONSAI}`));
+});
+
+test('the image of a restore may be older than the node’s, but not newer', async () => {
+  startBesu(['--data-path=data', FOREST]);
+  await cli('init', url);
+
+  expect(await compare({ 'container.image': 'besu:23' })).toEqual(SUITS);
+
+  write('compose.yaml', read('compose.yaml').replace('besu:1', 'besu:23'));
+  expect(await compare({})).toEqual(differs('with 26.2.0. Set `restore.container.image: besu:23`'));
+  expect(await compare({ 'container.image': 'silent' })).toEqual(isUnchecked('silent does not tell its version'));
 });
 
 test('a genesis suits the node unless it has other rules for new blocks', async () => {

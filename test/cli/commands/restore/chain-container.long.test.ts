@@ -9,6 +9,7 @@ import { describeWithGeth, runGeth } from '../../../support/chain/geth.ts';
 import { describeFolders } from '../../../support/restore/decoy.ts';
 
 const IMAGE = 'ethereum/client-go:v1.13.15';
+const OLDER_IMAGE = 'ethereum/client-go:v1.12.2';
 const UID = 1500;
 const VOLUMES = { '/config': 'config', '/keys': 'keys', '/data': 'data', '/data/keystore': 'keys/keystore' };
 
@@ -24,6 +25,7 @@ esac
 for api in eth net web3 debug admin; do apis+="\${apis:+,}$api"; done
 export GETH_STATE_SCHEME=hash
 cd /config
+./check.sh
 as_node() { exec setpriv --reuid ${UID} --regid ${UID} --clear-groups "$@"; }
 (as_node geth "\${options[@]}" init genesis.json)
 as_node geth "\${options[@]}" --nodekey ../keys/nodekey --identity "$TOKEN" --http --http.addr 0.0.0.0 --http.api "$apis"
@@ -39,7 +41,10 @@ async function startSigner(geth: string): Promise<[ComposeMachine, object]> {
 
   const environment = { PATH: '/opt/bin:/usr/bin:/bin', ROLE: 'signer' };
   const files = { '/opt/bin/geth': geth, '/start.sh': machine.at('image/start.sh') };
-  machine.defineImages({ [IMAGE]: { entrypoint: ['/start.sh'], user: '0', workingDir: '/', environment, files } });
+  const image = { entrypoint: ['/start.sh'], user: '0', workingDir: '/', environment, files };
+  machine.write('image/older-geth', '#!/bin/sh\necho Version: 1.12.2-stable\n', 0o755);
+  const older = { ...image, files: { '/opt/bin/geth': machine.at('image/older-geth') } };
+  machine.defineImages({ [IMAGE]: image, [OLDER_IMAGE]: older });
 
   const curve = createECDH('secp256k1');
   curve.generateKeys();
@@ -50,6 +55,7 @@ async function startSigner(geth: string): Promise<[ComposeMachine, object]> {
   const signer = /0x(\w{40})/.exec(created)?.[1]?.toLowerCase() ?? '';
   machine.write('config/genesis.json', JSON.stringify(buildCliqueGenesis([signer])));
 
+  machine.write('config/check.sh', '#!/bin/sh\n', 0o755);
   machine.write('data/static-nodes.json', '[]');
   for (const path of globSync(machine.at('{data,keys,keys/**}'))) chownSync(path, UID, UID);
 
@@ -73,7 +79,7 @@ describeWithGeth('1.13.15', 'a geth signer under Compose, on a host without geth
       args: expect.arrayContaining(['--state.scheme=hash', 'archive', '--nodekey=/keys/nodekey']),
       container: { image: IMAGE, service: 'validator', user: `${UID}:${UID}` },
       keyFile: machine.at('keys/nodekey'),
-      files: [machine.at('keys/password'), machine.at('keys/keystore')],
+      files: [machine.at('keys/password'), machine.at('keys/keystore'), machine.at('config')],
     });
 
     expect(await machine.run('backup')).toMatchObject({
@@ -122,6 +128,11 @@ describeWithGeth('1.13.15', 'a geth signer under Compose, on a host without geth
     expect((await machine.recover('--dry-run')).json()).toMatchObject({ error: { name: 'DatadirNotMounted' } });
     expect(existsSync(machine.at('data'))).toBe(false);
 
+    machine.defineService({ ...service, image: OLDER_IMAGE }, VOLUMES);
+    expect((await machine.recover('--dry-run')).json()).toMatchObject({ error: { name: 'NodeUnsuited' } });
+
+    // Only the start script reads the files in this folder.
+    rmSync(machine.at('config'), { recursive: true });
     machine.defineService(service, VOLUMES);
     const recovered = await machine.recover();
     expect(recovered).toMatchObject({ exit: 0 });

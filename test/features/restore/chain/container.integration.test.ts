@@ -89,6 +89,12 @@ test.each<[string | undefined, string[], object[]]>([
   ['does not mount /srv/data', ['--config-file=/in-the-image.toml'], []],
   ['where /srv/data is not mounted', DATA, [bind('/srv/data', '/elsewhere')]],
   ['which is /srv/old on this machine', DATA, [bind('/srv/old', '/data')]],
+  ['without DATABASE_METADATA.json', ['/start.sh'], [bind('/srv/data/database', '/data/database')]],
+  [
+    undefined,
+    ['/start.sh'],
+    ['database', 'DATABASE_METADATA.json'].map((name) => bind(`/srv/data/${name}`, `/data/${name}`)),
+  ],
   ['on the volume lost', DATA, [volume('lost')]],
   ['another volume for database', DATA, [bind('/srv/data', '/data'), { type: 'tmpfs', target: '/data/database' }]],
 ])('the problem is %s for a service with %j and %j', async (text, command, volumes) => {
@@ -158,7 +164,7 @@ test('no volume is advised that would hide Besu’s program, or the data of a ru
 
   const problem = await findMountProblem(ctx, { client: 'besu', project, service: 'node', datadir: '/srv/data' });
 
-  expect(problem?.remedy).toMatch(/`- \/srv\/data:\/data`.*copy its data/);
+  expect(problem?.remedy).toMatch(/`- \/srv\/data:\/data`.*copy its data with `docker compose cp node:/);
 });
 
 test('the files of a service’s secrets and configs count as its mounts', async () => {

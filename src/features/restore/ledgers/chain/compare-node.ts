@@ -3,8 +3,9 @@ import { tryRead } from '../../../../core/errors.ts';
 import { tryParseJson } from '../../../../core/parsing/json.ts';
 import type { ClientContainer } from '../../../../core/restore/client-container.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
+import { memoize } from '../../../../io/async/memoize.ts';
 import { buildDockerRun } from '../../../../protocols/ethereum/restore/docker-run.ts';
-import { toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { type Mounts, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
 import { compareBesuRules } from '../../../../protocols/ethereum/restore/rules.ts';
 import {
   getBesuDefaults,
@@ -18,6 +19,7 @@ import type { LoadedConfig } from '../../../shared/config.ts';
 import { readGenesisJson } from '../../../verify/genesis.ts';
 import { type Asker, askShell, DeploymentUnreadable } from '../../deployment/deployment.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
+import { compareImages, type NodeDifference } from './compare-images.ts';
 import { askClient } from './compatible-client.ts';
 import {
   getServiceImage,
@@ -34,11 +36,6 @@ import { describeClient, type ServiceClient, tryReadHostFile } from './service-c
 import { locateServiceFiles, type ServiceFiles } from './service-files.ts';
 import { resolveProgram } from './settings.ts';
 
-export interface NodeDifference {
-  readonly text: string;
-  readonly remedy: string;
-}
-
 export interface NodeComparison {
   /** Why the data that this config restores would not suit the node. */
   readonly differences: readonly NodeDifference[];
@@ -46,16 +43,19 @@ export interface NodeComparison {
   readonly unchecked: readonly NodeDifference[];
   /** Undefined if the node was not seen. */
   readonly files: ServiceFiles | undefined;
+  /** Those of the node's service. Undefined if the node was not seen. */
+  readonly mounts: Mounts | undefined;
 }
 
 interface Compared extends Asker {
   readonly loaded: LoadedConfig;
   readonly node: EthereumNode;
-  readonly binary: string;
   readonly container: ClientContainer;
   readonly running: RunningClient;
   /** The node's image, which an upgrade may have made another than that of `container`. */
   readonly serviceImage: string;
+  /** Starts the client of an image, once. */
+  readonly askVersion: (image: string) => Promise<string | undefined>;
 }
 
 /** Compares the config with the process of the node. Undefined if the client does not run in a container. */
@@ -71,21 +71,31 @@ export async function compareWithRunningNode(
   const seen = await tryRead(() => readService(loaded, asker, { client, deployment }, container.service));
   if (seen.failure !== undefined) {
     const text = `the config was not compared with the running node: ${seen.failure.message}`;
-    return { differences: [], unchecked: [{ text, remedy: seen.failure.remedy }], files: undefined };
+    return { differences: [], unchecked: [{ text, remedy: seen.failure.remedy }], files: undefined, mounts: undefined };
   }
 
   const { running, volumes, serviceImage } = seen.value;
   const { childEnv, signal } = asker;
-  const compared = { childEnv, signal, loaded, node, binary, container, running, serviceImage };
+  const askVersion = memoize(async (image: string) => {
+    const program = image === serviceImage ? (running.program ?? binary) : binary;
+    return (await askClient(client, { binary: program, container: { image } }, childEnv)).version;
+  });
+  const compared = { childEnv, signal, loaded, node, container, running, serviceImage, askVersion };
   const compareDatadir = async (): Promise<NodeDifference[]> => {
     if (restore?.datadir === undefined) return [];
     if (running.datadir === undefined) throw createUnreadError(running);
 
-    const question = { client, service: container.service, datadir: loaded.path(restore.datadir) };
+    const question = {
+      client,
+      service: container.service,
+      datadir: loaded.path(restore.datadir),
+      program: running.program,
+    };
     return [compareDatadirs(question, volumes, running.datadir) ?? []].flat();
   };
   const parts = {
     'data directory': compareDatadir,
+    version: () => compareImages({ client, image: container.image, serviceImage, askVersion }),
     'storage options': () => compareStorage(compared),
     'folder for old blocks': async () => compareAncientFolder(compared, volumes),
     user: () => compareUser(compared),
@@ -107,7 +117,7 @@ export async function compareWithRunningNode(
     text: `the config was not compared with the running node’s ${parts.join(' and ')}: ${cause}`,
     remedy,
   }));
-  return { differences, unchecked, files: locateServiceFiles(client, running, volumes) };
+  return { differences, unchecked, files: locateServiceFiles(client, running, volumes), mounts: volumes.mounts };
 }
 
 async function readService(
@@ -136,10 +146,8 @@ const createUnreadError = ({ unread = 'its options name no data directory' }: Pi
   new DeploymentUnreadable(unread, 'Compare `restore` in the config with the node’s options yourself.');
 
 async function compareStorage(compared: Compared): Promise<NodeDifference[]> {
-  const { node, binary, container, running, serviceImage, childEnv } = compared;
+  const { node, container, running, serviceImage, askVersion } = compared;
   const { client } = node;
-  const askVersion = async (program: string, image: string) =>
-    (await askClient(client, { binary: program, container: { image } }, childEnv)).version;
 
   const imported = await describeImport(compared);
   let ofNode = readStorageSettings(client, running, running.configText);
@@ -148,14 +156,13 @@ async function compareStorage(compared: Compared): Promise<NodeDifference[]> {
   // Besu's default depends on its version. To ask takes a start of Java, which equal sides do not need.
   const isAlike = ofNode.size === ofImport.size && serviceImage === container.image;
   if (client === 'besu' && !isAlike) {
-    if (ofNode.size === 0 && running.unread === undefined)
-      ofNode = getBesuDefaults(await askVersion(running.program ?? binary, serviceImage));
+    if (ofNode.size === 0 && running.unread === undefined) ofNode = getBesuDefaults(await askVersion(serviceImage));
     if (ofImport.size === 0 && imported.unread === undefined)
-      ofImport = getBesuDefaults(await askVersion(binary, container.image));
+      ofImport = getBesuDefaults(await askVersion(container.image));
   }
 
   const needsDefault = ofNode.has('--state.scheme') && !ofImport.has('--state.scheme');
-  const version = needsDefault ? await askVersion(binary, container.image) : undefined;
+  const version = needsDefault ? await askVersion(container.image) : undefined;
 
   // A file that cannot be read may set what its side seems to lack.
   const certain = listStorageDifferences(ofNode, ofImport, version)

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import * as z from 'zod';
 import { type ComposeProject, formatCompose } from '../../../../core/restore/compose-call.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
-import { findMountPoint, type Mounts, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { findMountPoint, isWithin, type Mounts, toHostPath } from '../../../../protocols/ethereum/restore/mounts.ts';
 import { type Asker, askShell, parseAnswer, requireOutput } from '../../deployment/deployment.ts';
 
 // What Compose says about a chain's node. Compose itself resolves variables, anchors, `env_file` and overrides.
@@ -126,13 +126,24 @@ export function locateServicePath({ mounts, unplaced }: ServiceMounts, path: str
   return target !== undefined && target in mounts ? toHostPath(mounts, path) : undefined;
 }
 
-/** The advice for a service that keeps its data in `inContainer`, where no volume is. */
-export function adviseMount(datadir: string, inContainer: string): string {
+export interface UnmountedData {
+  readonly service: string;
+  /** The folder of this machine that is to have the data. */
+  readonly datadir: string;
+  readonly inContainer: string;
+  /** The path of the client in the container, if it is known. */
+  readonly program: string | undefined;
+}
+
+/** The advice for a service that keeps its data where no volume is. */
+export function adviseMount({ service, datadir, inContainer, program }: UnmountedData): string {
   // A volume there would hide the program.
-  const isImageFolder = ['/', '/opt/besu'].includes(inContainer);
+  const isImageFolder =
+    ['/', '/opt/besu'].includes(inContainer) || (program?.startsWith('/') === true && isWithin(inContainer, program));
   const change = isImageFolder
     ? `Add \`- ${datadir}:/data\` to its volumes, and name /data as the data directory in its options.`
     : `Add \`- ${datadir}:${inContainer}\` to its volumes.`;
 
-  return `${change} If the node is not lost, first stop it and copy its data to that folder, or it starts from the genesis.`;
+  const copy = `docker compose cp ${quoteShellArg(`${service}:${inContainer}/.`)} ${quoteShellArg(datadir)}`;
+  return `${change} If the node is not lost, first stop it, copy its data with \`${copy}\`, and give that folder to its user, or it starts from the genesis.`;
 }

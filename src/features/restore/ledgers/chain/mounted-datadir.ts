@@ -1,6 +1,8 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
+import { tryOrUndefined } from '../../../../core/errors.ts';
 import type { ComposeProject } from '../../../../core/restore/compose-call.ts';
+import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { isWithin, type Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
@@ -15,6 +17,7 @@ import {
   readServiceMounts,
   type ServiceMounts,
 } from './compose-service.ts';
+import { MARK_FILE } from './datadir.ts';
 import { readImageDefaults } from './image-defaults.ts';
 import { type ReadHostFile, readDeclaredClient, type ServiceClient } from './service-client.ts';
 
@@ -27,6 +30,8 @@ export interface MountQuestion {
   /** The config's `restore.args`. */
   readonly args?: readonly string[] | undefined;
   readonly readHostFile?: ReadHostFile;
+  /** The path of the client in the container, if it is known. */
+  readonly program?: string | undefined;
 }
 
 export interface MountProblem {
@@ -56,7 +61,9 @@ export async function findMountProblem(ctx: Asker, question: MountQuestion): Pro
   const image = await readImageDefaults(ctx, getServiceImage(model, name));
   const declared = await readDeclaredClient(client, { service, image, mounts: volumes.mounts, readHostFile });
 
-  const inContainer = declared?.datadir ?? findContainerPath(volumes.mounts, datadir);
+  const database = findContainerPath(volumes.mounts, join(datadir, getDatabaseFolder(client)));
+  const inContainer =
+    declared?.datadir ?? findContainerPath(volumes.mounts, datadir) ?? (database && dirname(database));
   if (inContainer === undefined) {
     const hasMissingVolume = volumes.unplaced.some(({ source }) => source !== undefined);
     const create = hasMissingVolume
@@ -84,20 +91,61 @@ function findContainerPath(mounts: Mounts, folder: string): string | undefined {
 export const resolveLinks = (path: string): string =>
   existsSync(path) ? realpathSync(path) : join(resolveLinks(dirname(path)), basename(path));
 
+/** The folder of the data directory that has the blocks. */
+const getDatabaseFolder = (client: Client): string => CLIENT_COMMANDS[client].database[0]?.split('/')[0] ?? '';
+
+/**
+ * The data directory on this machine of a service that mounts only parts of it, as Alastria's node does. Undefined if the
+ * folder around the database has anything else, because a recovery needs all of that folder.
+ */
+export function locateSplitDatadir(client: Client, volumes: ServiceMounts, inContainer: string): string | undefined {
+  const name = getDatabaseFolder(client);
+  const database = locateServicePath(volumes, join(inContainer, name));
+  if (database === undefined || basename(database) !== name) return undefined;
+
+  const folder = dirname(database);
+  const isPart = (entry: string) =>
+    ['lost+found', MARK_FILE, ...CLIENT_COMMANDS[client].database].includes(entry) ||
+    locateServicePath(volumes, join(inContainer, entry)) === join(folder, entry);
+  return tryOrUndefined(() => readdirSync(folder))?.every(isPart) === true ? folder : undefined;
+}
+
+/** Without this file, Besu refuses its database, or opens it in an older format. */
+const BESU_METADATA = 'DATABASE_METADATA.json';
+
 /** Why a client that keeps its data in `inContainer` would not find it in the config's directory. */
 export function compareDatadirs(
-  { client, service, datadir }: Pick<MountQuestion, 'client' | 'service' | 'datadir'>,
+  { client, service = 'SERVICE', datadir, program }: Pick<MountQuestion, 'client' | 'service' | 'datadir' | 'program'>,
   volumes: ServiceMounts,
   inContainer: string,
 ): MountProblem | undefined {
   const start = `the service ${service} keeps its data in ${inContainer}`;
   const mountIt = `Add \`- ${datadir}:${inContainer}\` to its volumes`;
 
+  const mountsPart = (name: string): boolean => {
+    const source = locateServicePath(volumes, join(inContainer, name));
+    return source !== undefined && resolveLinks(source) === resolveLinks(join(datadir, name));
+  };
+
   const onHost = locateServicePath(volumes, inContainer);
+  if (onHost === undefined && mountsPart(getDatabaseFolder(client))) {
+    if (client !== 'besu' || mountsPart(BESU_METADATA)) return undefined;
+
+    const source = join(datadir, BESU_METADATA);
+    const target = join(inContainer, BESU_METADATA);
+    const copy = `docker compose cp ${service}:${quoteShellArg(target)} ${quoteShellArg(source)}`;
+    return {
+      text: `${start}, and mounts the database without ${BESU_METADATA}, which tells Besu its format`,
+      remedy: `Add \`- ${source}:${target}\` to its volumes. If the node is not lost, first run \`${copy}\`. If the container has no such file, write {"version":N} into ${source}, where N is the version that Besu logs as "Existing database detected".`,
+    };
+  }
   if (onHost === undefined) {
     const named = volumes.unplaced.find(({ source, target }) => source !== undefined && isWithin(target, inContainer));
     if (named === undefined)
-      return { text: `${start}, where ${datadir} is not mounted`, remedy: adviseMount(datadir, inContainer) };
+      return {
+        text: `${start}, where ${datadir} is not mounted`,
+        remedy: adviseMount({ service, datadir, inContainer, program }),
+      };
 
     return {
       text: `${start}, on the volume ${named.source}, which has no folder on this machine`,

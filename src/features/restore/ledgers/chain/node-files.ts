@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
-import { chown, mkdir, readFile, rename } from 'node:fs/promises';
+import { chmod, chown, mkdir, readFile, rename } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
 import { formatNodeId, type StoredNodeFile } from '../../../../core/chain/identity.ts';
@@ -159,8 +159,12 @@ export async function putBackSettings(
   const isInside = (path: string) => !relative(datadir, path).startsWith('..');
   // With the list of peers, the client of an import could contact them.
   const named = new Map([...node.files].filter(([path]) => node.unnamed?.has(path) !== true));
+  // A start script may take the key from another file.
+  const isKey = (path: string, bytes: Uint8Array) =>
+    path === node.keyPath ||
+    (node.id !== undefined && deriveNodeId(Buffer.from(bytes).toString(), node.id) === node.id);
   const missing = [...(await readMissingFiles(run, { ...node, files: named }))].filter(
-    ([path]) => path !== node.keyPath,
+    ([path, bytes]) => !isKey(path, bytes),
   );
   const mayEnter = missing.some(([path]) => isInside(path)) && (await claimDatadir(datadir));
   await writeNodeFiles(
@@ -191,6 +195,7 @@ async function writeNodeFiles(
         report({ type: 'warning', message: `${path} was not the node’s own, and is kept as ${aside}` });
       }
       await writeSecretFile(path, Readable.from([bytes]), signal);
+      if (isScript(bytes)) await chmod(path, 0o700);
       await setOwner(path, owner);
     } catch (cause) {
       signal.throwIfAborted();
@@ -199,6 +204,9 @@ async function writeNodeFiles(
     }
   }
 }
+
+/** A record has no file modes, and a service may mount its entrypoint. */
+const isScript = (bytes: Uint8Array): boolean => Buffer.from(bytes.subarray(0, 2)).toString() === '#!';
 
 const setOwner = (path: string, owner: Owner | undefined): Promise<void> =>
   owner === undefined ? matchOwnerOfParent(path) : chown(path, owner.uid, owner.gid);

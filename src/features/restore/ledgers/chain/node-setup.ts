@@ -3,7 +3,10 @@ import { isProjectKnown } from '../../../../core/restore/compose-call.ts';
 import { isWithin } from '../../../../protocols/ethereum/restore/mounts.ts';
 import type { RunState } from '../../contracts/recovery.ts';
 import { resolveDeployment } from '../../deployment/open.ts';
-import { DatadirNotMounted } from './errors.ts';
+import { compareImages } from './compare-images.ts';
+import { askClient } from './compatible-client.ts';
+import { getServiceImage, readComposeModel } from './compose-service.ts';
+import { DatadirNotMounted, NodeUnsuited } from './errors.ts';
 import { locateConfigFile } from './import-options.ts';
 import type { Job } from './job.ts';
 import { findMountProblem } from './mounted-datadir.ts';
@@ -13,7 +16,7 @@ import { describeUnsavedFiles, listUnsavedFiles } from './unsaved-files.ts';
 
 /**
  * Checks before the stop that the node could start on the restored directory. `missing`: the files that the vault will
- * put back. Rejects with `DatadirNotMounted`.
+ * put back. Rejects with `DatadirNotMounted` or `NodeUnsuited`.
  */
 export async function checkNodeSetup(
   job: Job,
@@ -27,6 +30,30 @@ export async function checkNodeSetup(
 
   warnOfUnsavedFiles(job, run, readHostFile);
   await assertDatadirMounted(job, run, readHostFile);
+  await assertImageSuits(job, run);
+}
+
+async function assertImageSuits({ plan, paths }: Job, { ctx }: RunState): Promise<void> {
+  const { client } = plan;
+  const { binary, container } = paths;
+  const { compose: project } = resolveDeployment(ctx, findChainNode(ctx.config, plan.node)?.deployment);
+  if (project === undefined || container?.service === undefined) return;
+
+  const { image, service } = container;
+  const askVersion = async (asked: string) =>
+    (await askClient(client, { binary, container: { image: asked } }, ctx.childEnv)).version;
+
+  const read = await tryRead(async () => {
+    const serviceImage = getServiceImage(await readComposeModel(ctx, project, service), service);
+    return compareImages({ client, image, serviceImage, askVersion });
+  });
+  if (read.failure !== undefined) {
+    const message = `whether ${image} is newer than the node’s image was not checked: ${read.failure.message}`;
+    return ctx.report({ type: 'warning', message });
+  }
+
+  const [difference] = read.value;
+  if (difference !== undefined) throw new NodeUnsuited(difference.text, difference.remedy);
 }
 
 function warnOfUnsavedFiles({ plan, paths, identity }: Job, { ctx }: RunState, readHostFile: ReadHostFile): void {
@@ -58,8 +85,8 @@ async function assertDatadirMounted(
   const container = node?.restore?.container;
   if (container === undefined && !isProjectKnown(project)) return;
 
-  const { datadir, args } = paths;
-  const question = { client: plan.client, project, service: container?.service, datadir, args, readHostFile };
+  const { datadir, args, binary: program } = paths;
+  const question = { client: plan.client, project, service: container?.service, datadir, args, program, readHostFile };
   const read = await tryRead(() => findMountProblem(ctx, question));
   if (read.failure !== undefined) {
     const message = `whether the node’s service mounts ${datadir} was not checked: ${read.failure.message}`;

@@ -1,0 +1,137 @@
+import { readdirSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { MAX_NODE_FILE_BYTES } from '../../../../core/chain/identity.ts';
+import { getErrorMessage } from '../../../../core/errors.ts';
+import { formatBytes } from '../../../../core/text/format-bytes.ts';
+import type { Client } from '../../../../protocols/ethereum/clients.ts';
+import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { isWithin, type Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
+
+// Nothing shows which files a start script has read. It can read only what its service mounts, so every small file there
+// counts, except what a program writes while it runs.
+
+export interface MountSearch {
+  readonly client: Client;
+  readonly mounts: Mounts;
+  /** The node's data directory on this machine. Undefined if it is not known. */
+  readonly datadir: string | undefined;
+  /** The folder of the config, which has Ledgerhold's own keys. */
+  readonly configFolder: string;
+  /** Gets the absolute path of a file. */
+  readonly isBackedUp: (path: string) => boolean;
+}
+
+export interface MountedFiles {
+  /** The entries for `restore.files` that cover the files without a backup. */
+  readonly paths: readonly string[];
+  /** What a start script may read, and no entry can cover. */
+  readonly leftOut: readonly { readonly path: string; readonly why: string }[];
+}
+
+interface Inspected extends MountedFiles {
+  readonly bytes: number;
+  /** Everything in it may be stored, so the folder around it can be one entry. */
+  readonly isPlain: boolean;
+}
+
+const IGNORED: Inspected = { paths: [], leftOut: [], bytes: 0, isPlain: true };
+const EXCLUDED: Inspected = { ...IGNORED, isPlain: false };
+const leaveOut = (path: string, why: string): Inspected => ({ ...EXCLUDED, leftOut: [{ path, why }] });
+
+/** Every machine has its own. */
+const SYSTEM_PATH =
+  /^\/(?:$|(?:proc|sys|dev|lib|usr\/(?:share|lib)|etc\/(?:localtime|timezone|passwd|group|hosts|resolv\.conf|ssl\/certs))(?:\/|$))/;
+
+const OUTPUT_NAME = /^(?:logs?|\.git|lost\+found|\.ledgerhold-.*)$|\.log(?:[.-]|$)|\.(?:out|pid|db)$|(?:^|\.)replaced-/;
+
+/** Keeps a folder for logs or data in a repository. */
+const GIT_PLACEHOLDER = /\/\.git(?:ignore|keep)$/;
+
+/** LevelDB, Pebble, RocksDB and geth's folder for old blocks have one of these. */
+const DATABASE_LOCKS = ['LOCK', 'FLOCK'];
+
+/** What a client writes into its data directory, besides its database. */
+const CLIENT_OUTPUT = /^(?:history|raft-.*|quorum-raft-state|fastsync|uploads|txpool\.dump|besu\.(?:ports|networks))$/;
+
+/** Leaves room for the files that options name, because `restore.files` takes 50. */
+const MAX_ENTRIES = 30;
+const MAX_INSPECTED_FILES = 2000;
+
+/** The files of this machine that the start script of a service may need. */
+export function findMountedFiles(search: MountSearch): MountedFiles {
+  const sources = [...new Set(Object.values(search.mounts).map((source) => resolve(source)))].filter(
+    (source) => !SYSTEM_PATH.test(source),
+  );
+  const outermost = sources.filter((source) => !sources.some((other) => other !== source && isWithin(other, source)));
+  // A folder that is left out, such as that of the config, may have another mount in it.
+  const ordered = [...outermost, ...sources.filter((source) => !outermost.includes(source))];
+
+  const paths: string[] = [];
+  const leftOut = new Map<string, string>();
+  for (const source of ordered) {
+    let found = inspectMount(search, source);
+    const added = found.paths.filter((path) => !paths.some((earlier) => isWithin(earlier, path)));
+
+    if (paths.length + added.length > MAX_ENTRIES) found = leaveOut(source, 'it has too many files');
+    else paths.push(...added);
+    for (const { path, why } of found.leftOut) leftOut.set(path, why);
+  }
+  return { paths, leftOut: Array.from(leftOut, ([path, why]) => ({ path, why })) };
+}
+
+function inspectMount({ client, datadir, configFolder, isBackedUp }: MountSearch, source: string): Inspected {
+  const databaseNames = CLIENT_COMMANDS[client].database.map((path) => path.split('/')[0]);
+  let count = 0;
+
+  const inspectFolder = (folder: string): Inspected => {
+    const names = readdirSync(folder).toSorted();
+    const isDatadir = folder === datadir;
+    const isOtherDatabase = names.some((name) => DATABASE_LOCKS.includes(name) || name === databaseNames[0]);
+    if (!isDatadir && isOtherDatabase && !holdsDatadir(folder)) return EXCLUDED;
+
+    const parts = names.map((name) => inspect(join(folder, name)));
+    const paths = parts.flatMap((part) => part.paths);
+    const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
+    const isPlain = !isDatadir && bytes <= MAX_NODE_FILE_BYTES && parts.every((part) => part.isPlain);
+    const leftOut = parts.flatMap((part) => part.leftOut);
+    return { paths: isPlain && paths.length > 0 ? [folder] : paths, leftOut, bytes, isPlain };
+  };
+
+  const holdsDatadir = (folder: string): boolean => datadir !== undefined && isWithin(folder, datadir);
+
+  const inspect = (path: string): Inspected => {
+    const name = basename(path);
+    const isOfClient = dirname(path) === datadir && (databaseNames.includes(name) || CLIENT_OUTPUT.test(name));
+
+    count += 1;
+    if (count > MAX_INSPECTED_FILES || isOfClient || OUTPUT_NAME.test(name)) return EXCLUDED;
+    if (path === configFolder) return leaveOut(path, 'it also has Ledgerhold’s own files');
+
+    try {
+      const stats = statSync(path, { throwIfNoEntry: false });
+      if (stats?.isDirectory() === true) return inspectFolder(path);
+      if (stats?.isFile() !== true || GIT_PLACEHOLDER.test(path)) return IGNORED;
+      if (stats.size > MAX_NODE_FILE_BYTES)
+        return leaveOut(path, `it has more than ${formatBytes(MAX_NODE_FILE_BYTES)}`);
+
+      return { ...IGNORED, paths: isBackedUp(path) ? [] : [path], bytes: stats.size + path.length };
+    } catch (error) {
+      return isBackedUp(path) ? EXCLUDED : leaveOut(path, `it cannot be read: ${getErrorMessage(error)}`);
+    }
+  };
+
+  const found = inspect(source);
+  return count > MAX_INSPECTED_FILES ? leaveOut(source, 'it has too many files') : found;
+}
+
+/** The entries for `restore.files` that cover both. */
+export const mergeWithMounted = (named: readonly string[], { paths }: MountedFiles): string[] => [
+  ...named.filter((file) => !paths.some((path) => isWithin(path, file))),
+  ...paths,
+];
+
+export const describeLeftOut = ({ leftOut }: MountedFiles): string =>
+  `the node’s service mounts what no backup has: ${leftOut.map(({ path, why }) => `${path} (${why})`).join(', ')}`;
+
+export const LEFT_OUT_REMEDY =
+  'If its start script reads files there, add them to `restore.files`, or keep copies of them yourself.';
