@@ -25,12 +25,15 @@ export function openArtifactStart(
   return openDecodedArtifactStream({ ...forwardVault(vault), read }, artifact, decrypt);
 }
 
+/** Whether `pg_restore` can read it. */
+export const isCustomDump = ({ content }: Artifact): boolean => content === CUSTOM_DUMP;
+
 /** Opens an artifact for a restore. Only the loader of custom-format dumps copies each chunk, so that it can be freed. */
 export const openArtifactForRestore = (
   { vault, decrypt }: { readonly vault: Vault; readonly decrypt?: ByteFilter | undefined },
   artifact: Artifact,
 ): AsyncIterable<Uint8Array> =>
-  openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: artifact.content === CUSTOM_DUMP });
+  openDecodedArtifactStream(vault, artifact, decrypt, { reuseBuffer: isCustomDump(artifact) });
 
 export const hasEncryptedArtifact = ({ components }: RestorePlan): boolean =>
   components.some(({ artifact }) => artifact.encodings.some((each) => each === 'age' || each === 'kms-envelope-v1'));

@@ -1,18 +1,13 @@
 import * as z from 'zod';
-import { DUMP } from '../../../../../core/kinds/dump.ts';
-import { getKindOfArtifact, hasKind } from '../../../../../core/kinds/kinds.ts';
+import { hasKind } from '../../../../../core/kinds/kinds.ts';
 import { RDS } from '../../../../../core/kinds/rds.ts';
 import { DEFAULT_COPY_SECONDS } from '../../../../../core/restore/database-copy.ts';
-import type { Artifact } from '../../../../../core/sets/receipts.ts';
-import type { Vault } from '../../../../../core/vault.ts';
-import { CUSTOM_DUMP } from '../../../../../io/postgres/dumps/dump.ts';
-import type { VerifiedSet } from '../../../../../vault/verify/verified-set.ts';
 import { findConfiguredContext, type VaultContext } from '../../../../shared/context.ts';
 import type { Json } from '../../../../shared/json.ts';
 import { UsageError } from '../../../../shared/usage-error.ts';
-import { formatExtractComponentCommand } from '../../../shared/commands.ts';
 import { assertValidSet } from '../../../shared/planned-set.ts';
 import { type ComponentSource, loadSetToRead, warnIfUnverified } from '../../../survey/open-component.ts';
+import { listDumpCommands } from '../../dump/read-commands.ts';
 import { CreatedCopyJson, createDatabaseCopy } from './create.ts';
 
 export interface CopyRequest extends ComponentSource {
@@ -45,7 +40,7 @@ export async function copyBackup(base: VaultContext, request: CopyRequest): Prom
   warnIfUnverified(base, set);
   const { set: id } = set.report;
 
-  const dumps = at === undefined ? listDumpCommands(base, options.vault, set, request) : [];
+  const dumps = at === undefined ? listDumpCommands(base, options.vault, set, request.identity) : [];
   if (!hasKind(set.manifest.value, RDS)) {
     if (dumps.length > 0) return { set: id, copy: null, dumps };
     throw new UsageError(
@@ -64,25 +59,3 @@ export async function copyBackup(base: VaultContext, request: CopyRequest): Prom
     );
   return { set: id, copy: await createDatabaseCopy(ctx, set, { at, securityGroups, seconds, use }), dumps };
 }
-
-function listDumpCommands(
-  ctx: VaultContext,
-  vault: Vault,
-  set: VerifiedSet,
-  { identity }: CopyRequest,
-): CopyResult['dumps'] {
-  const formatExtraction = (component: string, { encodings }: Artifact, file: string): string =>
-    formatExtractComponentCommand(ctx, { vault, set: set.report.set, component, file, encodings, identity });
-
-  const dumps = set.proof.artifacts.filter(({ artifact }) => getKindOfArtifact(artifact) === DUMP);
-  return dumps.map(({ component, artifact }) => {
-    if (artifact.content !== CUSTOM_DUMP)
-      return { component, command: formatExtraction(component, artifact, `${component}.sql`) };
-
-    // Damage may show only after `pg_restore` has succeeded, so the file gets its name last.
-    const extraction = `${formatExtraction(component, artifact, '-')} | pg_restore ${TABLE_OPTIONS}`;
-    return { component, command: `(set -o pipefail; umask 077; ${extraction} && mv table.part table.sql)` };
-  });
-}
-
-const TABLE_OPTIONS = '--table TABLE --strict-names --no-owner --no-acl --file table.part';
