@@ -76,6 +76,10 @@ export const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   ],
   'restore users': [['See which users are missing', `restore users --dry-run ${IDENTITY}`]],
   'restore await-dedup': [['Wait after a restore', 'restore await-dedup --stopped 2026-11-21T08:00']],
+  'restore copy': [
+    ['Read a backup in RDS beside the running node', 'restore copy --set bank/41 --security-group sg-0a1b2c3d'],
+    ['Print how to extract a table from a dump', `restore copy --set 41 ${IDENTITY}`],
+  ],
   'restore remove': [['Remove a database that a restore has replaced', 'restore remove OLD_DATABASE']],
   'catch-up': [
     ['See what the second vault and the members have', 'catch-up --dry-run'],
