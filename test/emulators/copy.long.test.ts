@@ -69,7 +69,7 @@ describeWithEmulator('ministack', 'a copy beside the example app', (python) =>
       const production = await listInstances();
       const offset = await example.node.readOffset();
 
-      const copy = await createCopy('--set', 'latest', '--for', '3 minutes');
+      const copy = await createCopy('--set', 'latest', '--for', '2 minutes');
 
       const select = 'SELECT note FROM public.invoices';
       expect(await query(connectToCopy(copy, await readPassword(copy)), select)).toEqual([{ note: 'deleted later' }]);
@@ -77,11 +77,11 @@ describeWithEmulator('ministack', 'a copy beside the example app', (python) =>
       await expect(connectToCopy(copy, (await example.readLogin('participant')).password)).rejects.toThrow(/password/);
       expect((await example.runOnCall('status')).nodes).toMatchObject([{ drill: null, copies: [{ name: copy.name }] }]);
 
-      // An hour is too long for a test.
+      // The emulator fires only the schedules of every minute.
       const schedules = await listSchedules(emulator);
       const retention = schedules.find(({ Target }) => /stateMachine:.*Retention/.test(Target.Arn));
       if (retention === undefined) throw new Error('the stack has no schedule for retention');
-      await changeSchedule(emulator, retention, { ScheduleExpression: 'rate(1 minute)', State: 'ENABLED' });
+      await changeSchedule(emulator, retention, { ScheduleExpression: 'cron(* * * * ? *)', State: 'ENABLED' });
       await waitUntilDeleted(copy);
       await changeSchedule(emulator, retention, { State: 'DISABLED' });
 
