@@ -27,7 +27,7 @@ import {
   findPgBackRestConfig,
   getServerKey,
 } from '../../restore/kinds/pgbackrest/plan/servers.ts';
-import { readSoundArchive } from '../../restore/kinds/pgbackrest/plan/sound-archive.ts';
+import { readArchiveForCheck } from '../../restore/kinds/pgbackrest/plan/sound-archive.ts';
 import { loadEvidence } from '../../shared/evidence/repository-reads.ts';
 import { formatSeconds } from '../../shared/format.ts';
 import { type ConfiguredRepository, getDatabaseRepositories, listArchives } from '../../shared/inventory/pgbackrest.ts';
@@ -83,7 +83,7 @@ async function checkArchive(
     ];
   const archiveProblems = await catchErrorAsFinding(async () => {
     try {
-      const archive = await readSoundArchive(ctx, id.split('/')[0] ?? '', server);
+      const archive = await readArchiveForCheck(ctx, id.split('/')[0] ?? '', server);
       return evaluateArchive(id, server.stanza, { archive, archiver, now: ctx.clock.now().getTime() });
     } catch (error) {
       if (error instanceof ArchiveLost)

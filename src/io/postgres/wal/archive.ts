@@ -219,7 +219,8 @@ const SIZE_SAMPLES = 3;
 
 /** Finds the segments that lead to a timeline. `segments` has those of all timelines up to it, sorted by name. */
 async function openTimeline(backrest: Backrest, folder: LogFolder, files: ArchiveListing, timeline: number) {
-  const segments = files.segments.filter((each) => files.getPlace(each).timeline <= timeline);
+  const end = files.segments.findLastIndex((each) => files.getPlace(each).timeline <= timeline) + 1;
+  const segments = end === files.segments.length ? files.segments : files.segments.slice(0, end);
 
   // Without its history file, PostgreSQL cannot get to a timeline from an older one.
   const readHistory = async (id: number) => {

@@ -7,6 +7,7 @@ import { decompressStream, detectCompression } from '../../compression/decompres
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { runProgram } from '../../process/program.ts';
 import { CompressionDamaged } from '../../system/file-errors.ts';
+import { collectV8NewSpace } from '../../system/new-space.ts';
 import { type ArchiveListing, createListingParser, type ListingParser } from './archive-listing.ts';
 
 /** A server's archive, by its name in `pgbackrest.conf`. */
@@ -63,8 +64,7 @@ export interface Backrest {
   /** Such as `2.45`. */
   readVersion(): Promise<string>;
   readInfo(): Promise<Info>;
-  /** `isWanted` gets the name of each segment. */
-  listFiles(folder: LogFolder, isWanted?: (name: string) => boolean): Promise<ArchiveListing>;
+  listFiles(folder: LogFolder): Promise<ArchiveListing>;
   readFile(folder: LogFolder, path: string): Promise<Buffer>;
   /** Reads and decompresses a WAL segment. Empty if its compression is damaged. */
   readSegment(folder: LogFolder, path: string): Promise<Buffer>;
@@ -119,9 +119,9 @@ export function createPgBackRestClient({ stanza, via }: Stanza, environment: Nod
         throw new ArchiveLost(stanza, 'its archive.info is missing');
       throw new ArchiveUnusable(stanza, info.status.message);
     },
-    listFiles: async (folder, isWanted) => {
+    listFiles: async (folder) => {
       const args = ['--recurse', ...buildRepoArgs('repo-ls', folder)];
-      const parser = createListingParser(isWanted);
+      const parser = createListingParser();
       await runBackrest([...args, '--output=json'], parser);
       return parseAnswer(args, parser.end);
     },
@@ -137,5 +137,7 @@ async function decompress(path: string, stored: Buffer): Promise<Buffer> {
   if (path.endsWith('.lz4')) return decompressLz4(stored);
   const source = Readable.from([stored]);
   const chunks = path.endsWith('.bz2') ? decompressBzip2(source) : decompressStream(source, detectCompression(stored));
-  return Buffer.concat(await Array.fromAsync(chunks));
+  const segment = Buffer.concat(await Array.fromAsync(chunks));
+  collectV8NewSpace();
+  return segment;
 }

@@ -31,8 +31,8 @@ test('a listing gives its segments in order, however its output is cut and whate
 });
 
 test('a long listing keeps each path, and never more than a piece of its text', () => {
-  const paths = Array.from({ length: 2500 }, (_, n) =>
-    toPath(formatSegmentName({ timeline: 1, high: n >> 8, low: n & 255 }), `-${n.toString(16)}.gz`),
+  const paths = Array.from({ length: 5000 }, (_, n) =>
+    toPath(formatSegmentName({ timeline: 1, high: n >> 8, low: n & 255 }), `-${n.toString(16).padStart(40, 'a')}.gz`),
   );
   const parser = createListingParser();
   for (const piece of formatListing(paths).match(/.{1,1000}/g) ?? []) {
@@ -52,5 +52,5 @@ test.each([
   ['preceded by a warning', `WARN: low memory\n${WHOLE}`],
   ['of another shape', WHOLE.replace('"time":1', '"time":"now"')],
 ])('a listing that is %s is refused, and does not count as a shorter one', (_, text) => {
-  expect(() => parseInPieces(text, 10)).toThrow(/JSON|not valid/);
+  expect(() => parseInPieces(text, 10)).toThrow('not valid');
 });

@@ -6,6 +6,7 @@ import { formatPgBackRestId } from '../../../../../core/sets/pgbackrest.ts';
 import { type Archive, readArchiveRecoverableSpans } from '../../../../../io/postgres/wal/archive.ts';
 import { type Backrest, createPgBackRestClient, type Stanza } from '../../../../../io/postgres/wal/backrest.ts';
 import { listBackups } from '../../../../../io/postgres/wal/repository.ts';
+import { withoutV8NewSpaceGrowth } from '../../../../../io/system/new-space.ts';
 import { readKeptSetsNewestFirst } from '../../../../../vault/sets/kept.ts';
 import type { Context } from '../../../../shared/context.ts';
 import { loadEvidence } from '../../../../shared/evidence/repository-reads.ts';
@@ -57,12 +58,28 @@ export async function readSoundArchive(
     return isSound(id, gone.has(id) ? 'it, or a backup that it builds on, has vanished' : fault?.text);
   });
   const damaged = new Set(evidence.repositoryDamage);
-  const listFiles: Backrest['listFiles'] = (folder) =>
-    client.listFiles(folder, (name) => {
-      const id = toId(folder.repo, name);
+  const listFiles: Backrest['listFiles'] = async (folder) => {
+    const files = await client.listFiles(folder);
+    if (damaged.size === 0) return files;
+
+    const segments = files.segments.filter((segment) => {
+      const id = toId(folder.repo, files.getName(segment));
       return isSound(id, damaged.has(id) ? 'this part of the log is damaged' : undefined);
     });
-  return readArchiveRecoverableSpans({ ...client, readInfo: async () => ({ ...info, backup }), listFiles }, timeline);
+    return { ...files, segments };
+  };
+  const sound = { ...client, readInfo: async () => ({ ...info, backup }), listFiles };
+  return withoutV8NewSpaceGrowth(() => readArchiveRecoverableSpans(sound, timeline));
+}
+
+const runningReads = new Map<string, Promise<Archive>>();
+
+/** Like `readSoundArchive`, for checks: those that ask about one server at the same time share a listing of its log. */
+export function readArchiveForCheck(ctx: Context, node: string, server: Stanza): Promise<Archive> {
+  const key = JSON.stringify([ctx.config.network, node, server.stanza, server.via]);
+  const read = runningReads.get(key) ?? readSoundArchive(ctx, node, server).finally(() => runningReads.delete(key));
+  runningReads.set(key, read);
+  return read;
 }
 
 /** What is known about the repositories. `seqs` has the numbers of our backups by id, if any has a fault. */
