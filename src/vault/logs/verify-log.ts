@@ -16,6 +16,7 @@ import {
 } from '../layout/layout.ts';
 import { type Document, listUnknownFeatures, NotADocument, readDocument, UnknownFormat } from './documents.ts';
 import { findAcceptedGap, toAcceptedGapNote } from './gaps.ts';
+import { withListedTombstones } from './listed-tombstones.ts';
 import { type ManifestFields, type ManifestLog, SETS } from './manifest-log.ts';
 import { readTombstone, type StoredManifest } from './manifests.ts';
 import { listDocumentNumbers, type NumberedKeys } from './numbered.ts';
@@ -60,7 +61,8 @@ export async function verifyManifestLog(
   const slots = mapSlotsToSeqs(manifests);
   const after = seqs.filter((seq) => seq > manifests.length);
   let before: PreviousManifestDigest | undefined = manifests.at(-1);
-  for (const read of await mapConcurrent(after, (seq) => verifyStoredEntry(context, seq))) {
+  const listed = await withListedTombstones(vault, node, Math.min(manifests.length, head) + 1);
+  for (const read of await mapConcurrent(after, (seq) => verifyStoredEntry({ ...context, vault: listed }, seq))) {
     entries.push(addLinkCheckToEntry(read, before, slots));
     before = read.manifest;
   }
@@ -69,7 +71,7 @@ export async function verifyManifestLog(
   const findings = ofExpired.flatMap(({ own, ofTombstone }) => [...own, ...ofTombstone]);
   findings.push(
     ...reportManifestNumberZero(seqs, getManifestKey(node, 0)),
-    ...(await findTombstonesAfter(vault, node, head)),
+    ...(await findTombstonesAfter(listed, node, head)),
   );
   return withoutAcceptedGaps(context, { entries, findings });
 }

@@ -11,16 +11,16 @@ import { type AcceptedLoss, isLossAccepted } from '../../core/sets/accepted-loss
 import type { Manifest } from '../../core/sets/manifest.ts';
 import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { parseComponentFromReferenceKey } from '../../core/snapshots/janitor.ts';
-import type { StoredLock, StoredObject, Vault } from '../../core/vault.ts';
+import type { StoredLock, Vault } from '../../core/vault.ts';
 import { isColdFinding } from '../../core/verify/cold.ts';
 import type { Finding } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type CachedView, createCachedView } from '../access/cached-view.ts';
 import type { Inspections } from '../files/inspect-files.ts';
 import { readBackupLock } from '../files/locks.ts';
 import { readChunksOrAddFinding } from '../files/verify-files.ts';
-import { getSnapshotCopyKey, getTombstoneKey, getTombstonesPrefix } from '../layout/layout.ts';
+import { getSnapshotCopyKey } from '../layout/layout.ts';
 import { readVaultFormat } from '../logs/format.ts';
+import { withListedTombstones } from '../logs/listed-tombstones.ts';
 import type { StoredSet } from '../logs/manifests.ts';
 import type { Trust } from '../logs/trust.ts';
 import { type LogEntry, type VerifiedLog, verifyLogEntry, withoutAcceptedGaps } from '../logs/verify-log.ts';
@@ -169,7 +169,8 @@ function markAcceptedLosses(row: BackupRow, accepted: readonly AcceptedLoss[]): 
 async function readLog(request: InventoryRequest, network: string | undefined, summary: RetentionSummary | undefined) {
   const { node, trust, scope } = request;
   const named = typeof scope === 'object' ? scope : undefined;
-  const vault = named === undefined ? await withListedTombstones(request.vault, node, summary) : request.vault;
+  const vault =
+    named === undefined ? await withListedTombstones(request.vault, node, findFirstRecentSeq(summary)) : request.vault;
   const context = { vault, node, network, trust };
   if (named === undefined && request.verifiesLinks === true) return verifyOpenLog(context, summary);
   const seqs = named?.toSorted((a, b) => a - b) ?? (await listOpenSeqs(request.vault, node, summary));
@@ -180,25 +181,10 @@ async function readLog(request: InventoryRequest, network: string | undefined, s
 /** With their signatures, the tombstones of this many backups fill less than one page of a listing. */
 const LISTED_BEFORE_SUMMARY = 200;
 
-/** Wraps a vault so that one listing says which recent backups have a tombstone. Later ones are not seen. */
-async function withListedTombstones(vault: Vault, node: string, summary?: RetentionSummary): Promise<CachedView> {
+/** The oldest backup whose tombstone is worth a listing. */
+function findFirstRecentSeq(summary: RetentionSummary | undefined): number {
   const { seq = 0, open = [] } = summary ?? {};
-  const first = open.find((each) => each > seq - LISTED_BEFORE_SUMMARY) ?? seq + 1;
-  const after = getTombstoneKey(node, first - 1);
-  const end = `${getTombstonesPrefix(node)}summaries/`;
-  const listed = new Map<string, StoredObject>();
-  for await (const object of vault.list(getTombstonesPrefix(node), after)) {
-    if (object.key > end) break;
-    listed.set(object.key, object);
-  }
-  const isAbsent = (key: string) => key > after && key < end && key.endsWith('.json') && !listed.has(key);
-  return createCachedView(vault, {
-    get: async (key, limit) => (isAbsent(key) ? undefined : vault.get(key, limit)),
-    async *list(prefix, from = '', expected) {
-      const isListed = prefix === getTombstonesPrefix(node) && from >= after;
-      yield* isListed ? [...listed.values()].filter(({ key }) => key > from) : vault.list(prefix, from, expected);
-    },
-  });
+  return open.find((each) => each > seq - LISTED_BEFORE_SUMMARY) ?? seq + 1;
 }
 
 function addFreshResults(onRecord: StoredEvidence, { fileResults = [], repositoryResults, now }: InventoryRequest) {
