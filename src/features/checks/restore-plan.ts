@@ -1,6 +1,14 @@
 import * as z from 'zod';
 import { Assessment } from '../../core/checks/findings.ts';
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage, tryRead } from '../../core/errors.ts';
+import { parseSetSeq } from '../../core/names.ts';
+import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';
+import { memoize } from '../../io/async/memoize.ts';
+import { withTimeLimit } from '../../io/async/time-limit.ts';
+import { filterConcurrent } from '../../vault/access/concurrency.ts';
+import { withSharedManifestListings } from '../../vault/access/shared-listings.ts';
+import { KEYS_CHECK } from '../../vault/checks/keys.ts';
+import { findNewestSetSeq } from '../../vault/logs/manifests.ts';
 import type { RestorePlanRequest } from '../restore/contracts/request.ts';
 import { RestorePlanJson } from '../restore/plan/json.ts';
 import { chooseSavedRoute } from '../restore/plan/log-route.ts';
@@ -9,6 +17,7 @@ import { planRestore } from '../restore/plan/plan.ts';
 import { assertNewestSignerKnown } from '../restore/shared/unknown-signer.ts';
 import type { VaultContext } from '../shared/context.ts';
 import { assessNetwork } from './assess.ts';
+import { checkKeysOfSets } from './aws/kms-keys.ts';
 import { ALL_CHECKS } from './registry.ts';
 
 export interface AssessedRestorePlan {
@@ -34,12 +43,44 @@ const DEADLINE_SECONDS = 10;
 
 /** Plans a restore after the checks. Their warnings come first, because the plan may be refused. */
 export async function planAssessedRestore(
-  ctx: VaultContext,
+  base: VaultContext,
   request: RestorePlanRequest,
 ): Promise<AssessedRestorePlan> {
+  const shareListings = memoize(withSharedManifestListings);
+  const ctx = { ...base, openVault: async () => shareListings(await base.openVault()) };
+
   const assessment = await assessBeforeRestore(ctx, request);
   await assertNewestSignerKnown(ctx, request);
-  return { result: await planRestore(ctx, await chooseSavedRoute(ctx, request)), assessment };
+  const result = await planRestore(ctx, await chooseSavedRoute(ctx, request));
+  await warnOfUncheckedKeys(ctx, listChosenSets(result), assessment);
+  return { result, assessment };
+}
+
+function listChosenSets(result: RestorePlanResult): string[] {
+  if (result.kind === 'chain') return [];
+  if (result.kind === 'nodes') return result.plans.flatMap(listChosenSets);
+  return [...new Set([...listPlannedChoices(result.plan).values()].flatMap(({ set }) => set ?? []))];
+}
+
+/** The checks have read each node's newest backup, but only a sample of the others. */
+async function warnOfUncheckedKeys(
+  ctx: VaultContext,
+  sets: readonly string[],
+  { findings }: Assessment,
+): Promise<void> {
+  const check = async () => {
+    const vault = await ctx.openVault();
+    const isOlder = async (id: string) => parseSetSeq(id) < (await findNewestSetSeq(vault, id.split('/')[0] ?? ''));
+    return checkKeysOfSets(vault, await filterConcurrent(sets, isOlder));
+  };
+  const read = await tryRead(() => withTimeLimit(DEADLINE_SECONDS, ctx.signal, check));
+  if (read.failure !== undefined)
+    return ctx.report({ type: 'progress', message: `not checked: ${KEYS_CHECK.title} (${read.failure.message})` });
+
+  for (const { level, occurrence, text, remedy } of read.value) {
+    const isNew = !findings.some((each) => each.occurrence === occurrence);
+    if (level === 'fail' && isNew) ctx.report({ type: 'warning', message: `${text}. ${remedy}` });
+  }
 }
 
 /**
@@ -56,6 +97,7 @@ export async function assessBeforeRestore(
     nodes: named?.map((name) => name.split('/')[0] ?? name),
     // The schedule is often turned off before a restore.
     includesDisabled: true,
+    samplesKeys: true,
     deadlineSeconds: DEADLINE_SECONDS,
   }).catch((error: unknown) => {
     ctx.signal.throwIfAborted();

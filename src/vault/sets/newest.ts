@@ -11,8 +11,10 @@ export async function* readManifestsNewestFirst(
   vault: Vault,
   node: string,
   damaged: Finding[] = [],
+  upTo = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<StoredManifest, undefined> {
   for await (const seq of listManifestSeqsNewestFirst(vault, node)) {
+    if (seq > upTo) continue;
     const manifest = await readOrAddFinding(damaged, getManifestKey(node, seq), () => readManifest(vault, node, seq));
     if (manifest !== undefined) yield manifest;
   }

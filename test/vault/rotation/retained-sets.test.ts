@@ -1,7 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { formatSetRanges } from '../../../src/core/rotation/format-set-ranges.ts';
 import { getManifestKey, getTombstoneKey } from '../../../src/vault/layout/layout.ts';
-import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import {
+  createCachedRetainedSetsReader,
+  readKeysOfSets,
+  sampleRetainedSets,
+} from '../../../src/vault/rotation/retained-sets.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { backUpWithNotes } from '../../support/rotation/backup-with-notes.ts';
 
@@ -28,6 +32,17 @@ test('the retained backups that still depend on each KMS key are listed correctl
   await vault.putOnce(getManifestKey('toy-1', 3), Buffer.from('damaged'));
   now = new Date('2026-11-01T01:00:00Z');
   expect(await read()).toEqual({ all: [...all, 'toy-2/2'], byKey });
+});
+
+test('a sample of the backups finds where each KMS key begins and ends, also next to a damaged manifest', async () => {
+  const vault = new MemoryVault();
+  const keys = ['a', 'a b', 'b', 'c'].flatMap((key) => Array<string>(9).fill(key));
+  for (const [n, kmsKeys] of keys.entries()) await backUpWithNotes(vault, 'toy-1', `slot-${n}`, { kmsKeys });
+  vault.objects.set(getManifestKey('toy-1', 1), Buffer.from('damaged'));
+
+  const all = await createCachedRetainedSetsReader(vault, { now: () => new Date(0) })();
+  expect(await sampleRetainedSets(vault)).toEqual(all);
+  expect([...(await readKeysOfSets(vault, ['toy-1/10'])).byKey.keys()]).toEqual(['a', 'b']);
 });
 
 test('a list of consecutive backup ids is abbreviated to a range', () => {

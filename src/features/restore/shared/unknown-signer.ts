@@ -5,10 +5,11 @@ import type { Manifest } from '../../../core/sets/manifest.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { Finding } from '../../../core/verify/proof.ts';
 import { UnknownFormat } from '../../../vault/logs/documents.ts';
-import { listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
+import { listManifestSeqs, listVaultSubfolderNames } from '../../../vault/logs/manifests.ts';
 import { resolveTrustedKeys, type Trust } from '../../../vault/logs/trust.ts';
 import { readManifestsNewestFirst } from '../../../vault/sets/newest.ts';
 import { readSetRecoveryPoint } from '../../../vault/sets/recovery-point.ts';
+import { findLastSealedUntil } from '../../../vault/sets/sealed-until.ts';
 import type { VaultContext } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
 import { findValidConfig } from '../../shared/vaults.ts';
@@ -66,7 +67,12 @@ async function findFallback(
 ) {
   let unknown: Manifest | undefined;
   const unread: Finding[] = [];
-  for await (const { value } of readManifestsNewestFirst(vault, node, unread)) {
+  const context = { vault, node, trust, network: undefined };
+  const last = limit && (await findLastSealedUntil(context, await listManifestSeqs(vault, node), limit));
+  // A plan reads the next two as well, in case a clock was wrong.
+  const upTo = last === undefined ? undefined : last + 2;
+
+  for await (const { value } of readManifestsNewestFirst(vault, node, unread, upTo)) {
     const newer = unread.splice(0).find(({ code }) => code === 'FORMAT_UNKNOWN');
     if (limit !== undefined && Date.parse(value.sealedAt) > limit.getTime()) continue;
     if (newer !== undefined) {
