@@ -60,6 +60,8 @@ export interface AssessOptions extends Partial<JobRunnerOptions> {
   readonly watchedSince?: Date;
   /** The nodes for which the calling `serve` has not yet finished an attempt, each with the time of its start. */
   readonly queued?: ReadonlyMap<string, Date>;
+  /** Reads only some kept backups to find the KMS keys in use. For a caller that checks its own backups' keys. */
+  readonly samplesKeys?: boolean;
   /** For the probes. */
   readonly keys?: Pick<CheckContext, 'publicKeys' | 'decrypt'>;
 }
@@ -119,7 +121,7 @@ export function createCheckRunner(
   const reach = ctx === undefined ? ['vault'] : (options.reach ?? DEFAULT_REACH);
   const live = ctx && reach.includes('node') ? openLiveNodes(ctx, timeoutSeconds) : undefined;
   const runJobs = createJobRunner(base, { ...options, timeoutSeconds });
-  const checkKeys = createKmsKeysCheck(base);
+  const checkKeys = createKmsKeysCheck(base, options.samplesKeys);
   // Every running check listens to it.
   setMaxListeners(0, signal);
 

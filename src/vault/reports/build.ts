@@ -14,6 +14,7 @@ import { createHistoryReader } from '../history/read.ts';
 import { resolveTrustedKeys, toFingerprint } from '../logs/trust.ts';
 import { takeInventory } from '../sets/inventory.ts';
 import type { OutsideListings } from '../sets/outside.ts';
+import { withReadCache } from '../verify/read-cache.ts';
 import { listFoundDamage } from '../verify/recorded-damage.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
 import { listAccessLimits, listKeyAccess } from './access.ts';
@@ -44,7 +45,9 @@ export interface ReportOptions
 const PRESENT_CONTROLS: readonly Control['id'][] = ['integrity', 'retention', 'history', 'locks'];
 
 /** Verifies the vault without reading backed-up data, and assesses the period. Rejects if the vault is unreachable. */
-export async function buildVaultReport(options: ReportOptions): Promise<Report> {
+export async function buildVaultReport(given: ReportOptions): Promise<Report> {
+  // Verification, the inventory and the controls each read the manifests. Receipts would take too much memory.
+  const options = { ...given, vault: withReadCache(given.vault, (key) => key.includes('/manifests/')) };
   const { vault, publicKeys, lookupProtocol, signal, policy, now } = options;
   const verified = await verifyVault({ vault, publicKeys, lookupProtocol, signal, depth: 'structure' });
   const remedy = 'Name another vault, or the config of that network.';

@@ -4,9 +4,9 @@ import { type CachedView, createCachedView } from '../access/cached-view.ts';
 
 /**
  * Wraps a vault so that each small object is read, and the public keys are listed, only once. For short-lived
- * use: later changes are not seen.
+ * use: later changes are not seen. `isCached` picks the objects, by key.
  */
-export function withReadCache(vault: Vault): CachedView {
+export function withReadCache(vault: Vault, isCached = (_key: string) => true): CachedView {
   const getOnce = memoizeSuccesses((key: string) => vault.get(key));
   let keys: readonly StoredObject[] | undefined;
   return createCachedView(vault, {
@@ -14,6 +14,6 @@ export function withReadCache(vault: Vault): CachedView {
       if (prefix !== 'keys/' || range.length > 0) yield* vault.list(prefix, ...range);
       else yield* (keys ??= await Array.fromAsync(vault.list(prefix)));
     },
-    get: (key, limit) => (limit === undefined ? getOnce(key) : vault.get(key, limit)),
+    get: (key, limit) => (limit === undefined && isCached(key) ? getOnce(key) : vault.get(key, limit)),
   });
 }

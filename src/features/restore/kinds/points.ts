@@ -19,7 +19,7 @@ import { memoize } from '../../../io/async/memoize.ts';
 import { readTimelines } from '../../../vault/sets/discarded.ts';
 import type { Context } from '../../shared/context.ts';
 import { parseRequestTime } from '../../shared/requests/request-time.ts';
-import { type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';
+import { type LogSource, type PointOptions, parseTimelineChoices, type TransactionLog } from '../contracts/logs.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
 import { listLoneOrderers } from '../survey/lone-orderers.ts';
 import type { ConfiguredPart } from '../survey/parts.ts';
@@ -200,8 +200,14 @@ export async function measureLogLagSeconds(
 ): Promise<{ answer: Readonly<Record<string, number>>; unasked?: string }> {
   const read = await tryRead(async () => {
     const behind: Record<string, number> = {};
+    const ends = new Map<string, Awaited<ReturnType<LogSource['readEnd']>>>();
     for (const component of Object.keys(node.components)) {
-      const end = await findLog({ config: node, component })?.readEnd(ctx);
+      const log = findLog({ config: node, component });
+      if (log === undefined) continue;
+
+      // The databases of one server share its log.
+      const end = ends.get(log.key) ?? (await log.readEnd(ctx));
+      ends.set(log.key, end);
       if (typeof end === 'object') behind[component] = Math.max(0, Math.round((end.now - end.to) / 1000));
     }
     return behind;

@@ -8,7 +8,7 @@ import { volumesTarget } from '../volume/target.ts';
 import { addMissingStanza } from './needs.ts';
 import { readArchivedLog } from './plan/log.ts';
 import { findPgBackRestConfig, getServerKey } from './plan/servers.ts';
-import { readSoundArchive } from './plan/sound-archive.ts';
+import { readArchiveForCheck } from './plan/sound-archive.ts';
 import { buildServerSteps } from './recovery.ts';
 import { openPgBackRestTest, readRepositoryBack } from './test.ts';
 
@@ -28,7 +28,7 @@ export const pgBackRestKind: RestoreKind = {
       prepare: addMissingStanza,
       read: (ctx, part, time, timeline) => readArchivedLog(ctx, part, server, time, timeline),
       readEnd: async (ctx) => {
-        const { to, spans } = await readSoundArchive(ctx, node.name, server);
+        const { to, spans } = await readArchiveForCheck(ctx, node.name, server);
         const unread = spans.at(-1)?.unread;
         if (unread !== undefined) throw new ArchiveUnusable(server.stanza, `${unread.join(', ')} cannot be read`);
         return { to, now: ctx.clock.now().getTime() };
