@@ -5,11 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createS3ClientAndVaultOptions, openS3Vault } from '../src/aws/open.ts';
 import { createS3Janitor } from '../src/aws/s3/vault.ts';
-import { keepsAll, type RetentionPolicy } from '../src/core/sets/retention-policy.ts';
+import { type RetentionPolicy } from '../src/core/sets/retention-policy.ts';
 import { recordAudit } from '../src/vault/audit/schedule.ts';
 import { resolveTrustedKeys } from '../src/vault/logs/trust.ts';
 import { listKeptSeqs } from '../src/vault/sets/kept.ts';
-import { startFakeEthereumNode } from '../test/fakes/chain/ethereum-node.ts';
 import { CountingVault, KEYS_PER_PAGE } from '../test/fakes/counting-vault.ts';
 import { listTimesUpTo, recordReads, runRetention, writeToyBackups } from '../test/support/growth/long-histories.ts';
 import type { BenchResult } from './result.ts';
@@ -17,33 +16,16 @@ import { DELETED_PREFIX, startBucketServer, VERSIONED } from './support/bucket-s
 import { measureCommand } from './support/measure-command.ts';
 import { startServedChain } from './support/served-chain.ts';
 import { startServedDays, type Traffic } from './support/served-days.ts';
-import {
-  buildChainHistory,
-  describeChainNode,
-  getLastSlot,
-  keys,
-  runCli,
-  writeConfig,
-  writeFolderSite,
-} from './support/sites.ts';
+import { getLastSlot, keys, runCli, writeConfig } from './support/sites.ts';
 import { chooseSize } from './support/size.ts';
 
-const BACKUPS = chooseSize(10_000, 30);
 const SEVEN_YEARS_OF_BACKUPS = chooseSize(7 * 365 * 6, 40);
-const KEPT = chooseSize(100, 2);
-const CHAIN_RUNS = chooseSize(3000, 20);
-const NODES = chooseSize(30, 10);
-const BACKUPS_PER_NODE = chooseSize(12, 1);
 const VERSIONS = chooseSize(1_000_000, 3000);
 const LAMBDA_MIB = 512;
 const AUDIT_GOAL_MIB = 300;
 /** The requests of an audit that depend neither on the keys nor on the kept backups of its one node. */
 const AUDIT_CONSTANT = 25;
 const MAX_RATIO = 1.5;
-const LATENCY_MS = 20;
-
-/** Requests by command. */
-type Counts = Record<string, number>;
 
 interface Bench {
   readonly root: string;
@@ -52,7 +34,7 @@ interface Bench {
   readonly databasePort: number;
 }
 
-/** Counts the S3 requests of the built CLI, each command in a new process, in a large vault and in a tenth of it. */
+/** Counts the S3 requests of `serve`, retention and the audit as a vault ages. `features` has those of the commands. */
 export async function run(): Promise<BenchResult> {
   Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'bench', AWS_SECRET_ACCESS_KEY: 'bench' });
   const database = createServer((socket) => socket.destroy());
@@ -60,33 +42,15 @@ export async function run(): Promise<BenchResult> {
   const root = mkdtempSync(join(tmpdir(), 'ledgerhold-growth-'));
   const bench = { root, s3: await startBucketServer(), databasePort: (database.address() as AddressInfo).port };
   try {
-    const compare = async (what: string, size: number, measure: (bench: Bench, size: number) => Promise<Counts>) => {
-      const small = await measure(bench, size / 10);
-      const large = await measure(bench, size);
-      console.log(`${what}: ${size / 10} and ${size}`);
-      return Object.entries(large).map(([command, ours]) => {
-        const peer = small[command] ?? Number.NaN;
-        console.log(
-          `  ${command.padEnd(24)} ${`${peer}`.padStart(6)} ${`${ours}`.padStart(6)}  × ${(ours / peer).toFixed(2)}`,
-        );
-        return { command, ours, peer };
-      });
-    };
     await measureYear();
-    await measureSevenYears(bench);
-    const backups = await compare(`backups ever made, ${KEPT} kept`, BACKUPS, measureBackups);
-    const runs = await compare('runs of a chain', CHAIN_RUNS, measureChain);
-    await compare('nodes', NODES, measureNodes);
-    // Of a chain, `restore plan` lists every file and `plan` prices every object, so they follow the runs.
-    const bounded = [...backups, ...runs.filter(({ command }) => !['restore plan', 'plan'].includes(command))];
-    const worst = bounded.reduce((a, b) => (b.ours / b.peer > a.ours / a.peer ? b : a));
+    const { young, old } = await measureSevenYears(bench);
     return {
       name: 'growth',
       unit: 'requests',
-      ours: worst.ours,
-      peer: { name: `${worst.command} in a tenth of the vault`, value: worst.peer },
-      ratio: worst.ours / worst.peer,
-      limit: { name: `${MAX_RATIO} times that`, value: MAX_RATIO * worst.peer },
+      ours: old,
+      peer: { name: 'an idle check after one week', value: young },
+      ratio: old / young,
+      limit: { name: `${MAX_RATIO} times that`, value: MAX_RATIO * young },
     };
   } finally {
     bench.s3.stop();
@@ -125,7 +89,7 @@ async function measureYear(): Promise<void> {
  * Compares a policy for years with one of days and weeks that keeps about as many backups. Rejects if its retention
  * needs more requests for each, or if its idle check costs more than in a vault of a week.
  */
-async function measureSevenYears(bench: Bench): Promise<void> {
+async function measureSevenYears(bench: Bench): Promise<{ young: number; old: number }> {
   const long = { within: 2 * 86_400, daily: 14, weekly: 8, monthly: 12, yearly: 7 };
   const measure = async (name: string, written: CountingVault, nodes: object[], keep: RetentionPolicy) => {
     const vault = written.copy();
@@ -142,8 +106,8 @@ async function measureSevenYears(bench: Bench): Promise<void> {
   };
   const week = new CountingVault();
   const years = new CountingVault();
-  const { nodes } = await buildNodes(bench, week, 1, chooseSize(42, 36), {});
-  await buildNodes(bench, years, 1, SEVEN_YEARS_OF_BACKUPS, {});
+  const nodes = [await buildNode(bench, week, chooseSize(42, 36))];
+  await buildNode(bench, years, SEVEN_YEARS_OF_BACKUPS);
   const young = await measure('one-week', week, nodes, long);
   const old = await measure('seven-years', years, nodes, long);
   // The other rules keep about 22 backups that `weekly` does not.
@@ -155,6 +119,7 @@ async function measureSevenYears(bench: Bench): Promise<void> {
   if (old.idle > MAX_RATIO * young.idle) throw new Error('an idle check costs more after seven years');
   await measureMove(bench, old.vault.copy(), { nodes, retention: { ...long, within: `${long.within} s` } });
   await measureAudit(bench, old, nodes, long);
+  return { young: young.idle, old: old.idle };
 }
 
 /** Prints the memory of the first pass at a new address, and rejects if the retention Lambda would not have it. */
@@ -198,88 +163,16 @@ async function measureAudit(
   if (requests > limit) throw new Error('an audit makes too many requests');
 }
 
-async function buildNodes(
-  { databasePort }: Bench,
-  vault: CountingVault,
-  count: number,
-  backups: number,
-  keep: RetentionPolicy = { keepLast: KEPT },
-) {
-  const names = Array.from({ length: count }, (_, n) => `node-${n + 1}`);
-  const getAddress = (node: string, component: string) => `127.0.0.1:${databasePort}/${node}-${component}`;
-  for (const node of names) {
-    const getSource = (component: string) => getAddress(node, component);
-    await writeToyBackups({ vault, keys, node }, listTimesUpTo(getLastSlot(4), backups, 4), { getSource });
-    // A pass would record that there is no policy, and the first policy would then wait a week.
-    if (!keepsAll(keep)) await runRetention({ vault, keys, node }, vault, keep, new Date());
-    await recordReads({ vault, keys, node }, backups, (seq) => ({ seq }));
-  }
-  const describe = (node: string, role: string) => [
-    role,
-    { role, postgres: { url: `postgres://node@${getAddress(node, role)}` } },
-  ];
-  const nodes = names.map((name) => ({
-    name,
-    protocol: 'canton',
-    every: '4 hours',
-    components: Object.fromEntries([describe(name, 'app'), describe(name, 'participant')]),
-  }));
-  return { nodes, retention: { keepLast: KEPT } };
-}
+/** Backs up `node-1` every four hours, and resolves to its config. */
+async function buildNode({ databasePort }: Bench, vault: CountingVault, backups: number): Promise<object> {
+  const life = { vault, keys, node: 'node-1' };
+  const getSource = (role: string) => `127.0.0.1:${databasePort}/${role}`;
+  await writeToyBackups(life, listTimesUpTo(getLastSlot(4), backups, 4), { getSource });
+  await recordReads(life, backups, (seq) => ({ seq }));
 
-async function measureBackups(bench: Bench, size: number): Promise<Counts> {
-  const vault = new CountingVault();
-  const config = await buildNodes(bench, vault, 1, size);
-  const site = createSite(bench, `backups-${size}`, vault, config);
-  if (size === BACKUPS) await printFolderStatusTime(bench, `${size} backups`, vault, config);
-  const life = { vault: openS3Vault(site.address), keys, node: 'node-1' };
-  return {
-    'idle tick': await site.countIdleTick(),
-    'retention Lambda': await site.count(() =>
-      runRetention(life, createS3Janitor(createS3ClientAndVaultOptions(site.address)), KEPT, new Date()),
-    ),
-    status: await site.countCommand('status'),
-    'restore plan': await site.countCommand('restore', 'plan'),
-    plan: await site.countCommand('plan'),
-    doctor: await site.countCommand('doctor'),
-    'sets --kept': await site.countCommand('sets', '--kept'),
-    'idle tick, second vault': await countTickWithSecondBucket(bench, `backups-${size}`, vault, config),
-  };
-}
-
-function countTickWithSecondBucket(bench: Bench, bucket: string, vault: CountingVault, config: object) {
-  const second = createSite(bench, `second-${bucket}`, vault.copy(), config);
-  return createSite(bench, bucket, vault, { ...config, secondVault: { s3: second.address } }).countIdleTick();
-}
-
-async function measureChain(bench: Bench, size: number): Promise<Counts> {
-  const vault = new CountingVault();
-  const chain = await buildChainHistory(vault, size);
-  await recordReads({ vault, keys, node: 'chain' }, size, (n) => ({ blocks: [n - 1, n - 1] }));
-  await using node = await startFakeEthereumNode({ blocks: chain.blocks, finalized: size });
-  const config = { nodes: [describeChainNode(node.url)] };
-  const site = createSite(bench, `chain-${size}`, vault, config);
-  if (size === CHAIN_RUNS) await printFolderStatusTime(bench, `${size} runs`, vault, config);
-  return {
-    'idle tick': await site.countIdleTick(),
-    backup: await site.countCommand('backup'),
-    status: await site.countCommand('status'),
-    'restore plan': await printTimeWithLatency(bench, `restore plan of ${size} runs`, () =>
-      site.countCommand('restore', 'plan'),
-    ),
-    plan: await site.countCommand('plan'),
-    doctor: await site.countCommand('doctor'),
-    'idle tick, second vault': await countTickWithSecondBucket(bench, `chain-${size}`, vault, config),
-  };
-}
-
-async function measureNodes(bench: Bench, size: number): Promise<Counts> {
-  const vault = new CountingVault();
-  const config = await buildNodes(bench, vault, size, BACKUPS_PER_NODE);
-  const site = createSite(bench, `nodes-${size}`, vault, config);
-  const counts = { 'idle tick': await site.countIdleTick(), status: await site.countCommand('status') };
-  const copied = createSite(bench, `copied-${size}`, vault, { ...config, secondVault: { folder: './second' } });
-  return { ...counts, 'idle tick, second vault': await copied.countIdleTick() };
+  const describe = (role: string) => [role, { role, postgres: { url: `postgres://node@${getSource(role)}` } }];
+  const components = Object.fromEntries([describe('app'), describe('participant')]);
+  return { name: life.node, protocol: 'canton', every: '4 hours', components };
 }
 
 /** A config, and its vault in a bucket. */
@@ -292,37 +185,13 @@ function createSite({ root, s3 }: Bench, bucket: string, vault: CountingVault, c
     await work();
     return s3.counter.requests - before;
   };
-  const countCommand = (...argv: string[]) => count(() => runCli(cwd, argv));
   const countIdleTick = async () => {
-    // The first tick tests the server, and writes the summary of this copy of the vault. The second records the
-    // schedule of a chain.
+    // The first tick tests the server, and writes the summary of this copy of the vault.
     for (let tick = 0; tick < 2; tick += 1) await runCli(cwd, ['serve', '--once']);
     const objects = vault.objects.size;
-    const requests = await countCommand('serve', '--once');
+    const requests = await count(() => runCli(cwd, ['serve', '--once']));
     if (vault.objects.size !== objects) throw new Error('the tick was not idle: it wrote to the vault');
     return requests;
   };
-  return { address, cwd, count, countCommand, countIdleTick };
-}
-
-async function printTimeWithLatency<T>({ s3 }: Bench, what: string, work: () => Promise<T>): Promise<T> {
-  s3.latency.ms = LATENCY_MS;
-  const began = performance.now();
-  const result = await work();
-  console.log(`${what}, ${LATENCY_MS} ms a request: ${((performance.now() - began) / 1000).toFixed(1)} s`);
-  s3.latency.ms = 0;
-  return result;
-}
-
-async function printFolderStatusTime({ root }: Bench, what: string, vault: CountingVault, config: object) {
-  const cwd = writeFolderSite(join(root, what), vault, config);
-  const seconds: number[] = [];
-  const cpuSeconds: number[] = [];
-  for (let round = 0; round < chooseSize(3, 1); round += 1) {
-    const usage = await measureCommand(cwd, ['status']);
-    seconds.push(usage.seconds);
-    cpuSeconds.push(usage.cpuSeconds);
-  }
-  const [best, cpu] = [seconds, cpuSeconds].map((each) => Math.min(...each).toFixed(2));
-  console.log(`status of a folder with ${what}: ${best} s, ${cpu} s of processor time`);
+  return { address, cwd, count, countIdleTick };
 }

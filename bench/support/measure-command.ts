@@ -20,15 +20,18 @@ const METER = `process.on('exit', () => {
 });`;
 
 /** Runs the built CLI. The figures include its threads, but not the programs that it starts. */
-export async function measureCommand(
+export const measureCommand = (cwd: string, argv: readonly string[], options: CliOptions = {}): Promise<CommandUsage> =>
+  measureProcess(cwd, (nodeOptions) => runCli(cwd, argv, { ...options, nodeOptions }));
+
+/** `start` runs Node.js with these options, and resolves when it has ended. */
+export async function measureProcess(
   cwd: string,
-  argv: readonly string[],
-  options: CliOptions = {},
+  start: (nodeOptions: readonly string[]) => Promise<unknown>,
 ): Promise<CommandUsage> {
   const meter = join(cwd, 'meter.cjs');
   writeFileSync(meter, METER);
 
-  const seconds = await measureSeconds(() => runCli(cwd, argv, { ...options, nodeOptions: ['--require', meter] }));
+  const seconds = await measureSeconds(() => start(['--require', meter]));
   const usage: NodeJS.ResourceUsage & { mainThread: NodeJS.CpuUsage } = JSON.parse(
     readFileSync(join(cwd, 'usage.json'), 'utf8'),
   );
