@@ -38,6 +38,9 @@ const inVault = (vault: VaultKind, calls: readonly Call[]): Row[] => calls.map((
 /** The first tick tests the server, and writes the summary of this copy of the vault. */
 const IDLE_TICK: Call = { through: 'command', line: 'serve --once', warmUps: 1 };
 
+/** It exits with an error, because these vaults have no second copy. */
+const REPORT: Call = { through: 'command', line: 'report', shows: /Wrote and signed/ };
+
 export const ROWS: readonly Row[] = [
   ...inVault('years', commands('restore plan', 'restore plan --set 5 --accept old')),
   ...inVault('log', [
@@ -47,14 +50,16 @@ export const ROWS: readonly Row[] = [
   ...inVault('backups', [
     ...commands('restore plan --lost node-1', 'status', 'doctor', 'plan', 'list', 'show latest'),
     { through: 'command', line: 'restore run --dry-run', shows: /✓ Check the backup/ },
-    ...commands('verify', 'report', 'hold node-1/5 --reason audit'),
+    ...commands('verify', 'hold node-1/5 --reason audit'),
+    REPORT,
     { through: 'console', route: 'state' },
     ...views('overview', 'days', 'backup?node=node-1&seq=5'),
     ...views(...['backups', 'trend', 'retention', 'recovery', 'steps'].map((name) => `${name}?node=node-1`)),
     ...functions('claim-slot', 'watchdog', 'read-back', 'write-report'),
   ]),
   ...inVault('chain', [
-    ...commands('restore plan', 'status', 'backup', 'history', 'report', 'members list'),
+    ...commands('restore plan', 'status', 'backup', 'history', 'members list'),
+    REPORT,
     ...views('overview', 'chain?node=chain', 'members'),
     ...functions('watchdog', 'list-members'),
   ]),
