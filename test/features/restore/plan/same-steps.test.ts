@@ -18,13 +18,19 @@ const { loadPlan, writePlans } = await import('../../../../src/features/restore/
 const RELEASED: { steps: Record<string, string[]>; notes: string[]; after: Record<'canton' | 'splice', string[]> } =
   JSON.parse(readFileSync(join(import.meta.dirname, '../../../fixtures/restore/release-0.12.0.json'), 'utf8'));
 
+/** The conditions that were added on purpose since. */
+const LATER_CONDITIONS: Readonly<Record<string, string>> = {
+  pgBackRest: ' tablespaces-bank-participant',
+  RDS: ' renamable-bank',
+};
+
 test.each(Object.entries(WORLDS))('the dry run has the steps and conditions of 0.12.0: %s', async (name, create) => {
   await using world = await create();
 
   const { recovery } = await world.run({ dryRun: true });
 
   // A further condition does not keep a run in flight from going on.
-  const lines = listStepLines(recovery).map((line) => line.replace(/ tablespaces-\S+/, ''));
+  const lines = listStepLines(recovery).map((line) => line.replace(LATER_CONDITIONS[name] ?? '', ''));
   expect(lines).toEqual(RELEASED.steps[name]);
 });
 
