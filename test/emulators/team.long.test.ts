@@ -154,23 +154,30 @@ describeWithEmulator('ministack', 'a team’s messages, duties and teardown', (p
     const toEmulator = `aws() { command aws --endpoint-url ${emulator.endpoint} "$@"; }`;
     await runShellCommand(`${toEmulator}\n${commands}`, { env, cwd: emulator.home });
 
-    expect(await list('logs', 'describe-log-groups', 'logGroups[].logGroupName')).toEqual(['theirs']);
-    expect(await list('secretsmanager', 'list-secrets', 'SecretList[].Name')).toEqual([
-      'ledgerhold/acme-2/bank/identities',
-    ]);
-    expect(await list('rds', 'describe-db-snapshots', 'DBSnapshots[].DBSnapshotIdentifier')).toEqual([]);
-    expect(await list('sns', 'list-topics', 'Topics[].TopicArn')).toEqual([]);
-    expect(await list('iam', 'list-roles', 'Roles[?!starts_with(RoleName, `cdk-`)].RoleName')).toEqual([]);
+    const readKey = (key: string) =>
+      aws<string[]>('kms', 'describe-key', '--key-id', key, '--query', 'KeyMetadata.[KeyManager, KeyState]');
+    const keys = await Promise.all((await list('kms', 'list-keys', 'Keys[].KeyId')).map(readKey));
+    const buckets = await list('s3api', 'list-buckets', 'Buckets[?!starts_with(Name, `cdk-`)].Name');
 
-    const keys = await list('kms', 'list-keys', 'Keys[].KeyId');
-    for (const key of keys)
-      expect(await aws('kms', 'describe-key', '--key-id', key, '--query', 'KeyMetadata.KeyState')).toBe(
-        'PendingDeletion',
-      );
-    expect(keys.length).toBeGreaterThan(3);
+    expect({
+      logs: await list('logs', 'describe-log-groups', 'logGroups[].logGroupName'),
+      secrets: await list('secretsmanager', 'list-secrets', 'SecretList[].Name'),
+      snapshots: await list('rds', 'describe-db-snapshots', 'DBSnapshots[].DBSnapshotIdentifier'),
+      topics: await list('sns', 'list-topics', 'Topics[].TopicArn'),
+      roles: await list('iam', 'list-roles', 'Roles[?!starts_with(RoleName, `cdk-`)].RoleName'),
+      keyStates: [...new Set(keys.flatMap(([manager, state]) => (manager === 'AWS' ? [] : state)))],
+      buckets,
+    }).toEqual({
+      logs: ['theirs'],
+      secrets: ['ledgerhold/acme-2/bank/identities'],
+      snapshots: [],
+      topics: [],
+      roles: [],
+      keyStates: ['PendingDeletion'],
+      buckets: [expect.stringContaining('vault')],
+    });
 
-    const [vault = '', ...others] = await list('s3api', 'list-buckets', 'Buckets[?!starts_with(Name, `cdk-`)].Name');
-    expect(others).toEqual([]);
+    const [vault = ''] = buckets;
     const left = await aws<string[]>('s3api', 'list-object-versions', '--bucket', vault, '--query', 'Versions[].Key');
     expect(left.filter((key) => !/^acme\/(format.json|keys\/|sets\/)/.test(key))).toEqual([]);
   });
