@@ -23,7 +23,7 @@ says with which key each is encrypted.
 A restored instance has the tags and groups that were asked for and the key of its snapshot, and an instance can be renamed.
 RDS copies a snapshot, by its ARN also from another Region or from an account that shares it, and knows of no automated backups
 or blue/green deployments.
-A search by tags also finds log groups.
+A search by tags also finds log groups, and the buckets of a stack.
 A stack can add a rule to a security group, and refer to the address range of a VPC.
 
 With EMULATOR_POSTGRES, `rds_instances.py` puts a PostgreSQL server behind each RDS instance, and `ecs_tasks.py` runs Fargate tasks.
@@ -197,6 +197,8 @@ def create_bucket_as_asked(logical_id, properties, stack_name):
     if properties.get("BucketNamespace") == "account-regional":
         properties = {**properties, "BucketName": f"{properties['BucketNamePrefix']}-{get_account_id()}-{get_region()}-an"}
     name, attributes = create_bucket(logical_id, properties, stack_name)
+    if properties.get("Tags"):
+        s3._bucket_tags[name] = provisioners._tag_map(properties["Tags"])
     if str(properties.get("ObjectLockEnabled")).lower() == "true":
         s3._bucket_object_lock[name] = {"enabled": True, "default_retention": None}
     return name, attributes
