@@ -88,6 +88,7 @@ const bundleFunctions = memoize(async (root: string): Promise<string> => {
     bundle: true,
     platform: 'node',
     format: 'esm',
+    mainFields: ['module', 'main'],
     banner: {
       js: `const require = process.getBuiltinModule('module').createRequire(${JSON.stringify(import.meta.url)});`,
     },
