@@ -50,7 +50,8 @@ const refuse = () => Promise.reject(new Error('the benchmark has no such service
 const FUNCTIONS = {
   'claim-slot'() {
     const components = watched[0]?.components.map((role) => ({ component: role, role }));
-    const run = RunRequest.parse({ network, node, protocol: 'canton', components, slot: 'bench', reason: 'manual' });
+    const request = { slot: 'bench', reason: 'manual', pollSeconds: 30, maxSpreadSeconds: 3600 };
+    const run = RunRequest.parse({ network, node, protocol: 'canton', components, ...request });
     return claimSlot({ run, holder: 'bench' }, { ...ports, isHolderGone: () => false });
   },
   watchdog() {
