@@ -61,6 +61,7 @@ async function answerRequest(
     return { status: 200, body: await formatVersions(vault, query) };
   if (key === '')
     return { status: 200, body: query.has('list-type') ? await formatListing(vault, query) : '<None></None>' };
+  if (query.has('retention')) return refuse(404, 'NoSuchObjectLockConfiguration');
   if (method === 'PUT')
     return (await vault.putOnce(key, sent))
       ? { status: 200, headers: { etag: getEtag(sent) } }
