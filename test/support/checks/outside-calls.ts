@@ -20,10 +20,7 @@ export interface Failure extends OutsideCall {
 /** Tells the command's connections from those of a load that runs beside it. */
 const inCommand = new AsyncLocalStorage<true>();
 
-/** One failure, or a function that is asked at each call whether it fails. */
-type Failing = Failure | ((name: string) => boolean) | undefined;
-
-let watch: { readonly calls: OutsideCall[]; readonly failure: Failing; failed: number } | undefined;
+let watch: { readonly calls: OutsideCall[]; readonly failure: Failure | undefined; failed: number } | undefined;
 
 function shouldFail(name: string): boolean {
   if (watch === undefined) return false;
@@ -32,15 +29,10 @@ function shouldFail(name: string): boolean {
   const nth = calls.filter((each) => each.name === name).length + 1;
   calls.push({ name, nth });
 
-  const fails =
-    typeof failure === 'function'
-      ? failure(name)
-      : name === failure?.name && (failure.isLasting ? nth >= failure.nth : nth === failure.nth);
+  const fails = name === failure?.name && (failure.isLasting ? nth >= failure.nth : nth === failure.nth);
   if (fails) watch.failed += 1;
   return fails;
 }
-
-export const isVaultCall = (name: string): boolean => /^(read|list|stat) /.test(name);
 
 function callVault(operation: string, { root }: { readonly root: string }, key: string): void {
   const name = `${operation} ${root.split('/').at(-1)}/${key}`;
@@ -76,7 +68,7 @@ function nameRequest(chunk: unknown): string | undefined {
 }
 
 /** Runs `work`, and lists its outside calls. A connection is refused, or reset at a call. `failed` counts the failed calls. */
-export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Failing) {
+export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Failure) {
   const own = { calls: [], failure, failed: 0 };
   const { write, connect } = Socket.prototype;
 
