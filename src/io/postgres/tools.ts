@@ -1,7 +1,7 @@
 import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Chunking, withLargeWrites } from '../process/large-pipe.ts';
+import type { Chunking } from '../process/large-pipe.ts';
 import {
   INHERITED_FILE,
   type LargeOutputProgram,
@@ -40,13 +40,7 @@ export function startToolWithLargeOutput(
   options: ToolOptions,
   chunking?: Chunking,
 ): Promise<LargeOutputProgram> {
-  const { via } = connection;
-  // A `via` command is the user's own, and is run as it is.
-  const start = (command: ProgramCommand) =>
-    startProgramWithLargeOutput(
-      via.length > 0 ? command : { ...command, argv: withLargeWrites(command.argv) },
-      chunking,
-    );
+  const start = (command: ProgramCommand) => startProgramWithLargeOutput(command, chunking);
   return startConnectedTool(start, [tool, connection, args, options]);
 }
 

@@ -1,4 +1,4 @@
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { close, constants, open } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { Socket } from 'node:net';
@@ -42,33 +42,12 @@ export async function openBufferedNamedPipe(chunking: Chunking = DEFAULT_CHUNKIN
     // Open the read end first and non-blocking: opening a FIFO for writing blocks until it has a reader.
     const readEnd = await openFile(path, constants.O_RDONLY | constants.O_NONBLOCK);
     const writeEnd = await openFile(path, 'w');
-    await tryEnlargePipeBuffer(writeEnd);
     return { writeEnd, closeWriteEnd: () => promisify(close)(writeEnd), ...createChunkReader(readEnd, chunking) };
   } finally {
     // Both ends are open, so the name is no longer needed.
     await rm(folder, { recursive: true, force: true });
   }
 }
-
-/**
- * Enlarges the pipe from Linux's 64 KiB to 1 MiB, so that writer and reader wait less. Node has no `fcntl`, so this
- * uses Perl. Without Perl or permission, the pipe keeps its size.
- */
-function tryEnlargePipeBuffer(pipeFd: number): Promise<void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const F_SETPIPE_SZ = 1031;
-  const child = spawn('perl', ['-e', `fcntl(STDOUT, ${F_SETPIPE_SZ}, 1048576)`], {
-    stdio: ['ignore', pipeFd, 'ignore'],
-  });
-  child.once('error', () => resolve()).once('close', () => resolve());
-  return promise;
-}
-
-/** Tries `stdbuf` first, because it may be missing, or its library may not suit the program. */
-const BUFFER_OUTPUT = 'stdbuf -o256K "$1" --version </dev/null >/dev/null 2>&1 && exec stdbuf -o256K "$@"; exec "$@"';
-
-/** Makes a C program that knows `--version` write 256 KiB at a time instead of 4 KiB, where `stdbuf` can do that. */
-export const withLargeWrites = (argv: readonly string[]): string[] => ['/bin/sh', '-c', BUFFER_OUTPUT, 'sh', ...argv];
 
 /** Reuses its buffers. New ones would make garbage collection take as long as all other work. */
 function createChunkReader(readEndFd: number, { chunkBytes, endByte }: Chunking): Pick<LargePipe, 'chunks' | 'close'> {

@@ -1,11 +1,8 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { openBufferedNamedPipe, withLargeWrites } from '../../../src/io/process/large-pipe.ts';
+import { openBufferedNamedPipe } from '../../../src/io/process/large-pipe.ts';
 
 async function writer(script: string) {
   const pipe = await openBufferedNamedPipe();
@@ -50,28 +47,4 @@ describe('a large pipe', () => {
     const [status] = (await ended) as [number | null];
     expect(status).not.toBe(0);
   });
-});
-
-describe('a program with large writes', () => {
-  test.each([
-    ['works', 'export BUFFER="$1"; shift; exec "$@"', '-o256K'],
-    ['cannot run it', 'echo broken >&2; exit 125', ''],
-    ['is missing', undefined, ''],
-  ])(
-    'a child program gets its arguments and input even if the output buffering tool stdbuf %s',
-    async (_, stdbuf, buffer) => {
-      const folder = await mkdtemp(join(tmpdir(), 'ledgerhold-test-'));
-      const writeScript = (name: string, text: string) =>
-        writeFile(join(folder, name), `#!/bin/sh\n${text}`, { mode: 0o755 });
-      try {
-        if (stdbuf !== undefined) await writeScript('stdbuf', stdbuf);
-        await writeScript('tool', 'read -r line; [ "$1" = --version ] && exit 0; echo "$BUFFER|$1|$line"; exit 3');
-        const [program = '', ...args] = withLargeWrites([join(folder, 'tool'), 'two $words']);
-        const ended = spawnSync(program, args, { env: { PATH: folder }, input: 'input\n', encoding: 'utf8' });
-        expect(ended).toMatchObject({ status: 3, stdout: `${buffer}|two $words|input\n`, stderr: '' });
-      } finally {
-        await rm(folder, { recursive: true });
-      }
-    },
-  );
 });
