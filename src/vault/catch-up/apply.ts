@@ -6,6 +6,7 @@ import {
   type VaultPorts,
   VaultUnavailable,
 } from '../../core/vault.ts';
+import { DEFAULT_CONCURRENCY } from '../../io/async/map-concurrent.ts';
 import {
   CopiesDiffer,
   type CopyProgress,
@@ -45,7 +46,7 @@ export async function applyCatchUp(plan: CatchUpPlan, copy: Vault, ports: CatchU
   // Until a place has the format, it is not a vault.
   const { format = [], rest = [] } = Object.groupBy(plan.take, ({ key }) => (key === FORMAT_KEY ? 'format' : 'rest'));
   await copySideBySide(format, prepare, ports.signal);
-  await copySideBySide(rest, prepare, ports.signal);
+  await copySideBySide(rest, prepare, ports.signal, DEFAULT_CONCURRENCY);
   return fork;
 }
 

@@ -1,6 +1,6 @@
 import { type ColdKey, isDocument } from '../../core/storage/thaw.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
-import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { DEFAULT_CONCURRENCY, mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { type CopyProgress, sumSizes } from '../copies/copy-object.ts';
 import { createTransferLimit } from '../copies/copy-order.ts';
 import { MAX_KEPT_BYTES, MAX_KEPT_OBJECT_BYTES } from '../copies/read-once.ts';
@@ -63,7 +63,7 @@ export async function checkObjects(
 ): Promise<CheckedObjects> {
   const wanted = dropRepeatedKeys(objects);
   context.progress?.expect(sumSizes(wanted.filter(({ isUnread }) => isUnread !== true)));
-  const limit = createTransferLimit();
+  const limit = createTransferLimit(DEFAULT_CONCURRENCY);
   const cold: ColdFile[] = [];
   const check = (object: ObjectToTake): Promise<ObjectState> =>
     checkObject(context, object, replaced).catch((error: unknown) => {

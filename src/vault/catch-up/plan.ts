@@ -86,8 +86,11 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
       `${copy.vault.url} is a vault of ${format.network}, not of ${network}`,
       'Use another copy.',
     );
-  const trusts = await Promise.all([vault, copy.vault].map((each) => resolveTrustedKeys(each, publicKeys)));
-  const histories = copy.isMember ? undefined : await readHistories(vault);
+  const [histories, ...trusts] = await Promise.all([
+    copy.isMember ? undefined : readHistories(vault),
+    resolveTrustedKeys(vault, publicKeys),
+    resolveTrustedKeys(copy.vault, publicKeys),
+  ]);
   const context = {
     ...request,
     histories,

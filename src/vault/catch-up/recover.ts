@@ -53,7 +53,7 @@ export async function recoverBucket(bucket: Vault, request: RecoveryRequest): Pr
   const restartedAt = logs.flatMap((log) => log.restartedAt ?? []).sort((a, b) => b.getTime() - a.getTime())[0];
   const chooseFolder = (each: readonly string[]) => chooseRecords({ ...context, restartedAt }, each);
   const folders = groupByFolder((key) => isRecordKey(key) && !isKeyFile(key));
-  const ignored = (await mapConcurrent(folders, chooseFolder, 8)).flat();
+  const ignored = (await mapConcurrent(folders, chooseFolder)).flat();
   const manifests = logs.flatMap((log) => log.manifests);
   // These are a vault's oldest files, so their locks end first.
   for (const signer of new Set(manifests.map(({ value }) => value.signer))) {

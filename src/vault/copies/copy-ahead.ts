@@ -7,8 +7,8 @@ import { forwardVault } from '../access/forward.ts';
 import { type CitedObject, listCitedObjects } from '../files/cited-objects.ts';
 import { getLeasesPrefix, getSignatureKey } from '../layout/layout.ts';
 import type { ManifestFields, ManifestLog } from '../logs/manifest-log.ts';
-import { CopiesDiffer, copyObjects, MAX_AHEAD_BYTES, type ObjectToCopy, readAhead, sumSizes } from './copy-object.ts';
-import { mayArriveEarly, OBJECTS_AT_ONCE } from './copy-order.ts';
+import { CopiesDiffer, copyObjects, type ObjectToCopy, readAhead, sumSizes } from './copy-object.ts';
+import { MAX_AHEAD_BYTES, mayArriveEarly, OBJECTS_AT_ONCE } from './copy-order.ts';
 import { type BackupToCopy, type CopyPass, isOfSlot, listMissingObjects } from './copy-pass.ts';
 
 type ReadBackup = Omit<BackupToCopy, 'cited' | 'leases'>;

@@ -9,7 +9,7 @@ import { hashObject } from '../files/cited-objects.ts';
 import { FORMAT_KEY, getSignatureKey } from '../layout/layout.ts';
 import { type Document, readIfIntact } from '../logs/documents.ts';
 import { tapStream } from '../transfer/artifact.ts';
-import { copySideBySide } from './copy-order.ts';
+import { copySideBySide, MAX_AHEAD_BYTES } from './copy-order.ts';
 
 /** Some objects of the first vault are damaged. Everything else was copied. */
 export class CopyRefused extends LedgerholdError {
@@ -83,9 +83,6 @@ export interface CopyContext {
   readonly large: LargeCopy | undefined;
   readonly progress?: CopyProgress | undefined;
 }
-
-/** The largest object that is handled before its turn, in bytes. */
-export const MAX_AHEAD_BYTES = 128 * 1024;
 
 /**
  * Adds the content of a small document or signature, so that it takes only one request when its turn comes.

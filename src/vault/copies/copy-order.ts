@@ -7,6 +7,9 @@ import { isKeyOfKind, parseAttempt } from '../layout/parse-key.ts';
 /** Enough to hide the latency of a distant bucket. */
 export const OBJECTS_AT_ONCE = 16;
 
+/** The largest object that is handled before its turn, in bytes. */
+export const MAX_AHEAD_BYTES = 128 * 1024;
+
 /** Larger objects need more memory. The largest go alone, because a store moves each on several connections. */
 const SIZE_CLASSES = [
   { upTo: 2 * 2 ** 20, atOnce: OBJECTS_AT_ONCE },
@@ -26,14 +29,19 @@ interface SizedKey {
 /** `isUrgent`: others wait for this transfer, so a small object goes before those that are queued. */
 type TransferLimit = <T>(object: SizedKey, transfer: () => Promise<T>, isUrgent?: boolean) => Promise<T>;
 
-/** Creates the bound that all transfers of one copy share. */
-export function createTransferLimit(): TransferLimit {
-  const total = pLimit(OBJECTS_AT_ONCE);
-  const limits = SIZE_CLASSES.map(({ atOnce }) => pLimit(atOnce));
+/**
+ * Creates the bound that all transfers of one copy share. `atOnce` may exceed the default if objects of up to
+ * `MAX_AHEAD_BYTES` need no upload buffer.
+ */
+export function createTransferLimit(atOnce = OBJECTS_AT_ONCE): TransferLimit {
+  const total = pLimit(atOnce);
+  const tiny = pLimit(atOnce);
+  const limits = SIZE_CLASSES.map((each) => pLimit(each.atOnce));
 
   return ({ size = 0 }, transfer, isUrgent = false) => {
     const ofClass = limits[SIZE_CLASSES.findIndex(({ upTo }) => size <= upTo)] as LimitFunction;
-    return isUrgent && ofClass === limits[0] ? total(transfer) : ofClass(() => total(transfer));
+    if (isUrgent && ofClass === limits[0]) return total(transfer);
+    return (size <= MAX_AHEAD_BYTES ? tiny : ofClass)(() => total(transfer));
   };
 }
 
@@ -68,8 +76,9 @@ export async function copySideBySide<T extends SizedKey>(
   objects: readonly T[],
   prepare: PrepareCopy<T>,
   signal: AbortSignal,
+  atOnce?: number,
 ): Promise<void> {
-  const limit = createTransferLimit();
+  const limit = createTransferLimit(atOnce);
   const unfinished = new Map<T, Promise<void>>();
   let failure: { readonly error: unknown } | undefined;
 

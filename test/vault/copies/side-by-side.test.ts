@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from '@jest/globals';
 import { NodeName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
+import { DEFAULT_CONCURRENCY } from '../../../src/io/async/map-concurrent.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { forwardVault } from '../../../src/vault/access/forward.ts';
 import { applyCatchUp } from '../../../src/vault/catch-up/apply.ts';
@@ -48,15 +49,15 @@ function createUnevenVault() {
 const source = new MemoryVault();
 beforeAll(async () => {
   const ports = { vault: source, keys, now: clock.now };
-  for (const slot of ['a', 'b', 'c']) await runToyBackup(ports, slot);
+  for (const slot of ['a', 'b', 'c', 'd']) await runToyBackup(ports, slot);
   for (const blocks of [2, 3])
     await (await createHistoryRunner({ ...ports, network: 'toy-net' }, blocks)).run(`run-${blocks}`);
 });
 
 describe.each([
-  ['a copy', copyMissingVaultObjects],
-  ['a catch-up', catchUp],
-])('%s', (_, fill) => {
+  ['a copy', copyMissingVaultObjects, OBJECTS_AT_ONCE],
+  ['a catch-up', catchUp, DEFAULT_CONCURRENCY],
+])('%s', (_, fill, atOnce) => {
   test('reads each object once, and writes them side by side under one bound', async () => {
     const reads: string[] = [];
     const counted: Vault = Object.assign(Object.create(source), {
@@ -70,7 +71,7 @@ describe.each([
     await fill(counted, vault);
     expect(stored.objects).toEqual(source.objects);
     expect(reads).toEqual([...new Set(reads)]);
-    expect(writes.peak).toBe(OBJECTS_AT_ONCE);
+    expect(writes.peak).toBe(atOnce);
   });
 
   test('that is killed after any write leaves a sound vault, and is completed by the next', async () => {
