@@ -36,7 +36,7 @@ import { createOriginAllowlist } from '../../src/io/http/http-guard.ts';
 import { formatSourceWithoutCredentials } from '../../src/io/postgres/connection.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
 import { captureIdentities } from '../../src/protocols/splice/identities.ts';
-import { getAttemptPrefix } from '../../src/vault/layout/layout.ts';
+import { getAttemptPrefix, getManifestKey } from '../../src/vault/layout/layout.ts';
 import { SETS } from '../../src/vault/logs/manifest-log.ts';
 import { claimSlotLease, endLeaseIfHeld, type LeasePorts } from '../../src/vault/records/leases.ts';
 import { appendRestoreEntry } from '../../src/vault/records/restores.ts';
@@ -48,14 +48,16 @@ import { createFakeEcs } from '../fakes/aws/ecs.ts';
 import { type FaultyS3, startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import { createFakeKms } from '../fakes/aws/kms.ts';
 import { OWNER } from '../fakes/aws/s3-memory.ts';
+import { MemoryVault } from '../fakes/memory-vault.ts';
 import { ServiceFault, serveAwsJson } from '../support/aws-json.ts';
 import { collect } from '../support/bytes.ts';
+import { forgeDocument } from '../support/forge.ts';
 import type { Loopback } from '../support/loopback.ts';
 import { createStandbySite, toPlainUrl } from '../support/postgres/standby-site.ts';
 import { describeWithPostgres } from '../support/postgres.ts';
 import { pollUntilDefined } from '../support/processes.ts';
 import { connectPostgres, type DemoNetwork, startPostgresDemoNetwork } from '../support/sets/demo-network.ts';
-import { generateKeys } from '../support/sets/toy-sets.ts';
+import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 import { loadBuiltWorkflow } from '../support/workflows.ts';
 
 const VAULT_LOCK = JSON.stringify(DEFAULT_LOCK);
@@ -174,6 +176,27 @@ describeWithPostgres('the program of the dump task', () => {
 
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
+
+  test('a Fargate task uses the connections that the previous backup suggests', async () => {
+    const node = NodeName.parse('far-1');
+    const earlier = new MemoryVault();
+    const keys = generateKeys();
+    await runToyBackup({ vault: earlier, keys }, 'earlier', { node });
+    const facts = { 'participant.suggestedJobs': '4' };
+    await forgeDocument(earlier.objects, keys.signer, getManifestKey(node, 1), () => ({ facts }));
+    for (const [key, bytes] of earlier.objects) if (key.startsWith('sets/')) await vault.putOnce(key, bytes);
+
+    const database = await connectPostgres(network.participantUrl);
+    await database.query("CREATE TABLE large AS SELECT repeat('x', 1000) FROM generate_series(1, 35000)");
+    try {
+      const order = await claimed(orderAt('suggested', { node }));
+      expect(await start(order).ended).toMatchObject({ code: 0 });
+      expect(await resultOf(order)).toMatchObject({ captured: { notes: { dumpJobs: '4' } } });
+    } finally {
+      await database.query('DROP TABLE large');
+      await database.end();
+    }
+  });
 
   test('a Fargate task stores an encrypted database dump in the vault, and reports its ledger position', async () => {
     const order = await claimed(orderAt('whole'));

@@ -24,6 +24,7 @@ export function createStampReader(readsAll: boolean): ReadStamp {
 
 /** Unlike the time of modification, the time of the last status change cannot be set. */
 async function readFileStamp(path: string): Promise<string | undefined> {
+  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a file without a stamp is read, which reports the failure
   const stats = await stat(path, { bigint: true }).catch(() => undefined);
   return stats && `${stats.ino} ${stats.size} ${stats.mtimeNs} ${stats.ctimeNs}`;
 }
