@@ -107,10 +107,15 @@ const MIN_SECONDS_TO_ADD_JOBS = 60;
 /** Lower, so that a dump of about a minute does not alternate between one connection and several. */
 const MIN_SECONDS_TO_KEEP_JOBS = 45;
 
+/** If the server shares overloaded cores with the dump, the dump waits for about half of its time, and gains nothing. */
+const MIN_WAIT_SHARE_TO_ADD_JOBS = 3 / 4;
+
 /** The number of connections for the next dump. A dump by ranges is judged by the time that one connection would need. */
 export function suggestDumpJobs({ bytes, seconds, waitedSeconds, connectionSeconds }: DumpTimes): number {
   const secondsAlone = connectionSeconds ?? seconds;
   if (secondsAlone <= (connectionSeconds === undefined ? MIN_SECONDS_TO_ADD_JOBS : MIN_SECONDS_TO_KEEP_JOBS)) return 1;
+
+  if (connectionSeconds === undefined && waitedSeconds < MIN_WAIT_SHARE_TO_ADD_JOBS * seconds) return 1;
 
   const storingSeconds = seconds - waitedSeconds;
   if (!isLimitedByConnection(secondsAlone - storingSeconds, secondsAlone)) return 1;

@@ -43,7 +43,8 @@ test.each([
   ['one slow connection', 8, { bytes: 400e6, seconds: 200, waitedSeconds: 195 }],
   ['one slow connection, within a minute', 1, { bytes: 100e6, seconds: 50, waitedSeconds: 49 }],
   ['a slow vault', 1, { bytes: 400e6, seconds: 200, waitedSeconds: 20 }],
-  ['a connection of 20 MB/s', 3, { bytes: 4e9, seconds: 200, waitedSeconds: 150 }],
+  ['a connection of 20 MB/s', 3, { bytes: 4e9, seconds: 200, waitedSeconds: 170 }],
+  ['overloaded cores', 1, { bytes: 1.6e9, seconds: 75, waitedSeconds: 45 }],
   ['the server’s processor', 1, { bytes: 20e9, seconds: 200, waitedSeconds: 150 }],
   ['eight slow connections', 8, { bytes: 400e6, seconds: 30, waitedSeconds: 25, connectionSeconds: 200 }],
   [
