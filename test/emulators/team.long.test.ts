@@ -69,7 +69,7 @@ describeWithEmulator('ministack', 'a team’s messages, duties and teardown', (p
   beforeAll(async () => {
     emulator = await startMinistack(python, { enforced: true });
     // For SQS, this AWS CLI ignores the variable with the endpoint.
-    aws = (...args) => createAwsCli(emulator)('--endpoint-url', emulator.endpoint, ...args);
+    aws = createAwsCli(emulator);
     await createDatabase(new RDSClient(emulator.connection), 'acme-participant');
     example = await ExampleApp.prepare(emulator);
     example.source = SOURCE;

@@ -75,10 +75,12 @@ export async function watchStack(ministack: Ministack, stack: string): Promise<O
 
 /** Runs the AWS CLI that is installed with the emulators. */
 export const createAwsCli =
-  ({ env, home }: Ministack): WatchedNetwork['aws'] =>
+  ({ env, home, endpoint }: Ministack): WatchedNetwork['aws'] =>
   async (...args) => {
     const environment = { ...env, HOME: home, AWS_EC2_METADATA_DISABLED: 'true' };
-    const { stdout } = await run(join(findEmulatorBin('aws-cli') ?? '', 'aws'), [...args, '--output', 'json'], {
+    // For SQS, the AWS CLI ignores the endpoint in the environment.
+    const options = ['--endpoint-url', endpoint, '--output', 'json'];
+    const { stdout } = await run(join(findEmulatorBin('aws-cli') ?? '', 'aws'), [...args, ...options], {
       env: environment,
     });
     return stdout.trim() === '' ? undefined : JSON.parse(stdout);

@@ -20,13 +20,13 @@ export const ERROR_NAMES_BY_KIND = {
     FileUnreadable FolderTaken ForeignVault GroupsGone GroupsIncompatible HaltForgotten HistoryPruned IdentityNeeded
     InvalidIdentity InvalidKey InvalidRecipient KeyFileExposed KeyFileUnusable KeyNotFound KeySecretUnreadable
     KmsKeyUnusable LedgerApiRefused LightningdConfigUnreadable LogMissing LoginRefused MemberApiDenied
-    MemberNotRegistered NameRefused NamesMissing NoIdentities NoIdentitiesInDump NoPostgresPackage NoPostgresTools
-    NoSnapshot NoStackConfig NoSuchDatabase NoSuchSet NoTarget NodeAddressInvalid NodeFileUnusable NodeNotFound
-    NotACron NotAPublicKey NotASlot NotAnAdministrator NotBuilt NotDeployed NotInLambda NotInSet NotOnAws
-    NotSupportedYet NotWritable NothingRetained NothingToDrill OperatorAccountMissing OriginNotAllowed OtherForm
-    OutputsMissing OutsideLog OwnerUnreachable PartyHintUnknown PlanUnreadable RdsRefused RecoveryInputInvalid
-    ReplicaNotHere ReplicaSource RestartLocksWallet RetainedUnusable RpcHostRefused RpcRefused SdkMissing
-    SecondAccountRefused SecretBeingDeleted SecretKeyUnusable SecretMissing SecretUnusable SeenUnreadable
+    MemberNotRegistered NameRefused NamesMissing NoCopyStack NoIdentities NoIdentitiesInDump NoPostgresPackage
+    NoPostgresTools NoSnapshot NoStackConfig NoSuchDatabase NoSuchSet NoTarget NodeAddressInvalid NodeFileUnusable
+    NodeNotFound NotACron NotAPublicKey NotASlot NotAnAdministrator NotBuilt NotDeployed NotInLambda NotInSet
+    NotOnAws NotSupportedYet NotWritable NothingRetained NothingToDrill OperatorAccountMissing OriginNotAllowed
+    OtherForm OutputsMissing OutsideLog OwnerUnreachable PartyHintUnknown PlanUnreadable RdsRefused
+    RecoveryInputInvalid ReplicaNotHere ReplicaSource RestartLocksWallet RetainedUnusable RpcHostRefused RpcRefused
+    SdkMissing SecondAccountRefused SecretBeingDeleted SecretKeyUnusable SecretMissing SecretUnusable SeenUnreadable
     ServersCrossed SettingsUnreadable SettingsUnusable SharedSource SnapshotRefused SnapshotsEnded SourceUnusable
     StandbyMissing StepFunctionsRefused SuccessorRefused TarEntryRefused TimeRefused TooOldToRollForward
     ToolOlderThanServer UnknownComponent UnknownNode UnknownProtocol UnsafeAuthRefused UsageError WatchRefused
@@ -39,18 +39,19 @@ export const ERROR_NAMES_BY_KIND = {
   refused: `
     ActionNotAllowed AddressRefused AncientFolderNotEmpty AnotherChain ApprovalMissing ArchiveTargetMissing
     BootVolume CannotStop ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClockSteppedBack ClocksApart
-    ConditionFailed ContractBroken CopyOnOldBranch DatabaseExists DatabaseNameTaken DatabaseNotInLog DatadirBusy
-    DatadirNotEmpty DatadirNotMounted DefinitionRefused DeploymentUnusable DrillRunning DumpTaskRivalled
-    FallNotAccepted FenceMissing FillUnfinished FolderInUse ForeignSubscription FreshIdentity HistoryExists
-    IdentityChanged IdentityUnread InstanceNameTaken KeyTaken KeysOfOtherNode MemberActRefused MemberApiRefused
-    MemberRefused NeedUnusable NetworkWouldFork NewerSetThere NewerSignerUnknown NoRoomToRestore NoSafeSet
-    NodeLockedOut NodeNotContinued NodeRuns NotLeftOver NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused
-    OldNodeActive OldServerActive OtherChain OtherParticipant OtherShipper PartialRestore PartialUndo
-    ParticipantIdTaken PlanOutdated PoolerInBetween PredecessorNotEnded PrivateStateMissing ProbeRefused
-    PromotionOvertaken QuotaReached RecoveryConflict RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded
-    ReplicaSetBack RestoreConflict RestoreRunning RestoreUnfinished SecretExists ServerNotVerified
-    ServerVersionMissing SetBlockMissing SetBlocksReplaced SetShrunk SignInRefused SourceReplaced StaleFence
-    StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing StateTooLarge StepsDoNotFit StoppedTooOften
-    SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged TooManyActs VaultBehind VaultReadOnly VaultUnfit
-    VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared WriteRefused`,
+    ClusterRefused ConditionFailed ContractBroken CopyEnded CopyOnOldBranch CopyQuotaTight DatabaseExists
+    DatabaseNameTaken DatabaseNotInLog DatadirBusy DatadirNotEmpty DatadirNotMounted DefinitionRefused
+    DeploymentUnusable DrillRunning DumpTaskRivalled FallNotAccepted FenceMissing FillUnfinished FolderInUse
+    ForeignSubscription FreshIdentity HistoryExists IdentityChanged IdentityUnread InstanceNameTaken KeyTaken
+    KeysOfOtherNode MemberActRefused MemberApiRefused MemberRefused NeedUnusable NetworkWouldFork NewerSetThere
+    NewerSignerUnknown NoRoomToRestore NoSafeSet NodeLockedOut NodeNotContinued NodeRuns NotLeftOver
+    NotReadyToRestore NotTheOwner NothingToRecover ObjectRefused OldNodeActive OldServerActive OtherChain
+    OtherParticipant OtherShipper PartialRestore PartialUndo ParticipantIdTaken PlanOutdated PoolerInBetween
+    PredecessorNotEnded PrivateStateMissing ProbeRefused PromotionOvertaken QuotaReached RecoveryConflict
+    RecoveryRunning RehearsalOnly RenameBlocked RepairNeeded ReplicaSetBack RestoreConflict RestoreRunning
+    RestoreUnfinished SecretExists ServerNotVerified ServerVersionMissing SetBlockMissing SetBlocksReplaced
+    SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing
+    StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged
+    TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared
+    WriteRefused`,
 };

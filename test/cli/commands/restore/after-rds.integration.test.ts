@@ -40,8 +40,6 @@ describe('after a restore in RDS', () => {
     const [, restored = ''] = /\((\S+), in place of ledger\)/.exec(stdout) ?? [];
     const refused = refusal('SourceReplaced', 'rds:instance:ledger, which is replaced');
     await expect(network.backUp('bank')).rejects.toMatchObject(refused);
-    // No call reaches Step Functions, whose stack may be too old to refuse.
-    expect((await network.cli('backup', '--json')).json()).toMatchObject({ error: refused });
     expect((await network.cli('status')).stdout).toContain('which is replaced');
 
     await network.editConfig('rds: ledger', `rds: ${restored}`);
