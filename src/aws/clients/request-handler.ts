@@ -34,6 +34,9 @@ export function trustCaBundle(file: string): void {
   getSecureContext = () => (created ??= createSecureContext({ ca: [...getCACertificates(), bundle] }));
 }
 
+/** Whether a call works only through our agent, which has the proxy and the trusted authorities. */
+export const needsOwnAgent = (): boolean => getSecureContext !== undefined || getProcessProxy() !== undefined;
+
 /** The `requestHandler` option of an SDK client: through the proxy, if there is one. Times in milliseconds. */
 export function createProxyAwareRequestHandler<Options extends object>(given: Options): Options {
   const timeouts = { connectionTimeout: getConnectionTimeout(), socketTimeout: SOCKET_TIMEOUT_MS };

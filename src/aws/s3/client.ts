@@ -3,7 +3,7 @@ import { retryDuringOutage } from '../../io/async/outages.ts';
 import { lookUpShared } from '../../io/http/shared-lookup.ts';
 import { createAwsClient } from '../clients/create-client.ts';
 import { REREAD_PROFILES, withRenewedCredentials } from '../clients/renew-credentials.ts';
-import { createProxyAwareRequestHandler } from '../clients/request-handler.ts';
+import { createProxyAwareRequestHandler, needsOwnAgent } from '../clients/request-handler.ts';
 import { addEarlierAttempts, isS3Outage } from './errors.ts';
 import { classifyAnswers, S3_RETRY_DELAYS, useRetryPolicy } from './retries.ts';
 
@@ -72,6 +72,8 @@ const buildClientConfig = ({ region, endpoint, pathStyle = endpoint !== undefine
   ...S3_LIMITS,
   ...REREAD_PROFILES,
   requestHandler: createProxyAwareRequestHandler(S3_LIMITS.requestHandler),
+  // The SDK sends a request with `Expect: 100-continue` through a new agent, without any of our options.
+  ...(needsOwnAgent() && { expectContinueHeader: false }),
   ...(region === undefined ? {} : { region }),
   ...(endpoint === undefined ? {} : { endpoint }),
   forcePathStyle: pathStyle,
