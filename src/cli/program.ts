@@ -34,7 +34,7 @@ export function createProgram({ version, streams, json }: ProgramOptions, runHan
     .option('-c, --config <file>', `the config file; or set ${CONFIG_VARIABLE}`, defaultConfig)
     .addOption(
       new Option('--stack <name>', 'use the config of this deployment on AWS; or set LEDGERHOLD_STACK')
-        .argParser((name: string, earlier: string[] = []) => [...new Set([...earlier, name])])
+        .argParser((name: string, earlier: string[] | undefined) => [...new Set([...(earlier ?? []), name])])
         .conflicts('config'),
     )
     .option('--json', 'print the result as one JSON object, on the last line of stdout')

@@ -21,7 +21,11 @@ describeWithEmulator('ministack', 'a copy beside the example app', (python) =>
 
     async function query(connecting: ReturnType<typeof connectInsideVpc>, sql: string): Promise<unknown[]> {
       const client = await connecting;
-      return (await client.query(sql).finally(() => client.end())).rows;
+      try {
+        return (await client.query(sql)).rows;
+      } finally {
+        await client.end();
+      }
     }
 
     async function createCopy(...args: readonly string[]): Promise<CreatedCopy> {

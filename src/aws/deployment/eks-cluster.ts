@@ -53,6 +53,6 @@ async function signToken({ config }: EKSClient, cluster: string): Promise<string
   };
   const { query } = await signer.presign(request, { expiresIn: TOKEN_SECONDS });
 
-  const url = `https://${hostname}/?${new URLSearchParams(query as Record<string, string>)}`;
+  const url = `https://${hostname}/?${new URLSearchParams(query as Record<string, string>).toString()}`;
   return `k8s-aws-v1.${Buffer.from(url).toString('base64url')}`;
 }

@@ -68,7 +68,9 @@ export function createHttpsApi({ url, ca, signToken }: ClusterEndpoint, namespac
   async function patch(path: string, change: object, query: Record<string, string> = {}): Promise<string | undefined> {
     const search = new URLSearchParams({ fieldManager: FIELD_MANAGER, ...query });
     const headers = { 'content-type': 'application/merge-patch+json' };
-    return findRefusal(await send(`${path}?${search}`, { method: 'PATCH', headers, body: JSON.stringify(change) }));
+    return findRefusal(
+      await send(`${path}?${search.toString()}`, { method: 'PATCH', headers, body: JSON.stringify(change) }),
+    );
   }
 
   return {

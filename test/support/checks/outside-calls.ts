@@ -60,7 +60,7 @@ function nameRequest(chunk: unknown): string | undefined {
   const text = Buffer.from(chunk as string).toString('latin1');
   if (/^[A-Z]+ \S+ HTTP/.test(text)) return text.split(/[ ?]/, 2).join(' ');
   const [, database] = text.split('\0database\0');
-  if (database !== undefined) return `login ${database.split('\0', 1)}`;
+  if (database !== undefined) return `login ${database.split('\0')[0]}`;
 
   // A query of PostgreSQL, or the body of a request.
   const isCall = /^[QP]\0|^[{[]|^Action=/.test(text);

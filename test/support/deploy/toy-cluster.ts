@@ -129,7 +129,7 @@ export async function startToyCluster(api: ApiServer, containers?: Containers) {
         const names = items.map(({ metadata }) => metadata.labels.app).toSorted();
         return (isSettled && names.join() === deployments.toSorted().join()) || undefined;
       },
-      `the pods of [${deployments}]`,
+      `the pods of [${deployments.join()}]`,
       TICK_MS,
     );
 

@@ -119,7 +119,9 @@ async function discoverMultiChain(ctx: DiscoveryContext, folder: string, url: st
   const parts = [formatCount((await listWalletAddresses(rpc)).size, 'address', 'addresses')];
   const copy = await readOrElse(
     () => readChainCopy(node, rpc, ports),
-    ({ message }) => void ctx.report({ type: 'warning', message: `not checked: who else has the chain (${message})` }),
+    ({ message }): undefined => {
+      ctx.report({ type: 'warning', message: `not checked: who else has the chain (${message})` });
+    },
   );
   if (copy?.state === 'missing')
     ctx.report({ type: 'warning', message: `${copy.text}. ${formatCopyRemedy('chain', OUTSIDE_PARTS.chain)}` });

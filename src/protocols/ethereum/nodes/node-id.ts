@@ -50,7 +50,7 @@ export async function fetchValidatorTest(
   number: number,
   signal?: AbortSignal,
 ): Promise<(id: string) => boolean | undefined> {
-  const { validators = [] } = await fetchConsensusHeader(node, number, signal);
+  const { validators } = await fetchConsensusHeader(node, number, signal);
   const keccak = await createKeccak256();
   return (id) =>
     validators.length === 0 ? undefined : validators.includes(toHex(keccak(Buffer.from(id, 'hex')).slice(12)));

@@ -80,7 +80,7 @@ describe('`restore copy`', () => {
 
     const restores = stack.listCalls('RestoreDBInstanceToPointInTime');
     expect(restores.map((each) => each['SourceDBInstanceIdentifier']).sort()).toEqual(['apps', 'ledger']);
-    expect(restores.map((each) => Date.parse(String(each['RestoreTime'])))).toEqual([Date.parse(at), Date.parse(at)]);
+    expect(restores.map((each) => Date.parse(each['RestoreTime'] as string))).toEqual([Date.parse(at), Date.parse(at)]);
     expect(await stack.json(...COPY, '--at', 'latest')).toMatchObject({ code: 'COPIED' });
   });
 
