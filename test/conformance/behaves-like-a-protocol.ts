@@ -96,7 +96,7 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
           // Without any table that we know, it is some other app's database.
           if (after.status === 'known' && after.orderOnly && Object.values(altered).flat().length === 0) continue;
           // Data about other nodes may be missing after the schema change, but must never differ.
-          if (after.status !== 'unknown') expect({ ...before, ...Object.values(after) }).toEqual(before);
+          if (after.status !== 'unknown') expect({ ...before, ...after }).toEqual(before);
         }
       },
     );
