@@ -86,7 +86,8 @@ test('after a take-over, `restore check` does not end the pause of a node that w
 
 async function finishRecovery(plan: object): Promise<void> {
   await append('begun');
-  const { resume } = await buildBackupSteps({ ctx } as never, plan as never, [node]);
+  const format = 'parts' in plan ? 'ledgerhold/network-restore-plan/1' : 'ledgerhold/restore-plan/1';
+  const { resume } = await buildBackupSteps({ ctx } as never, { format, ...plan } as never, [node]);
   const action = resume[0]?.action;
   if (typeof action === 'function') await action({ ctx } as never);
 }
