@@ -16,7 +16,7 @@ import type { FenceConfirmation } from '../shared/fence-statement.ts';
 import { rememberSetAside } from '../shared/fresh-identity.ts';
 import { openArtifactStart } from '../shared/open-artifact.ts';
 import { assertNotTooOld, verifyPlannedSet } from '../shared/planned-set.ts';
-import { LOW_DISK, ROOM_CONDITION } from '../shared/room.ts';
+import { LOW_DISK } from '../shared/room.ts';
 import { StepFailed } from '../shared/run-errors.ts';
 import { assertSameDatabase } from '../shared/server-address.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
@@ -26,7 +26,6 @@ export interface ActionOptions
   extends Pick<ApplyRequest, 'identity' | 'jobs' | 'classes' | 'openProgress' | 'maySetAside'> {
   /** The hazards that the user has accepted. */
   readonly accept?: readonly string[] | undefined;
-  readonly done?: readonly string[] | undefined;
   readonly timeoutSeconds: number;
   readonly reloadContext: () => Promise<Context>;
 }
@@ -36,7 +35,7 @@ export function createRun(ctx: Context, options: ActionOptions, fenced: FenceCon
   const { identity, jobs, classes, openProgress, timeoutSeconds } = options;
   const maySetAside = rememberSetAside(options.maySetAside, notes);
   const acceptsLockout = options.accept?.includes(LOCKED_OUT);
-  const acceptsLowDisk = options.accept?.includes(LOW_DISK) === true || options.done?.includes(ROOM_CONDITION) === true;
+  const acceptsLowDisk = options.accept?.includes(LOW_DISK);
   const request = {
     identity,
     jobs,

@@ -23,6 +23,7 @@ import {
 import { assertNotRunning, selectOpenRuns } from '../records/open-recovery.ts';
 import { PlanOutdated } from '../shared/errors.ts';
 import { isRunOfOldRelease } from '../shared/old-plans.ts';
+import { LOW_DISK, ROOM_CONDITION } from '../shared/room.ts';
 import { RecoveryConflict } from '../shared/run-errors.ts';
 import { watchScaledNodes } from '../steps/stay-down.ts';
 import { noteChanges } from '../survey/changes.ts';
@@ -152,6 +153,8 @@ function resolveOptions(ctx: Context, plan: RunnablePlan, request: OpenRequest, 
   assertOptions({ use: corrections }, ctx.config);
   // Accepting one more hazard must not withdraw those that have shaped the run's steps.
   const accept = [...new Set([...(earlier?.run.options.accept ?? []), ...(request.options?.accept ?? [])])];
+  // The data step checks the disk again, also if the run continues without this `--done`.
+  if (request.done?.includes(ROOM_CONDITION) === true && !accept.includes(LOW_DISK)) accept.push(LOW_DISK);
   const options = { ...(earlier?.run.options ?? own), ...request.options, ...(accept.length > 0 && { accept }) };
   return corrections.length === 0 ? options : addCorrections(options, corrections);
 }

@@ -83,7 +83,8 @@ async function checkDatabasePlan(
   { wait, toleranceSeconds }: CheckOptions,
 ): Promise<RestoreCheckResult> {
   const parts = listComparedParts(ctx, plan);
-  const restores = plan.restores.map((each) => omitManualComponents(each.plan));
+  // The check of a network records the restore and ends its pause, so each database must show that it is restored.
+  const restores = plan.restores.map((each) => (plan.node === undefined ? each.plan : omitManualComponents(each.plan)));
   const planned = plan.node === undefined ? { waits: plan.waits } : findWaitsOfNode(ctx, plan);
   const compared = { ...planned, parts, outside: plan.outside, toleranceSeconds, needsWaits: wait === true };
 

@@ -32,8 +32,7 @@ export const requireRoomAndRights = (sets: readonly PlannedSet[], accept: readon
     try {
       for (const { plan } of sets) for await (const each of openAnsweringServers(run.ctx, plan)) opened.push(each);
       const pending = (await mapConcurrent(opened, (each) => listPending(run.ctx, each))).flat();
-      const acceptsLowDisk = run.done?.includes(ROOM_CONDITION) === true || accept.includes(LOW_DISK);
-      await assertRoom(run.ctx, pending, acceptsLowDisk);
+      await assertRoom(run.ctx, pending, accept.includes(LOW_DISK));
       if (run.done?.includes(PERMISSIONS_CHECK) !== true) for (const each of pending) await assertLocales(each);
       for (const each of pending) await assertRights(run, each, accept.includes(LOCKED_OUT));
       const isAllChecked =
