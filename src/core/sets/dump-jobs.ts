@@ -47,7 +47,7 @@ export function findConnectionShortage(
   return undefined;
 }
 
-/** Without `dumpJobs`, the dumps of a wave together take at most this share of the free connections. */
+/** Without `dumpJobs`, all connections of Ledgerhold together take at most this share of the free connections. */
 const DEFAULT_CONNECTION_SHARE = 1 / 4;
 
 /** How many readers fit into the default share, for a dump that has its first connections. May be less than one. */
@@ -55,10 +55,12 @@ export function countAffordableJobs(
   limits: readonly ConnectionLimit[],
   concurrent: ConcurrentDumps = { server: 0, role: 0 },
 ): number {
-  const counts = limits.map(({ scope, free }) => {
+  const counts = limits.map(({ scope, free, ours }) => {
     const dumps = 1 + (scope === 'database' ? 0 : concurrent[scope]);
     const share = Math.floor(((free + FIRST_CONNECTIONS) * DEFAULT_CONNECTION_SHARE) / dumps);
-    return share - FIRST_CONNECTIONS;
+    // The backups of other nodes may run on the same server, and may have counted the same free connections.
+    const unusedByAll = Math.floor((free + ours) * DEFAULT_CONNECTION_SHARE) - ours;
+    return Math.min(share - FIRST_CONNECTIONS, unusedByAll);
   });
   return Math.min(...counts);
 }
@@ -118,9 +120,11 @@ export function suggestDumpJobs({ bytes, seconds, waitedSeconds, connectionSecon
   if (connectionSeconds === undefined && waitedSeconds < MIN_WAIT_SHARE_TO_ADD_JOBS * seconds) return 1;
 
   const storingSeconds = seconds - waitedSeconds;
-  if (!isLimitedByConnection(secondsAlone - storingSeconds, secondsAlone)) return 1;
+  if (secondsAlone <= storingSeconds) return 1;
 
-  return boundDefaultJobs(Math.floor(MAX_DEFAULT_BYTES_PER_SECOND / (bytes / secondsAlone)));
+  const jobs = boundDefaultJobs(Math.floor(MAX_DEFAULT_BYTES_PER_SECOND / (bytes / secondsAlone)));
+  // Two keep the vault or `rateLimit` busy. One would be the limit again, so the dumps would alternate.
+  return isLimitedByConnection(secondsAlone - storingSeconds, secondsAlone) ? jobs : Math.min(jobs, 2);
 }
 
 const boundDefaultJobs = (jobs: number): number => Math.max(1, Math.min(MAX_DEFAULT_JOBS, jobs));

@@ -79,11 +79,13 @@ async function resolveWritableFile(path: string): Promise<string> {
   }
 }
 
-async function assertOutsideVault(file: string, { url }: Vault): Promise<void> {
-  if (!url.startsWith('file:')) return;
+/** Whoever writes the vault can forge such a file. `file` has no symbolic link. */
+export async function isInsideVault(file: string, { url }: Vault): Promise<boolean> {
+  return url.startsWith('file:') && file.startsWith(join(await resolveRealPath(fileURLToPath(url)), sep));
+}
 
-  const folder = await resolveRealPath(fileURLToPath(url));
-  if (!file.startsWith(join(folder, sep))) return;
+async function assertOutsideVault(file: string, vault: Vault): Promise<void> {
+  if (!(await isInsideVault(file, vault))) return;
   throw new UsageError(
     `the checkpoint ${file} is inside the copy, where the operator could forge it`,
     'Name a file in a folder that only you can write to.',

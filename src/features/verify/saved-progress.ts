@@ -5,12 +5,13 @@ import { getErrorMessage } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import { DAY_MS } from '../../core/time/day.ts';
-import { getVaultId } from '../../core/vault.ts';
+import { getVaultId, type Vault } from '../../core/vault.ts';
 import { CHECKPOINT_DAYS } from '../../core/verify/checkpoint.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
 import { FindingJson, type Limit } from '../../core/verify/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
+import { resolveRealPath } from '../../local/disk/real-path.ts';
 import {
   appendProgress,
   PROGRESS_SUFFIX,
@@ -22,6 +23,7 @@ import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
 import type { ResumeCheck } from '../../vault/files/verify-files.ts';
 import type { BaseContext } from '../shared/context.ts';
 import { readPackageVersion } from './checkpoints.ts';
+import { isInsideVault } from './copy-checkpoint.ts';
 import { createStampReader } from './file-stamps.ts';
 
 /** The seals of chain files whose blocks were valid. They say nothing about the bytes that the vault has now. */
@@ -51,7 +53,8 @@ export interface SavedProgress {
 }
 
 export interface ProgressScope {
-  /** Only a verification with an equal value continues this one. */
+  readonly vault: Vault;
+  /** Only a verification of the same vault with an equal value continues this one. */
   readonly command: unknown;
   readonly readsAll: boolean;
   /** If false, progress is saved, but none is taken over. */
@@ -73,11 +76,11 @@ const ABANDONED_AFTER_MS = 30 * DAY_MS;
 
 const hashJson = (value: unknown): string => sha256(Buffer.from(JSON.stringify(value)));
 
-/** Undefined if this user has no state folder. Progress only saves time, so no failure of its file is an error. */
+/** Undefined without a safe place for it. Progress only saves time, so no failure of its file is an error. */
 export async function openSavedProgress(ctx: BaseContext, scope: ProgressScope): Promise<SavedProgress | undefined> {
-  const commandId = hashJson([await readPackageVersion(), scope.command]);
+  const commandId = hashJson([await readPackageVersion(), getVaultId(scope.vault), scope.command]);
   const path = findProgressPath(ctx, scope, commandId);
-  if (path === undefined) return undefined;
+  if (path === undefined || !(await isSafeFromOperator(ctx, path, scope.vault))) return undefined;
 
   const earlier = scope.continues ? await readEntries(ctx, path) : new Map<string, Entry>();
   const taken = { files: new Set<string>(), chainFiles: new Set<string>(), times: new Set<string>() };
@@ -152,6 +155,17 @@ function findProgressPath({ childEnv }: BaseContext, scope: ProgressScope, comma
 
   const folder = findUserStateFolder(childEnv);
   return folder && join(folder, 'verify', `${commandId.slice(0, 16)}${PROGRESS_SUFFIX}`);
+}
+
+/** A copy may be a home folder, or hold the state folder. Its operator could then declare any blocks valid. */
+async function isSafeFromOperator({ report }: BaseContext, path: string, vault: Vault): Promise<boolean> {
+  try {
+    if (!(await isInsideVault(await resolveRealPath(path), vault))) return true;
+    report({ type: 'progress', message: `no progress is saved in ${path}: it is inside the vault` });
+  } catch (error) {
+    report({ type: 'progress', message: `no progress is saved in ${path}: ${getErrorMessage(error)}` });
+  }
+  return false;
 }
 
 async function readEntries({ report }: BaseContext, path: string): Promise<Map<string, Entry>> {

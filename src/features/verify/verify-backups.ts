@@ -1,6 +1,6 @@
 import { isInRepository } from '../../core/kinds/kinds.ts';
 import type { Decryption } from '../../core/ports.ts';
-import { getVaultId, type Vault } from '../../core/vault.ts';
+import type { Vault } from '../../core/vault.ts';
 import type { SecondVaultReport } from '../../core/verify/verify-report.ts';
 import { getProtocol } from '../../protocols/registry.ts';
 import { type BlocksVerdict, toBlockResults } from '../../vault/chain/block-evidence.ts';
@@ -104,8 +104,9 @@ async function verifyWithSavedProgress(
   if (mode === 'structure') return verifyBothVaults(recording, request, decrypt);
 
   const progress = await openSavedProgress(ctx, {
+    vault,
     // Another key must show that it decrypts the backups too.
-    command: [getVaultId(vault), sets, mode, identity, decrypt?.recipients],
+    command: [sets, mode, identity, decrypt?.recipients],
     readsAll: sets === 'all',
     continues: checkpoint !== false,
     checkpointFile: typeof checkpoint === 'string' ? ctx.resolvePath(checkpoint) : undefined,

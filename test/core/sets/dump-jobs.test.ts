@@ -63,6 +63,18 @@ test.each([
   expect(suggestDumpJobs(times)).toBe(jobs);
 });
 
+test.each([1.1, 1.5, 1.9])('dumps do not alternate if the vault is %d times as fast as one connection', (ratio) => {
+  const bytes = 2e9;
+  const connectionSeconds = 200;
+  // Buffers hide the vault's time until the vault is the limit.
+  const dumpWith = (jobs: number): number => {
+    if (jobs === 1) return suggestDumpJobs({ bytes, seconds: connectionSeconds, waitedSeconds: 190 });
+    return suggestDumpJobs({ bytes, seconds: connectionSeconds / ratio, waitedSeconds: 1, connectionSeconds });
+  };
+
+  expect([dumpWith(1), dumpWith(6), dumpWith(2)]).toEqual([6, 2, 2]);
+});
+
 test.each([
   ['4', 4],
   [undefined, 1],
@@ -93,3 +105,15 @@ test.each([
     expect(countAffordableJobs(limits, others)).toBe(jobs);
   },
 );
+
+test('the dumps of several nodes that start together leave a shared server its last connections', () => {
+  const allowed = 60;
+
+  const taken = [1, 2, 3, 4, 5, 8].map((dumps) => {
+    // Each has opened its first three connections, and counts before any has opened more.
+    const limits = [{ scope: 'server', free: allowed - 3 * dumps, ours: 3 * dumps }] as const;
+    const jobs = Math.min(8, countAffordableJobs(limits));
+    return jobs < 2 ? dumps * 3 : dumps * (3 + jobs);
+  });
+  expect(taken).toEqual([11, 22, 27, 24, 15, 24]);
+});

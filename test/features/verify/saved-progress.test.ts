@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RLP } from '@ethereumjs/rlp';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { generateIdentity } from 'age-encryption';
 import { DAY_MS } from '../../../src/core/time/day.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
@@ -65,11 +66,11 @@ function createVerifier(stored: Vault, publicKey: string, isFile: (key: string) 
 }
 
 describe('the backups in a folder', () => {
-  async function createSite() {
+  async function createSite(folder = 'vault') {
     const memory = new MemoryVault();
     const keys = generateKeys();
     await writeToyBackups({ vault: memory, keys, node: 'bank' }, listTimesUpTo(new Date('2026-12-30T08:00Z'), 10, 4));
-    const vault = createFolderVault(join(cwd, 'vault'));
+    const vault = createFolderVault(join(cwd, folder));
     for (const [key, bytes] of memory.objects) await vault.putOnce(key, bytes);
 
     const isArtifact = (key: string): boolean => key.includes('/runs/') && !key.endsWith('.json');
@@ -129,6 +130,25 @@ describe('the backups in a folder', () => {
     await interrupt(12);
     await chmod(String((await listProgressFiles())[0]), 0o666);
     expect((await verify()).reads.toSorted()).toEqual(files);
+  });
+
+  test('are all read if the state folder is inside the vault, where its operator could forge the progress', async () => {
+    const { verify, interrupt, files } = await createSite('.');
+    await interrupt(12);
+
+    expect(await listProgressFiles()).toEqual([]);
+    expect((await verify()).reads.toSorted()).toEqual(files);
+  });
+
+  test('are all read with another decryption key, also in a file of the same name', async () => {
+    const { verify, interrupt, files } = await createSite();
+    const request = { identity: 'identity.txt' };
+    const writeNewKey = async () => writeFile(join(cwd, request.identity), await generateIdentity());
+    await writeNewKey();
+    await interrupt(12, request);
+
+    await writeNewKey();
+    expect((await verify(request)).reads.toSorted()).toEqual(files);
   });
 
   test('keep their progress while another form of the command runs', async () => {
