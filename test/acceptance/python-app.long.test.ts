@@ -15,10 +15,11 @@ from aws_cdk import Environment, aws_secretsmanager as secrets
 more = Stack(app, "More", env=Environment(account="111111111111", region="eu-central-1"))
 address = secrets.Secret(more, "Address")
 network = ec2.Vpc(more, "Vpc")
-from aws_cdk import aws_ecs, aws_cloudwatch_actions
+from aws_cdk import aws_ecs, aws_eks, aws_cloudwatch_actions
 service = aws_ecs.BaseService.from_service_arn_with_cluster(more, "Node", "arn:aws:ecs:eu-central-1:111111111111:service/ledger/node")
 managed = rds.DatabaseInstance.from_database_instance_attributes(more, "Managed", instance_identifier="managed",
     instance_endpoint_address="managed.example.com", port=5432, security_groups=[])
+cluster = aws_eks.Cluster.from_cluster_attributes(more, "Cluster", cluster_name="ledger")
 wide = lh.Ledgerhold(more, "Backup", network="wide", recovery_workflow=True, role_path="/company/", test_restore_every=Duration.days(30),
     test_restore_in_fargate=lh.TaskSizeProps(disk=50),
     members=[lh.MemberProps(id="bank", account="333333333333")],
@@ -27,7 +28,8 @@ wide = lh.Ledgerhold(more, "Backup", network="wide", recovery_workflow=True, rol
     nodes=[
         lh.ChainProps(name="chain", protocol="ethereum", client="besu", monitor=address, validators={"a": "https://a.example.com"},
             deployment=lh.DeploymentProps(ecs=lh.EcsDeploymentProps(services=[service]))),
-        lh.NodeProps(name="managed", protocol="canton", components={"participant": lh.ComponentProps(database=managed)}),
+        lh.NodeProps(name="managed", protocol="canton", components={"participant": lh.ComponentProps(database=managed)},
+            deployment=lh.DeploymentProps(eks=lh.EksDeploymentProps(cluster=cluster, namespace="managed", deployments=["participant"]))),
         lh.NodeProps(name="dumped", protocol="canton", vpc=network, components={"participant": lh.ComponentProps(database=address)},
             deployment=lh.DeploymentProps(kubernetes={"namespace": "ledger", "deployments": ["participant"]})),
     ])
@@ -49,10 +51,11 @@ import { MemberBucket } from 'ledgerhold/cdk';
 const more = new Stack(stack.node.root, 'More', { env: { account: '111111111111', region: 'eu-central-1' } });
 const address = new Secret(more, 'Address');
 const network = new Vpc(more, 'Vpc');
-import { aws_ecs, aws_rds, aws_cloudwatch_actions } from 'aws-cdk-lib';
+import { aws_ecs, aws_eks, aws_rds, aws_cloudwatch_actions } from 'aws-cdk-lib';
 const service = aws_ecs.BaseService.fromServiceArnWithCluster(more, 'Node', 'arn:aws:ecs:eu-central-1:111111111111:service/ledger/node');
 const managed = aws_rds.DatabaseInstance.fromDatabaseInstanceAttributes(more, 'Managed', { instanceIdentifier: 'managed',
   instanceEndpointAddress: 'managed.example.com', port: 5432, securityGroups: [] });
+const cluster = aws_eks.Cluster.fromClusterAttributes(more, 'Cluster', { clusterName: 'ledger' });
 const wide = new Ledgerhold(more, 'Backup', { network: 'wide', recoveryWorkflow: true, rolePath: '/company/', testRestoreEvery: Duration.days(30),
   testRestoreInFargate: { disk: 50 },
   members: [{ id: 'bank', account: '333333333333' }],
@@ -61,7 +64,8 @@ const wide = new Ledgerhold(more, 'Backup', { network: 'wide', recoveryWorkflow:
   nodes: [
     { name: 'chain', protocol: 'ethereum', client: 'besu', monitor: address, validators: { a: 'https://a.example.com' },
       deployment: { ecs: { services: [service] } } },
-    { name: 'managed', protocol: 'canton', components: { participant: { database: managed } } },
+    { name: 'managed', protocol: 'canton', components: { participant: { database: managed } },
+      deployment: { eks: { cluster, namespace: 'managed', deployments: ['participant'] } } },
     { name: 'dumped', protocol: 'canton', vpc: network, components: { participant: { database: address } },
       deployment: { kubernetes: { namespace: 'ledger', deployments: ['participant'] } } },
   ] });
@@ -124,6 +128,7 @@ const isWanted = existsSync(join(PYTHON_TOOLS, 'installed')) || process.env['CI'
   test.each([
     ['Ledger', 'AWS::RDS::DBInstance'],
     ['More', 'AWS::ECS::TaskDefinition'],
+    ['More', 'AWS::EKS::AccessEntry'],
     ['More', 'ledgerhold-wide-Recovery'],
     ['Ledgerhold-wide-Second', 'AWS::S3::Bucket'],
     ['Member', 'account-regional'],
