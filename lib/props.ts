@@ -1,7 +1,7 @@
 import type { Duration, Stack } from 'aws-cdk-lib';
 import type { IConnectable, ISecurityGroup, ISubnet, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2';
 import type { IBaseService } from 'aws-cdk-lib/aws-ecs';
-import type { IClusterRef } from 'aws-cdk-lib/aws-eks';
+import type { ICluster, IClusterRef } from 'aws-cdk-lib/aws-eks';
 import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { IDatabaseCluster, IDatabaseInstance } from 'aws-cdk-lib/aws-rds';
 import type { IBucket } from 'aws-cdk-lib/aws-s3';
@@ -299,7 +299,7 @@ export interface DeploymentProps {
 /** A node's Deployments on EKS. The construct creates the access entry, and you apply `ledgerhold start-block manifest`. */
 export interface EksDeploymentProps {
   /** The cluster or its name. It is in the stack's account and Region, and allows access entries. */
-  readonly cluster: IClusterRef | string;
+  readonly cluster: ICluster | IClusterRef | string;
   /** The namespace of the Deployments. */
   readonly namespace: string;
   /** The Deployments of the node itself, such as its participant. */

@@ -231,7 +231,10 @@ function buildEksControl(eks: EksWorkloads): NodeControl {
         run: `${formatBlockCommand(eks, 'set', names)} && ${scaleTo(0)}`,
         why: `block and stop ${what}, ${where}; if the cluster lacks the start block’s manifest, suspend Argo CD or Flux first`,
       },
-      start: { run: start.join(' && '), why: `lift the block, and start ${what}, ${where}` },
+      start: {
+        run: start.join(' && '),
+        why: `lift the block, and start ${what}, ${where}; if a Deployment had more than 1 replica, scale it to that number instead`,
+      },
     };
   });
 }

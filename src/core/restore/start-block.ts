@@ -7,12 +7,13 @@ import type { WorkloadScope } from './workloads.ts';
  */
 
 const BLOCK_PREFIX = 'block.ledgerhold/';
+const REPLICAS_PREFIX = 'replicas.ledgerhold/';
 
 /** The annotation that blocks a Deployment. Its value is the number of replicas before the stop. */
 export const getBlockKey = (deployment: string): string => `${BLOCK_PREFIX}${deployment}`;
 
 /** Keeps a number of replicas other than 1 between the end of the block and the scaling. */
-export const getReplicasKey = (deployment: string): string => `replicas.ledgerhold/${deployment}`;
+export const getReplicasKey = (deployment: string): string => `${REPLICAS_PREFIX}${deployment}`;
 
 /** The limit for the part of an annotation's key after the slash. */
 export const MAX_BLOCKED_NAME_LENGTH = 63;
@@ -117,8 +118,13 @@ function buildLimitPolicy(node: BlockedNode, subject: BlockSubject): object[] {
       ? `${toCel(subject.name)} in request.userInfo.groups`
       : `request.userInfo.username == ${toCel(`system:serviceaccount:${subject.namespace}:${subject.name}`)}`;
   const ownKeys = node.deployments.flatMap((name) => [getBlockKey(name), getReplicasKey(name)]);
+  // One ServiceAccount can recover several nodes of a namespace, and the policy of each judges all its changes.
+  const isOwnKey =
+    subject.kind === 'Group'
+      ? `key in ${toCel(ownKeys)}`
+      : `${toCel([BLOCK_PREFIX, REPLICAS_PREFIX])}.exists(prefix, key.startsWith(prefix))`;
   const isUnchanged = (field: string): string => `object.metadata.?${field} == oldObject.metadata.?${field}`;
-  const keepsAnnotations = `[object, oldObject].all(o, o.metadata.?annotations.orValue({}).all(key, key in ${toCel(ownKeys)} || ${isUnchanged('annotations[?key]')}))`;
+  const keepsAnnotations = `[object, oldObject].all(o, o.metadata.?annotations.orValue({}).all(key, ${isOwnKey} || ${isUnchanged('annotations[?key]')}))`;
 
   return bindPolicy('only-blocks', node, {
     matchConstraints: {

@@ -52,7 +52,12 @@ export interface Workloads {
   release(): Promise<ReleasedWorkload[]>;
 }
 
-export const ReleasedWorkload = z.object({ name: z.string(), replicas: z.number() });
+export const ReleasedWorkload = z.object({
+  name: z.string(),
+  replicas: z.number(),
+  /** Those that it had before the recovery stopped it. */
+  earlierReplicas: z.number(),
+});
 export type ReleasedWorkload = z.infer<typeof ReleasedWorkload>;
 
 /** The cluster, or the function that calls it, has not answered. The same call may succeed later. */

@@ -118,11 +118,14 @@ async function start(api: KubernetesApi, { namespace }: WorkloadScope, names: re
 }
 
 async function release(api: KubernetesApi, scope: WorkloadScope): Promise<ReleasedWorkload[]> {
+  const blocked = await listBlocks(api, scope);
+  const annotations = blocked.length > 0 ? await readAnnotations(api, scope.namespace) : {};
+
   const released: ReleasedWorkload[] = [];
-  for (const name of await listBlocks(api, scope)) {
+  for (const name of blocked) {
     const replicas = getReplicas(await readDeployment(api, name));
     await liftBlock(api, name, replicas);
-    released.push({ name, replicas });
+    released.push({ name, replicas, earlierReplicas: findSavedReplicas(annotations, name) ?? 1 });
   }
   return released;
 }

@@ -37,10 +37,10 @@ async function runRelease(cli: CliContext, request: { readonly node?: string }):
   if (data.released.length === 0)
     return { ...result, code: 'NOT_BLOCKED', text: [`The start of ${data.node} is not blocked.`] };
 
-  const states = data.released.map(({ name, replicas }) =>
+  const states = data.released.map(({ name, replicas, earlierReplicas }) =>
     replicas > 0
       ? `  deployment/${name} is starting.`
-      : `  deployment/${name} has no replicas. Scale it up to start it.`,
+      : `  deployment/${name} has no replicas. To start it, scale it back to ${earlierReplicas}.`,
   );
   return { ...result, code: 'RELEASED', text: [`The start block of ${data.node} is lifted.`, ...states] };
 }

@@ -1,6 +1,7 @@
 import { findDenial } from '../../../core/aws/denial.ts';
 import { type CheckFinding, toSkippedFinding, toUnreadFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { tryRead } from '../../../core/errors.ts';
+import { findOutcome, type RunRecord } from '../../../core/restore/run-record.ts';
 import { isOpenRun } from '../../restore/records/journal.ts';
 import {
   adviseOnStartBlock,
@@ -22,13 +23,17 @@ export const startBlockCheck: Check = {
   },
 };
 
+/** A recovery lifts the blocks when it starts the node itself. */
+export const hasLiftedBlocks = (run: Pick<RunRecord, 'state' | 'steps'>, node: string): boolean =>
+  run.state === 'finished' && findOutcome(run, `start-${node}`) === 'ran';
+
 async function checkNode(ctx: CheckContext, node: string): Promise<CheckFinding[]> {
   const workloads = findClusterWorkloads(ctx, node);
   const runs = await listRunsOfWorkloads(ctx, node);
   if (workloads === undefined || runs.some(isOpenRun)) return [];
 
   // With kubectl only a recovery sets a block, and the machine of a scheduler need not reach the cluster.
-  const mayHaveBlock = 'cluster' in workloads || runs.length > 0 || ctx.isProbing;
+  const mayHaveBlock = 'cluster' in workloads || ctx.isProbing || runs.some(({ run }) => !hasLiftedBlocks(run, node));
   if (!mayHaveBlock) return [];
 
   const read = await tryRead(() => listStartBlocks(ctx, workloads));

@@ -16,16 +16,17 @@ export interface KubectlApi extends KubernetesApi {
 
 /** kubectl handles the plugins, client certificates and proxies of a kubeconfig. */
 export function createKubectlApi(ctx: Asker, node: KubernetesWorkloads): KubectlApi {
-  const ask = (...args: readonly string[]): Promise<Answer> =>
-    askShell(ctx, `${formatKubectl(node)} ${args.map((arg) => quoteShellArg(arg)).join(' ')}`);
-  const patch = (target: string, change: object, ...options: readonly string[]): Promise<Answer> =>
-    ask('patch', target, '--type=merge', `--patch=${JSON.stringify(change)}`, ...options);
-  const annotate = (annotations: Annotations, ...options: readonly string[]): Promise<Answer> =>
-    patch(`namespace/${node.namespace}`, { metadata: { annotations } }, `--field-manager=${FIELD_MANAGER}`, ...options);
+  const formatCall = (...args: readonly string[]): string =>
+    `${formatKubectl(node)} ${args.map((arg) => quoteShellArg(arg)).join(' ')}`;
+  const ask = (...args: readonly string[]): Promise<Answer> => askShell(ctx, formatCall(...args));
+  const annotate = (annotations: Annotations, ...options: readonly string[]): Promise<Answer> => {
+    const patch = toPatchArgs(`namespace/${node.namespace}`, { metadata: { annotations } }, FIELD_MANAGER);
+    return ask(...patch, ...options);
+  };
 
   return {
     get: async (kind, name) => {
-      const answer = await ask('get', `${kind}/${name}`, '-o', 'json');
+      const answer = await ask('get', `${kind}/${name}`, '-o', 'json', '--show-managed-fields');
       return !answer.isOk && answer.error.includes('(NotFound)') ? undefined : parseOutput(answer);
     },
     listPods: async () => parseOutput(await ask('get', 'pods', '-o', 'json')),
@@ -33,14 +34,25 @@ export function createKubectlApi(ctx: Asker, node: KubernetesWorkloads): Kubectl
       assertOk(await ask('scale', `--replicas=${replicas}`, ...names.map((name) => `deployment/${name}`))),
     annotate: async (annotations) => assertOk(await annotate(annotations)),
     tryScale: async (name, replicas, manager) => {
-      const options = ['--subresource=scale', '--dry-run=server', `--field-manager=${manager}`];
-      return findRefusal(await patch(`deployment/${name}`, { spec: { replicas } }, ...options));
+      // Given only a name, kubectl would first read the scale, and an account that scales need not be allowed that.
+      const target = JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name } });
+      const patch = toPatchArgs('--filename=-', { spec: { replicas } }, manager);
+      const call = formatCall(...patch, '--subresource=scale', '--dry-run=server');
+      return findRefusal(await askShell(ctx, `printf %s ${quoteShellArg(target)} | ${call}`));
     },
     tryAnnotate: async (annotations) => findRefusal(await annotate(annotations, '--dry-run=server')),
     mayScaleStatefulSet: async (name) =>
       (await ask('auth', 'can-i', 'patch', `statefulset/${name}`, '--subresource=scale')).isOk,
   };
 }
+
+const toPatchArgs = (target: string, change: object, fieldManager: string): string[] => [
+  'patch',
+  target,
+  '--type=merge',
+  `--patch=${JSON.stringify(change)}`,
+  `--field-manager=${fieldManager}`,
+];
 
 const findRefusal = ({ isOk, error }: Answer): string | undefined => (isOk ? undefined : error);
 

@@ -7,6 +7,8 @@ import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
 import type { Command } from '../../../../src/core/restore/plan.ts';
 import { checkDeploymentDown } from '../../../../src/features/restore/deployment/control.ts';
 import { askShell } from '../../../../src/features/restore/deployment/deployment.ts';
+import { createKubectlApi } from '../../../../src/features/restore/deployment/kubectl.ts';
+import { openKubectlWorkloads } from '../../../../src/features/restore/deployment/kubernetes.ts';
 import { listDeploymentObstacles } from '../../../../src/features/restore/deployment/open.ts';
 import { createRun } from '../../../../src/features/restore/run/actions.ts';
 import type { Context } from '../../../../src/features/shared/context.ts';
@@ -47,9 +49,14 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
     createRun(ctx, { timeoutSeconds: 600, reloadContext: async () => ctx }, {}, createNotes()).execute(commands);
   const control = buildNodeControl({ kubernetes: SCOPE }) as NodeControl;
 
-  async function writeConfig(file: string, deployment: object): Promise<void> {
+  async function loadAccountContext(account: string): Promise<Context> {
+    const env = await api.logIn((await kubectl(`create token ${account}`)).trim());
+    return loadTestContext({ cwd: folder, env });
+  }
+
+  async function writeConfig(file: string, deployment: object, name = 'bank'): Promise<void> {
     const components = { participant: { postgres: { url: 'postgres://node@127.0.0.1:1/participant' } } };
-    const nodes = [{ name: 'bank', protocol: 'canton', deployment, components }];
+    const nodes = [{ name, protocol: 'canton', deployment, components }];
     const rest = {
       network: 'lab',
       vault: { folder: './vault' },
@@ -108,6 +115,30 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
       expect([await cluster.listPods(), await cluster.listBlocks()]).toEqual([[], []]);
       await execute(control.start);
       await cluster.waitForPods(DEPLOYMENTS);
+    });
+
+    test('an account that may patch the scale, but not read it, can stop the node', async () => {
+      const rights = { pods: 'list', deployments: 'get', 'deployments/scale': 'patch' };
+      await kubectl('create serviceaccount scaler');
+      for (const [resource, verb] of Object.entries(rights)) {
+        await kubectl(`create role ${verb} --verb=${verb} --resource=${resource}`);
+        await kubectl(`create rolebinding ${verb} --role=${verb} --serviceaccount=${NAMESPACE}:scaler`);
+      }
+      const own = await loadAccountContext('scaler');
+
+      expect(await listDeploymentObstacles(own, 'bank')).not.toContainEqual(expect.objectContaining({ level: 'fail' }));
+      cluster.state.heals = false;
+      await openKubectlWorkloads(own, SCOPE).stop(DEPLOYMENTS);
+      await cluster.waitForPods([]);
+    });
+
+    test('kubectl finds an Argo CD that has left no mark but its field manager', async () => {
+      cluster.state.heals = false;
+      await kubectl('create deployment ui --image=example.test/ui --replicas=0 --field-manager=argocd-controller');
+      const found = await openKubectlWorkloads(ctx, { ...SCOPE, deployments: ['ui'] }).check();
+      await kubectl('delete deployment ui');
+
+      expect(found).toMatchObject([{ managers: [{ tool: 'Argo CD' }] }]);
     });
 
     test('a stop under self-heal names the controller', async () => {
@@ -247,13 +278,16 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
       await cluster.waitForPods(DEPLOYMENTS);
     });
 
-    test('a ServiceAccount gets the same access with --service-account', async () => {
+    test('a ServiceAccount gets the same access with --service-account, also for two nodes', async () => {
+      await writeConfig('other.yaml', { kubernetes: { ...SCOPE, deployments: ['participant-2'] } }, 'other');
+      await install('--service-account', `${NAMESPACE}/ledgerhold`, '--config', 'other.yaml');
       await install('--service-account', `${NAMESPACE}/ledgerhold`);
       await kubectl('create serviceaccount ledgerhold');
-      const env = await api.logIn((await kubectl('create token ledgerhold')).trim());
-      const own = await loadTestContext({ cwd: folder, env });
+      const own = await loadAccountContext('ledgerhold');
 
       expect(await listDeploymentObstacles(own, 'bank')).toEqual([]);
+      const readRefusal = () => createKubectlApi(own, SCOPE).tryAnnotate({ team: 'a' });
+      expect(await pollUntilDefined(readRefusal, 'the limit', 200)).toContain('only its blocks');
     });
   });
 });
