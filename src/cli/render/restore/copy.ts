@@ -14,6 +14,7 @@ export function formatCopy({ set, copy, dumps }: CopyResult): string[] {
     ...lines,
     'Read a dump directly. Replace TABLE with the name of a table, without its schema:',
     ...dumps.flatMap(({ component, command }) => [`  ${component}:`, `    ${command}`]),
+    'A view or a partitioned table gives no table.sql, because it has no rows of its own. Give --table for each partition.',
   ];
 }
 

@@ -25,6 +25,9 @@ describeWithPostgres('one table of a dump, through a pipe into pg_restore', () =
     const client = await connectPostgres(fixture.network.participantUrl);
     // Its schema comes first in the dump, so `pg_restore` ends long before the dump does.
     await client.query(`CREATE SCHEMA aaa; CREATE TABLE aaa.invoices AS SELECT 'for the auditor' AS note`);
+    await client.query(`CREATE TABLE aaa.unpaid (note text); CREATE VIEW aaa.overview AS TABLE aaa.invoices;
+      CREATE TABLE aaa.years (year int) PARTITION BY LIST (year);
+      CREATE TABLE aaa.other_years PARTITION OF aaa.years DEFAULT; INSERT INTO aaa.years VALUES (2026)`);
     await client.end();
     expect((await fixture.run(['backup'])).json).toMatchObject({ code: 'SEALED' });
 
@@ -47,6 +50,15 @@ describeWithPostgres('one table of a dump, through a pipe into pg_restore', () =
   test('a table that the dump lacks fails the line', async () => {
     expect((await runInShell(line.replace('invoices', 'invoice'))).status).not.toBe(0);
     expect(existsSync(inFolder('table.sql'))).toBe(false);
+  });
+
+  test.each([
+    ['a partitioned table, whose rows are in its partitions, fails the line', 'years', false],
+    ['a view fails the line', 'overview', false],
+    ['an empty table is extracted', 'unpaid', true],
+  ])('%s', async (_, table, isExtracted) => {
+    const { status } = await runInShell(line.replace('invoices', table));
+    expect([status === 0, existsSync(inFolder('table.sql'))]).toEqual([isExtracted, isExtracted]);
   });
 
   test('stdout and a named pipe get the bytes that a file gets', async () => {

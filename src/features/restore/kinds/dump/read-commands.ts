@@ -9,6 +9,9 @@ import { isCustomDump } from '../../shared/open-artifact.ts';
 
 const TABLE_OPTIONS = '--table TABLE --strict-names --no-owner --no-acl --file table.part';
 
+/** `pg_restore` also succeeds for a view or a partitioned table, and writes none of its rows. */
+const HAS_DATA = "grep -q '^COPY ' table.part";
+
 /** For each dump of a backup, the line that extracts the table `TABLE`. A plain dump can only be extracted whole. */
 export function listDumpCommands(
   ctx: VaultContext,
@@ -26,6 +29,9 @@ export function listDumpCommands(
 
     // Damage may show only after `pg_restore` has succeeded, so the file gets its name last.
     const extraction = `${formatExtraction(component, artifact, '-')} | pg_restore ${TABLE_OPTIONS}`;
-    return { component, command: `(set -o pipefail; umask 077; ${extraction} && mv table.part table.sql)` };
+    return {
+      component,
+      command: `(set -o pipefail; umask 077; ${extraction} && ${HAS_DATA} && mv table.part table.sql)`,
+    };
   });
 }
