@@ -3,6 +3,7 @@ import type { Digest } from '../canonical.ts';
 import { defineError } from '../errors.ts';
 import { Instant, MULTI_AZ_CLUSTER_LENGTH, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { SnapshotKind } from '../snapshots/snapshots.ts';
+import { COPY_NAME_PATTERN, COPY_NAME_PREFIX } from './copy-names.ts';
 import { shortenToDigest } from './rds-names.ts';
 
 // A database copy is what `restore copy` creates: temporary databases in RDS, beside those that the node uses.
@@ -19,21 +20,15 @@ export const COPY_REMOVER_OUTPUT = 'CopyRemover';
 export const DEFAULT_COPY_SECONDS = 8 * 3600;
 export const MAX_COPY_SECONDS = 30 * 86_400;
 
-const NAME_PREFIX = 'ledgerhold-copy-';
-const NAME_PATTERN = `${NAME_PREFIX}[0-9a-f]{8}-[0-9a-f]{6}`;
-
 /** The start of the names of a network's copies, their databases and their secrets. Permissions are limited to it. */
 export const getCopyPrefix = (network: string, digest: Digest): string =>
-  `${NAME_PREFIX}${shortenToDigest(network, digest)}-`;
-
-/** The name of the copy to which a name of a copy, or of one of its databases, belongs. */
-export const findCopyName = (name: string): string | undefined => new RegExp(`^${NAME_PATTERN}(?=-|$)`).exec(name)?.[0];
+  `${COPY_NAME_PREFIX}${shortenToDigest(network, digest)}-`;
 
 /** The number keeps two names apart if their components must be cut. */
 export const getCopyDatabaseName = (copy: string, index: number, component: string): string =>
   `${copy}-${index + 1}-${component}`.slice(0, MULTI_AZ_CLUSTER_LENGTH).replace(/-$/, '');
 
-export const CopyName = z.string().regex(new RegExp(`^${NAME_PATTERN}$`));
+export const CopyName = z.string().regex(new RegExp(`^${COPY_NAME_PATTERN}$`));
 
 const commonFields = {
   network: NetworkName,

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { VerifyTls } from '../../core/aws/dump-task.ts';
 import { ComponentName } from '../../core/names.ts';
 import { MODES } from '../../core/replication/posture.ts';
+import { findCopyName } from '../../core/restore/copy-names.ts';
 import { RdsIdentifier } from '../../core/snapshots/snapshots.ts';
 import type { EthereumNode } from './chain-node.ts';
 import { Deployment } from './deployment-schema.ts';
@@ -9,10 +10,14 @@ import { common, DumpFrom, Postgres, ProbePlacement, Standby } from './node-fiel
 import { Retention } from './retention.ts';
 import { Seconds } from './values.ts';
 
+const NodeDatabase = RdsIdentifier.refine((id) => findCopyName(id) === undefined, {
+  error: 'this database belongs to a `restore copy`, which the stack deletes. To recover a node, use `restore run`',
+});
+
 const source = {
   postgres: Postgres,
-  rds: RdsIdentifier.describe('RDS instance, by its identifier'),
-  rdsCluster: RdsIdentifier.describe('Aurora or Multi-AZ cluster, by its identifier'),
+  rds: NodeDatabase.describe('RDS instance, by its identifier'),
+  rdsCluster: NodeDatabase.describe('Aurora or Multi-AZ cluster, by its identifier'),
 };
 
 /** PostgreSQL connection settings used to read how far a restored RDS database has got in the ledger. */

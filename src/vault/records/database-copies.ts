@@ -54,8 +54,8 @@ export async function readDatabaseCopy(vault: Vault, copy: CopyRef): Promise<Doc
   return requireInPlace(key, await readDocument(vault, key, DatabaseCopy));
 }
 
-/** A node's copies that are not removed, oldest first. Rejects like `readDatabaseCopy`. */
-export async function readOpenCopies(vault: Vault, node: string): Promise<DatabaseCopy[]> {
+/** The copies of one node or of all that are not removed, oldest first. Rejects like `readDatabaseCopy`. */
+export async function readOpenCopies(vault: Vault, node?: string): Promise<DatabaseCopy[]> {
   const open = (await listDatabaseCopies(vault, node)).filter(({ isRemoved }) => !isRemoved);
   const copies = await mapConcurrent(open, async (each) => (await readDatabaseCopy(vault, each)).value);
   return copies.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));

@@ -43,7 +43,8 @@ export async function startCopyStack({ isCluster = false } = {}) {
 
   const secrets = new Map<string, string>();
   const secretsServer = await serveAwsJson({
-    CreateSecret: ({ Name, SecretString }: Record<'Name' | 'SecretString', string>) => {
+    CreateSecret: async ({ Name, SecretString }: Record<'Name' | 'SecretString', string>) => {
+      await stack.onCreateSecret(Name);
       if (secrets.has(Name)) throw new ServiceFault('ResourceExistsException');
       secrets.set(Name, SecretString);
       return {};
@@ -95,6 +96,7 @@ export async function startCopyStack({ isCluster = false } = {}) {
     outputKey: 'RetentionCopyRemover1234ABCD',
     /** A test may throw a `Refusal` here. */
     onDelete: (): void => {},
+    onCreateSecret: async (_name: string): Promise<void> => {},
     json: async (...args: readonly string[]) => (await network.cli('--json', ...args)).json(),
     listDatabases: (): string[] => [...rds.state.clusters.keys(), ...rds.state.instances.keys()],
     [Symbol.asyncDispose]: async () => {

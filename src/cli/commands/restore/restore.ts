@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { Sha256 } from '../../../core/names.ts';
-import { findCopyName } from '../../../core/restore/database-copy.ts';
+import { findCopyName } from '../../../core/restore/copy-names.ts';
 import { dropNamedLeftoverDatabases, RemoveJson } from '../../../features/restore/apply/remove.ts';
 import { removeCopies, requireCopies } from '../../../features/restore/kinds/rds/copy/remove.ts';
 import {

@@ -61,12 +61,14 @@ export function formatNetworkSections(result: NetworkStatus, isVerbose: boolean,
   const current = result.members.filter(({ status }) => isVerbose || status.member.state !== 'left');
   const members = current.filter((member) => isVerbose || result.unknownProgress.length > 0 || !isUpToDate(member));
   const upToDate = current.length - members.length;
+  const copyRows = renderCopyRows(result.otherCopies);
 
   return [
     ...members.map((member) => formatMemberDeliverySummary(member, now, render)),
     ...result.unreadableMembers.map((member) => formatUnreadableMember(member, render)),
     upToDate === 0 ? [] : [`${formatCount(upToDate, 'member has', 'members have')} an up-to-date copy.`],
     assessment.retired === undefined ? [] : [`Retired: ${assessment.retired.join(', ')}.`],
+    copyRows.length === 0 ? [] : ['Nodes that are not in the config:', ...formatRowsThatHaveText(copyRows)],
     result.isOnOneMachine === true ? [ON_ONE_MACHINE] : [],
     formatAudits(assessment, now, isVerbose),
   ];

@@ -19,7 +19,20 @@ export interface OpenCopies {
   readonly unasked?: string;
 }
 
-export async function readCopiesOfNode(ctx: Context, vault: Vault, node: string): Promise<OpenCopies> {
+/** The copies of nodes other than `shown`, such as one that has left the config. Undefined without `aws`. */
+export async function readOtherCopies(
+  ctx: Context,
+  vault: Vault,
+  shown: readonly { readonly node: string }[],
+): Promise<OpenCopies | undefined> {
+  if (ctx.config.aws === undefined) return undefined;
+
+  const all = await readCopies(ctx, vault);
+  return { ...all, answer: all.answer.filter((copy) => !shown.some(({ node }) => node === copy.node)) };
+}
+
+/** The copies of one node, or of all. */
+export async function readCopies(ctx: Context, vault: Vault, node?: string): Promise<OpenCopies> {
   const read = async (): Promise<OpenCopies> => {
     const answer = (await readOpenCopies(vault, node)).map((copy) => ({
       ...copy,

@@ -9,7 +9,7 @@ import { queryLeftoverDatabases } from '../../restore/survey/leftover-databases.
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { describeUpgradeSinceSet } from '../../shared/ledgers/network-upgrade.ts';
-import { type OpenCopies, readCopiesOfNode } from './copies.ts';
+import { type OpenCopies, readCopies } from './copies.ts';
 
 /** The part of a node's status that comes from its database servers, RDS and its network instead of the vault. */
 export interface ExternalState {
@@ -67,7 +67,7 @@ async function readExternalState(
         (unasked) => ({ answer: {}, unasked }),
       ),
     last && describeUpgradeSinceSet(node, last.value, ctx.signal),
-    last && ctx.config.aws && readCopiesOfNode(ctx, vault, node.name),
+    last && ctx.config.aws && readCopies(ctx, vault, node.name),
   ]);
   return { leftDatabases, copies, ...(holders.length > 0 && { holders }), ...(logLag && { logLag, upgraded }) };
 }

@@ -18,7 +18,7 @@ import {
 import type { Json } from '../../shared/json.ts';
 import { IdentitiesJson, toIdentitiesField, VerdictStatus } from '../sets/json.ts';
 import type { ChainStatus } from './chain-status.ts';
-import { OpenCopyJson } from './copies.ts';
+import { type OpenCopies, OpenCopyJson } from './copies.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { NetworkStatus } from './status.ts';
 
@@ -99,6 +99,8 @@ export const StatusJson = z.object({
   onOneMachine: z.boolean().optional(),
   nodes: z.array(NodeStatusJson),
   chains: z.array(ChainStatusJson),
+  /** On AWS: the copies of nodes that the config lacks. Null if the records could not be read. */
+  otherCopies: z.array(OpenCopyJson).nullable().optional(),
   members: z.array(z.union([MemberStatusJson, UnreadableMemberJson])),
   /** The findings that the other fields do not show, each with its remedy. */
   warnings: z.array(z.string()),
@@ -124,12 +126,16 @@ const isStatusWarning = ({ id, code, alarm }: Assessment['findings'][number]): b
   ['halted', 'old-nodes', 'signing'].includes(id) ||
   (alarm !== undefined && !CHECKS_WITH_FIELDS.includes(id));
 
+const toCopiesJson = (copies: OpenCopies | undefined): OpenCopies['answer'] | null | undefined =>
+  copies?.unasked === undefined ? copies?.answer : null;
+
 export const toStatusJson = (result: NetworkStatus): Json<typeof StatusJson> => ({
   network: result.network,
   vault: result.vault,
   onOneMachine: result.isOnOneMachine,
   nodes: result.nodes.map(toNodeStatusJson),
   chains: result.chains.map(toChainStatusJson),
+  otherCopies: toCopiesJson(result.otherCopies),
   members: [...result.members.map(toMemberStatusJson), ...result.unreadableMembers.map(toUnreadableMemberJson)],
   warnings: result.assessment.findings
     .filter(isStatusWarning)
@@ -152,7 +158,7 @@ export function toNodeStatusJson(node: NodeStatus): Json<typeof NodeStatusJson> 
     inProgress: node.inProgress ?? null,
     ...(executionsError !== undefined && { unasked: executionsError }),
     leftDatabases: leftDatabases.unasked === undefined ? leftDatabases.answer : null,
-    copies: copies?.unasked === undefined ? copies?.answer : null,
+    copies: toCopiesJson(copies),
     running: node.running.map(({ slot, fence, holder, at }) => ({ slot, fence, holder, at })),
     failed: toFailedRunJson(node.failed),
     drill: drill === undefined ? null : { ...drill, notOpened: listUnopenedComponents(drill) },

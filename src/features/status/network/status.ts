@@ -8,6 +8,7 @@ import { type JudgedMember, judgeMembers } from '../../members/standing.ts';
 import type { Context } from '../../shared/context.ts';
 import { areVaultsOnThisMachine, isNetworkMount } from '../../shared/inventory/vault-place.ts';
 import { type ChainStatus, readChainStatus } from './chain-status.ts';
+import { type OpenCopies, readOtherCopies } from './copies.ts';
 import { createCachedExternalStateReader } from './external-state.ts';
 import { addLocks } from './locks.ts';
 import { type NodeStatus, readNodeStatuses } from './node-status.ts';
@@ -24,6 +25,8 @@ export interface NetworkStatus {
   readonly now: Date;
   readonly nodes: readonly NodeStatus[];
   readonly chains: readonly ChainStatus[];
+  /** What `restore copy` has created of nodes that the config lacks. */
+  readonly otherCopies?: OpenCopies | undefined;
   readonly members: readonly JudgedMember[];
   readonly unreadableMembers: readonly UnreadableMember[];
   /** A message for each damaged chain, on which the members' progress is unknown. */
@@ -65,6 +68,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       now,
       nodes,
       chains,
+      otherCopies: await readOtherCopies(ctx, vault, nodes),
       members: await judgeMembers(ctx, overview, now),
       unreadableMembers: unreadable,
       unknownProgress,

@@ -134,7 +134,57 @@ describe('`restore copy`', () => {
   });
 });
 
+describe('a copy beside other things', () => {
+  test('its warning says how to continue a copy of `--at latest`, although that time moves', async () => {
+    await using stack = await startCopyStack();
+    stack.rds.onCall(({ action }) =>
+      action.startsWith('Restore') && stack.listDatabases().length === 3
+        ? { code: 'InstanceQuotaExceeded' }
+        : undefined,
+    );
+    const { stderr } = await stack.cli(...COPY, '--at', 'latest');
+    const [, at = 'no time'] = /again with --at (\S+Z)/.exec(stderr) ?? [];
+
+    stack.rds.onCall(() => undefined);
+    stack.shiftClock(2000);
+    await createCopy(stack, '--at', at);
+
+    expect([stack.listDatabases().length, stack.secrets.size]).toEqual([4, 1]);
+  });
+
+  test('`status` lists a copy of a node that the config lacks', async () => {
+    await using stack = await startCopyStack();
+    await stack.editConfig('name: bank', 'name: other');
+
+    const { name } = await createCopy(stack, '--set', 'bank/1');
+
+    expect((await stack.cli('status')).stdout).toContain(`ledgerhold restore remove ${name}`);
+    expect(await stack.json('status')).toMatchObject({ otherCopies: [{ name, node: 'bank' }] });
+  });
+
+  test('a config cannot name it as a node’s database, which the stack would delete', async () => {
+    await using stack = await startCopyStack();
+    const { databases } = await createCopy(stack);
+
+    await stack.editConfig('rds: apps', `rds: ${databases[0]?.id}`);
+
+    expect(stack.deploy).toThrow(/belongs to a `restore copy`/);
+  });
+});
+
 describe('the end of a copy', () => {
+  test('a command whose copy is removed before its first database exists leaves none', async () => {
+    await using stack = await startCopyStack();
+    // Somebody runs `restore remove` between the record and the secret.
+    stack.onCreateSecret = async (name) => {
+      await stack.retain({ node: 'bank', removeCopy: { name, by: 'a colleague' } });
+    };
+
+    expect(await stack.json(...COPY)).toMatchObject({ error: { name: 'CopyEnded' } });
+
+    expect([stack.listDatabases(), stack.secrets.size]).toEqual([PRODUCTION, 0]);
+  });
+
   test.each([false, true])('retention deletes it after its time, and not before (Aurora: %s)', async (isCluster) => {
     await using stack = await startCopyStack({ isCluster });
     const production = stack.listDatabases();

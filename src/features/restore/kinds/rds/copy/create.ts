@@ -23,6 +23,7 @@ import { readCallerName } from '../../../../shared/requests/caller.ts';
 import { getSetRecoveryPoint } from '../../../shared/planned-set.ts';
 import { readRdsWindow } from '../plan.ts';
 import { provisionTargets } from '../snapshots.ts';
+import { removeWhenRdsAllows } from './remove.ts';
 import { assertRoomForRecovery, buildCopyTarget, type CopySource, listCopySources, usePointInTime } from './sources.ts';
 import { type CopyStack, openCopyStack } from './stack.ts';
 
@@ -192,7 +193,8 @@ async function restoreDatabases(ctx: Context, work: CopyWork): Promise<void> {
       },
     });
   } catch (error) {
-    if (isRecorded && !(error instanceof CopyEnded)) await removeOrReportUnfinished(ctx, work, error);
+    if (isRecorded && error instanceof CopyEnded) await removeAgain(ctx, work);
+    else if (isRecorded) await removeOrReportUnfinished(ctx, work, error);
     throw error;
   }
 }
@@ -213,6 +215,13 @@ async function assertCopyOpen(ctx: Context, copy: UnsignedCopy): Promise<void> {
   if (await isCopyRemoved(await ctx.openVault(), copy)) throw new CopyEnded(copy.name, 'was removed');
 }
 
+/** The stack does not look at a removed copy again, so it would miss what this command has created since. */
+async function removeAgain(ctx: Context, { copy, stack }: CopyWork): Promise<void> {
+  const failure = await catchLedgerholdError(removeWhenRdsAllows(ctx, stack, copy));
+  if (failure === undefined) return;
+  ctx.report({ type: 'warning', message: `${failure.message}. Run ${formatRemoveCommand(ctx, copy)}` });
+}
+
 /** A request that was refused before it had a database leaves nothing behind. Any other can be continued. */
 async function removeOrReportUnfinished(ctx: Context, work: CopyWork, error: unknown): Promise<void> {
   const { copy, targets, stack, rds } = work;
@@ -227,7 +236,9 @@ async function removeOrReportUnfinished(ctx: Context, work: CopyWork, error: unk
   if (isRemoved) return;
   if (failure !== undefined) ctx.report({ type: 'warning', message: failure.message });
 
-  const choices = `Run this again to continue, or remove it now: ${formatRemoveCommand(ctx, copy)}`;
+  // `latest` and the newest backup would soon name another state, and so another copy.
+  const state = copy.pointInTime === undefined ? `--set ${copy.set}` : `--at ${copy.pointInTime}`;
+  const choices = `Run this again with ${state} to continue, or remove it now: ${formatRemoveCommand(ctx, copy)}`;
   const message = `the copy ${copy.name} is unfinished, and may still have the backup’s master password. It expires at ${copy.until}. ${choices}`;
   ctx.report({ type: 'warning', message });
 }

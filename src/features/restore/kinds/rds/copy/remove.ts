@@ -1,4 +1,5 @@
-import { CopyNotRemoved, findCopyName } from '../../../../../core/restore/database-copy.ts';
+import { findCopyName } from '../../../../../core/restore/copy-names.ts';
+import { CopyNotRemoved } from '../../../../../core/restore/database-copy.ts';
 import { pause } from '../../../../../local/timers.ts';
 import { type ListedCopy, listDatabaseCopies } from '../../../../../vault/records/database-copies.ts';
 import type { Context } from '../../../../shared/context.ts';
@@ -29,7 +30,12 @@ export async function removeCopies(ctx: Context, copies: readonly ListedCopy[]):
   for (const copy of copies) await removeWhenRdsAllows(ctx, stack, copy);
 }
 
-async function removeWhenRdsAllows(ctx: Context, stack: CopyStack, copy: ListedCopy): Promise<void> {
+/** Rejects with `CopyNotRemoved`. */
+export async function removeWhenRdsAllows(
+  ctx: Context,
+  stack: CopyStack,
+  copy: Pick<ListedCopy, 'node' | 'name'>,
+): Promise<void> {
   const deadline = ctx.clock.now().getTime() + MAX_WAIT_MS;
   let remaining = await stack.remove(copy);
   if (remaining.length > 0)
