@@ -6,6 +6,7 @@ import {
   findRouteGap,
   getEndpointName,
   listBlockingEndpoints,
+  MESSAGE_SERVICE,
   type RouteNeeds,
   type SubnetRoutes,
 } from '../../src/core/aws/vpc-routes.ts';
@@ -53,6 +54,7 @@ export function requireRoutes(
     const all = listNetworkParts(root);
     const routes = subnetIds.map((id) => findSubnetRoutes(all, id));
     checkCopyRoutes(scope, needs, routes);
+    if (needs.sendsMessages === true) checkMessageRoutes(scope, routes);
 
     const gaps = routes.flatMap((each) => findRouteGap({ ...needs, copyRegions: [] }, each) ?? []);
     const gap = gaps.find(({ isCertain }) => isCertain) ?? gaps[0];
@@ -84,6 +86,14 @@ function checkCopyRoutes(scope: Construct, needs: RouteNeeds, routes: readonly (
 
   if (isCertain) addRefusal(scope, 'ledgerhold:cross-region-copies', text);
   else Annotations.of(scope).addWarningV2('ledgerhold:cross-region-copies', text);
+}
+
+/** Only warns, because backups and alarms do not need SNS. */
+function checkMessageRoutes(scope: Construct, routes: readonly (SubnetRoutes | undefined)[]): void {
+  if (routes.every((each) => findRouteGap({ services: [MESSAGE_SERVICE] }, each) === undefined)) return;
+
+  const text = `\`notify.emails\` get alarms, but no messages with their causes, unless the functions’ subnets have a NAT gateway or a VPC endpoint for ${MESSAGE_SERVICE}. \`ledgerhold notify test --stack\` tests the route.`;
+  Annotations.of(scope).addWarningV2('ledgerhold:message-routes', text);
 }
 
 /** `requireRoutes` for a probe, or for the step that invokes it. */

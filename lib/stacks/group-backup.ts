@@ -1,6 +1,6 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import type { RouteNeeds } from '../../src/core/aws/vpc-routes.ts';
+import { MESSAGE_SERVICE, type RouteNeeds } from '../../src/core/aws/vpc-routes.ts';
 import { type AwsTarget, addStackOutput } from '../app/aws-target.ts';
 import { checkRequiredParts, markPartAdded, type RequiredPart } from '../app/own-app.ts';
 import { addRemarks, type Remark } from '../app/remarks.ts';
@@ -65,7 +65,8 @@ export class GroupBackup extends LedgerBackup {
     }
 
     const isShared = vpc?.id === aws?.vpc?.id;
-    const services = [...new Set([...functionNeeds.services, ...(isShared ? ofNodes : [])])];
+    const forMessages = functionNeeds.sendsMessages === true ? [MESSAGE_SERVICE] : [];
+    const services = [...new Set([...functionNeeds.services, ...forMessages, ...(isShared ? ofNodes : [])])];
     addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, services, functionNeeds.remote));
     if (vpc !== undefined && !isShared) addStackOutput(this, 'NodeEndpoints', formatVpcEndpoints(this, ofNodes));
   }

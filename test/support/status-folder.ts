@@ -32,9 +32,8 @@ export function useStatusFolder() {
     resolve: (path = '.') => join(cwd, path),
     sealSet: (slot: string) => runToyBackup({ vault: openVault(), keys, now: () => BACKED_UP_AT }, slot),
     /** Writes the config, and loads a context whose clock is `hours` after `BACKED_UP_AT`. */
-    async load(nodes: readonly string[], { hours = 1, more = '', ...options }: LoadOptions = {}) {
-      const head =
-        'network: toy-net\nvault: { folder: ./vault }\nencryption: none\nsigning: { keyFile: ./signing-key.pem }';
+    async load(nodes: readonly string[], { hours = 1, more = '', encryption = 'none', ...options }: LoadOptions = {}) {
+      const head = `network: toy-net\nvault: { folder: ./vault }\nencryption: ${encryption}\nsigning: { keyFile: ./signing-key.pem }`;
       await writeFile(join(cwd, 'ledgerhold.yaml'), `${head}\nnodes: [${nodes.join(', ')}]\n${more}\n`);
       const clock = { now: () => new Date(BACKED_UP_AT.getTime() + hours * 3_600_000) };
       return loadTestContext({ cwd, clock, ...options });
@@ -44,6 +43,7 @@ export function useStatusFolder() {
 
 interface LoadOptions extends Pick<TestContextOptions, 'events' | 'signal'> {
   readonly hours?: number;
+  readonly encryption?: string;
   /** Further lines of the config. */
   readonly more?: string;
 }

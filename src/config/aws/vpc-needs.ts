@@ -41,7 +41,6 @@ export function getFunctionNeeds(config: Config): RouteNeeds {
     'application-autoscaling': scalesServices,
     eks: planEksFunctions(config).some(({ placement }) => placement === undefined),
     cloudformation: recovers,
-    sns: (config.notify?.emails ?? []).length > 0,
   });
   const remote = recovers ? [IAM_ENDPOINT] : [];
   const unlocatedMembers = members.flatMap((each) => ('account' in each && each.bucket === undefined ? each.id : []));
@@ -51,6 +50,7 @@ export function getFunctionNeeds(config: Config): RouteNeeds {
     copyRegions: listCopyRegions(config),
     unlocatedMembers,
     publicNodes: listPublicNodes(config),
+    sendsMessages: (config.notify?.emails ?? []).length > 0,
   };
 }
 

@@ -13,7 +13,11 @@ export interface RouteNeeds {
   readonly unlocatedMembers?: readonly string[];
   /** The nodes that are called at public addresses. No endpoint can replace a route to these. */
   readonly publicNodes?: readonly string[];
+  /** Whether the watchdog has messages to send through SNS. Backups and alarms work without them. */
+  readonly sendsMessages?: boolean;
 }
+
+export const MESSAGE_SERVICE = 'sns';
 
 /** What is known about a subnet's routes, and about the endpoints of its VPC. */
 export interface SubnetRoutes {

@@ -125,14 +125,21 @@ function toMessage(title: string, fields: readonly string[]): Message {
   };
 }
 
+/** The forms in which programs print a name and its value as several words: JSON, options, settings and a header. */
+const NAMED_VALUE =
+  /"[\w.-]+": "[^"]*"|--[\w-]+ (?!-)\S+|\bpassword = ?\S+|\b\w+=(?:'[^']*'|"[^"]*")|\bauthorization: \w+ \S+/gi;
+
 /**
- * Errors lose their secrets where they are made, but may quote another program. This goes word by word, because in a
- * sentence, what follows "password:" is no secret, and neither is the name in the ARN of a secret.
+ * Errors lose their secrets where they are made, but may quote another program. This masks no whole sentence, because
+ * there, what follows "password:" is no secret, and neither is the name in the ARN of a secret.
  */
 const maskSecretWords = (text: string): string =>
   text
     .replace(/\b(Bearer|Basic) [\w.~+/=-]{16,}/g, '$1 ***')
-    .replace(/\S+/g, (word) => (/^\W*arn:/.test(word) ? word : maskCredentials(word)));
+    .replace(/\beyJ[\w-]+\.[\w-]+\.[\w-]*/g, '***')
+    .replaceAll('" : "', '": "')
+    .replace(NAMED_VALUE, maskCredentials)
+    .replace(/\S+/g, (word) => (/^\W*arn:[^=]*$/.test(word) ? word : maskCredentials(word)));
 
 const Failure = z.strictObject({ message: z.string(), remedy: z.string() });
 

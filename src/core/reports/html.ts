@@ -150,7 +150,7 @@ function formatUnconfigured(controls: readonly Control[]): Content {
 function formatEvents({ events }: Report, formatTime: FormatTime): Content {
   if (events === undefined) return '';
   const heading = markup`<h2 id="events">Recoveries, copies and key changes</h2>`;
-  if (events.length === 0) return markup`${heading}<p class="soft">The vault records none in this period.</p>`;
+  if (events.length === 0) return markup`${heading}<p class="soft">No readable record shows one in this period.</p>`;
 
   const rows = events.map(({ at, node, by, text, basis, evidence }) => {
     const actor = by === null ? '' : markup`<p class="soft">By ${by}</p>`;

@@ -61,7 +61,7 @@ async function readRecords<T>({ vault }: ReportFacts, prefix: string, schema: Zo
 
 async function listRecoveries(facts: ReportFacts, node: string, unread: string[]): Promise<ReportEvent[]> {
   const entries = await readRecords(facts, getRestoresPrefix(node), RestoreEntry, unread);
-  const described = [...entries.flatMap(describeAct), ...describeRuns(entries)];
+  const described = [...entries.flatMap(describeAct), ...describeRuns(entries), ...describeLoneStarts(entries)];
 
   return mapConcurrent(
     described.filter(({ entry }) => isInPeriod(facts, entry.value.at)),
@@ -90,6 +90,17 @@ function describeAct(entry: Document<RestoreEntry>): DescribedEntry[] {
   if (act === 'undone') return [{ entry, text: `Undid the restore of ${names} from ${set}.` }];
   if (act !== 'restored') return [];
   return [{ entry, text: `Restored ${names} ${describeRestoreSource(entry.value)} (plan ${plan.slice(0, 12)}).` }];
+}
+
+/** A recovery that a person runs step by step may have changed a database before it failed or was given up. */
+function describeLoneStarts(entries: readonly Document<RestoreEntry>[]): DescribedEntry[] {
+  const listed = new Set(
+    entries.flatMap(({ value: { act, plan } }) => (act === 'run' || act === 'restored' ? plan : [])),
+  );
+
+  return entries
+    .filter(({ value }) => value.act === 'begun' && !listed.has(value.plan))
+    .map((entry) => ({ entry, text: `Paused the backups for a recovery (plan ${entry.value.plan.slice(0, 12)}).` }));
 }
 
 const RUN_ENDS = { finished: 'Finished', abandoned: 'Abandoned' } as const;

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { BackupPlanJson, toBackupPlanJson } from '../../../src/features/status/plan/json.ts';
 import { planBackups } from '../../../src/features/status/plan/plan.ts';
+import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
 import { assertMatchesSchema } from '../../support/json-result.ts';
 import { CHAIN_NODE_CONFIG, SET_NODE, useStatusFolder } from '../../support/status-folder.ts';
 
@@ -31,4 +32,14 @@ members: [{ id: bank-a, account: '222222222222' }]`;
   });
   expect(plan.cost?.total).toBeGreaterThan(0);
   assertMatchesSchema(BackupPlanJson, toBackupPlanJson(plan));
+});
+
+test('`plan` says that the stack’s KMS key decrypts too, but only if a node is backed up on AWS', async () => {
+  const encryption = `{ recipients: [${(await generateAgeIdentity()).recipient}] }`;
+  const more = `aws: { account: '111111111111', region: eu-central-1 }`;
+  const inRds = '{ name: p-1, protocol: canton, components: { participant: { rds: a } } }';
+
+  const onAws = await planBackups(await folder.load([inRds], { encryption, more }));
+  expect(onAws.encrypted).toBe('by age, to 1 recipient; the stack’s KMS key Backups decrypts them too');
+  expect((await planBackups(await folder.load([SET_NODE], { encryption }))).encrypted).toBe('by age, to 1 recipient');
 });

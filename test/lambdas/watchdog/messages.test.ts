@@ -169,6 +169,25 @@ test('a message has no password or token, but keeps the ARN of a secret', async 
   expect(message?.text).not.toContain(secret);
 });
 
+test.each([
+  '{"user": "app", "password": "SECRET"}',
+  '{"client_secret" : "two SECRET"}',
+  'pg_dump --password SECRET --host db',
+  "host=db password='two SECRET'",
+  'host=db password = SECRET',
+  'Authorization: Token SECRET',
+  'the token eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJhIn0.SECRET has expired',
+  'arn:aws:rds:eu-central-1:111111111111:db:one,password=SECRET',
+])('a message masks the secret in the quoted output %s', async (output) => {
+  const { world, turn } = await startWatch();
+  const secret = crypto.randomUUID();
+  world.keyFault = `${output.replace('SECRET', secret)} `;
+
+  const [message] = await turn();
+  expect(message?.text).toContain('***');
+  expect(message?.text).not.toContain(secret);
+});
+
 test('a quota that fills up is one problem, although its number changes', async () => {
   const { world, turn } = await startWatch();
   const texts = [];

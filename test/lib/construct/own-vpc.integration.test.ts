@@ -2,9 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { App, Duration, Stack } from 'aws-cdk-lib';
+import { App, Duration, Stack, Tags } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
-import { GatewayVpcEndpointAwsService, type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
+import {
+  GatewayVpcEndpointAwsService,
+  InterfaceVpcEndpointAwsService,
+  type IVpc,
+  SubnetType,
+  Vpc,
+} from 'aws-cdk-lib/aws-ec2';
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { DatabaseInstance, DatabaseInstanceEngine } from 'aws-cdk-lib/aws-rds';
 import { Ledgerhold, type LedgerholdProps } from '../../../lib/cdk.ts';
@@ -102,8 +108,34 @@ test('one synthesis names the endpoints that the functions, the messages and a c
   });
 
   const annotations = Annotations.fromStack(stack);
-  annotations.hasError('*', Match.stringLikeRegexp('each function would run in isolated subnets.*, sns, or choose'));
+  annotations.hasError('*', Match.stringLikeRegexp('each function would run in isolated subnets.*, states, or choose'));
+  annotations.hasWarning('*', Match.stringLikeRegexp('endpoint for sns'));
   annotations.hasError('*', Match.stringLikeRegexp('chain runs in subnets without a route out'));
+});
+
+test('isolated subnets without an endpoint for SNS are not refused, because only messages need it', () => {
+  const { stack } = createBackup((vpc) => {
+    vpc.addGatewayEndpoint('S3', { service: GatewayVpcEndpointAwsService.S3 });
+    for (const name of ['kms', 'secretsmanager', 'states', 'rds', 'ec2'])
+      vpc.addInterfaceEndpoint(name, { service: new InterfaceVpcEndpointAwsService(name) });
+    return { vpc, vpcSubnets: ISOLATED, notify: { emails: ['ops@example.com'] } };
+  });
+
+  const annotations = Annotations.fromStack(stack);
+  annotations.hasNoError('*', Match.stringLikeRegexp('isolated subnets'));
+  annotations.hasWarning('*', Match.stringLikeRegexp('get alarms, but no messages.*endpoint for sns'));
+});
+
+test('no role gets a tag that differs only by case from one of the app, because IAM refuses that', () => {
+  const { stack } = createBackup(() => ({}));
+  Tags.of(stack).add('Network', 'mainnet');
+  stack.tags.setTag('Managed-By', 'cdk');
+
+  const template = Template.fromStack(stack);
+  const roles = Object.values(template.findResources('AWS::IAM::Role'));
+  const keys = roles.flatMap(({ Properties }) => Properties.Tags ?? []).map(({ Key }) => Key);
+  expect([...new Set(keys)]).toEqual(['Network']);
+  template.hasResourceProperties('AWS::S3::Bucket', { Tags: Match.arrayWith([{ Key: 'network', Value: 'acme' }]) });
 });
 
 test('an invalid prop is named as a prop, and not by its key in a config file', () => {

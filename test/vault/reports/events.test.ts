@@ -72,11 +72,25 @@ test('the report lists the period’s approvals, recoveries and copies in order,
   expect(formatReportHtml(report)).toContain('By ann: &#60;INC-1&#62;');
 });
 
+test('a recovery that has begun without `restore run`, and has not got further, is listed', async () => {
+  const fixture = await createVault();
+  await record(fixture, 1, { act: 'begun' });
+  await record(fixture, 2, { act: 'restored' });
+  await record(fixture, 3, { act: 'begun', plan: Sha256.parse('b'.repeat(64)) });
+
+  expect((await fixture.report()).events?.map(({ text }) => text)).toEqual([
+    expect.stringMatching(/^Restored app/),
+    'Paused the backups for a recovery (plan bbbbbbbbbbbb).',
+  ]);
+});
+
 test('a record of a recovery that cannot be read is reported, and not left out silently', async () => {
   const fixture = await createVault();
   await fixture.vault.putOnce('restores/toy-1/00000001.json', Buffer.from('{'));
 
-  expect((await fixture.report()).limits[0]).toMatch(/may be incomplete.*restores\/toy-1\/00000001.json/);
+  const report = await fixture.report();
+  expect(report.limits[0]).toMatch(/may be incomplete.*restores\/toy-1\/00000001.json/);
+  expect(formatReportHtml(report)).toContain('No readable record');
 });
 
 test('the report shows a change of recipients, and which kept backups the removed one still opens', async () => {

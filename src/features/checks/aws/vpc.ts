@@ -7,6 +7,7 @@ import {
   findRouteGap,
   getEndpointName,
   listBlockingEndpoints,
+  MESSAGE_SERVICE,
   type RouteNeeds,
   type VpcLayout,
 } from '../../../core/aws/vpc-routes.ts';
@@ -98,6 +99,7 @@ function judgeVpc(vpc: ConfiguredVpc, layout: VpcLayout): CheckFinding[] {
   const subnets = layout.subnets.filter((each) => vpc.subnets.includes(each.id));
   const findings = [
     ...judgeRoutes(vpc, subnets),
+    ...judgeMessageRoutes(vpc, subnets),
     ...judgeCopyEndpoints(vpc, subnets),
     ...judgeUnlocatedMembers(vpc, subnets),
     ...(securityGroups === undefined ? judgeIsolation(vpc, subnets) : judgeGroups(vpc, layout)),
@@ -126,6 +128,31 @@ function judgeRoutes({ key, region, needs }: ConfiguredVpc, subnets: readonly De
     const text = `not checked: what ${ids} in ${key} can reach, because some routes or endpoints cannot be seen`;
     return toSkippedFinding('VPC_ROUTE_UNKNOWN', text, `Confirm that they have ${missing}: ${GUIDE}.`);
   });
+}
+
+/** Only warns, because backups and alarms do not need SNS. */
+function judgeMessageRoutes(
+  { key, region, needs }: ConfiguredVpc,
+  subnets: readonly DescribedSubnet[],
+): CheckFinding[] {
+  if (needs.sendsMessages !== true) return [];
+
+  const endpoint = getEndpointName(region, MESSAGE_SERVICE);
+  const gaps = subnets.flatMap(({ id, routes }) => {
+    const gap = findRouteGap({ services: [endpoint] }, routes);
+    return gap === undefined ? [] : { id, isCertain: gap.isCertain };
+  });
+  if (gaps.length === 0) return [];
+
+  const ids = gaps.map(({ id }) => id).join(', ');
+  if (gaps.every(({ isCertain }) => isCertain)) {
+    const text = `${key}: ${ids} cannot reach SNS, so \`notify.emails\` get alarms, but no messages with their causes`;
+    return [toWarnFinding('VPC_NO_MESSAGES', text, `Add a NAT gateway, or the VPC endpoint ${endpoint}: ${GUIDE}.`)];
+  }
+  const text = `not checked: whether ${ids} in ${key} can reach SNS, because some routes or endpoints cannot be seen`;
+  return [
+    toSkippedFinding('VPC_ROUTE_UNKNOWN', text, 'Run `ledgerhold notify test --stack NAME` after the deployment.'),
+  ];
 }
 
 function judgeCopyEndpoints(vpc: ConfiguredVpc, subnets: readonly DescribedSubnet[]): CheckFinding[] {

@@ -13,7 +13,7 @@ export const ApprovalMissing = defineError(
   'refused',
   (node: string, requiredPeople: number, approvers: readonly string[]) => [
     `a restore of ${node} needs ${requiredPeople} people, and ${approvers.length === 0 ? 'nobody else' : `only ${approvers.join(', ')}`} has approved this plan`,
-    'Have another person review the plan, and run `ledgerhold restore approve PLAN` under their own user name, or on AWS as their own IAM user or role session name. An approval expires after 24 hours.',
+    'Have another person review the plan, and run `ledgerhold restore approve PLAN` under their own user name, or on AWS as their own IAM user or role session name. A generated session name does not add up with those: set `role_session_name` in the AWS profile. An approval expires after 24 hours.',
   ],
 );
 

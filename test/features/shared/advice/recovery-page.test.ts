@@ -6,7 +6,7 @@ import {
   REHEARSAL_HEADING,
 } from '../../../../src/features/shared/advice/recovery-page.ts';
 
-const formatPage = (encryption: PageSource['config']['encryption']): Promise<string> =>
+const formatPage = (encryption: PageSource['config']['encryption'], more: object = {}): Promise<string> =>
   formatRecoveryPage({
     configFile: 'ledgerhold.yaml',
     path: (path) => path,
@@ -17,6 +17,7 @@ const formatPage = (encryption: PageSource['config']['encryption']): Promise<str
       encryption,
       signing: { keyFile: 'key.pem' },
       nodes: [],
+      ...more,
     },
   });
 
@@ -35,4 +36,15 @@ test('the standard tools follow the part that decides whether a stored page is o
   const [compared] = (await formatPage('none')).split(`\n${REHEARSAL_HEADING}`);
 
   expect(compared).not.toContain('Standard tools');
+});
+
+test('the recovery page of a deployment says that the stack’s KMS key opens the backups beside the recipients', async () => {
+  const aws = { account: '111111111111', region: 'eu-central-1' };
+  const byAge = { recipients: ['age1example'] };
+
+  expect(await formatPage(byAge, { aws })).toMatch(
+    /^Also opened by +the stack’s KMS key Backups, with --identity kms/m,
+  );
+  expect(await formatPage(byAge)).not.toContain('KMS key');
+  expect(await formatPage({ kms: 'alias/backups' }, { aws })).not.toContain('Also opened by');
 });
