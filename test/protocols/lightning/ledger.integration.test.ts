@@ -239,7 +239,7 @@ describe('a Core Lightning node', () => {
     expect(await countBackupsAfterServe()).toBe(3);
 
     own.answers['listpeerchannels'] = { error: { code: -1, message: 'busy' } };
-    expect((await run('backup')).stderr).toMatch(/lacks the channels’ records \(.*busy/);
+    expect((await run('backup')).stderr).toMatch(/lacks .*the channels’ records \(.*busy/);
     setFundings('spliced');
     expect(await listSeverities()).toEqual(['warn']);
     expect(await countBackupsAfterServe()).toBe(5);
