@@ -24,7 +24,9 @@ export async function loadCantonWorld(): Promise<typeof CantonWorld> {
   });
   mockSource('aws/account/permissions', { simulatePermissions: async () => 'IAM is not part of this world' });
   // Each module comes after those that it imports.
-  await replace('io/postgres/sessions/session', { openSession: async () => ({ close, [Symbol.asyncDispose]: close }) });
+  await replace('io/postgres/sessions/session', {
+    openSession: async (address: Address) => ({ ...world().openSession(address), close, [Symbol.asyncDispose]: close }),
+  });
   await replace('io/postgres/sessions/snapshot', {
     openSnapshotWithoutNotes: async (address: Address) => {
       const facts = world().readFacts(address);

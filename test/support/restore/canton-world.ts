@@ -371,6 +371,11 @@ export class CantonWorld implements World {
     };
   }
 
+  /** The methods of a session that runs SQL. Only a recovery of several sequencers needs any. */
+  openSession(_address: Address): object {
+    return {};
+  }
+
   /** The databases of others on the participant's server. */
   neighbors: string[] = [];
 

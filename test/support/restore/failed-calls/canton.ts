@@ -15,7 +15,7 @@ const { interceptMethod, interceptVault } = await import('./sweep.ts');
 
 const FULL = new DatabaseUnavailable('sorry, too many clients already', 'Run this again.');
 
-function intercept(world: CantonWorld, failIfDue: FailIfDue): void {
+export function interceptCanton(world: CantonWorld, failIfDue: FailIfDue): void {
   // The world calls its own methods without an address.
   const logIn = (address?: Address) => address && failIfDue(`${address.database} on ${address.host}`, FULL);
   interceptMethod(world, 'connect', logIn);
@@ -23,7 +23,10 @@ function intercept(world: CantonWorld, failIfDue: FailIfDue): void {
   interceptVault(world.vault, failIfDue);
 }
 
-const common = { intercept, hasStarted: ({ acts }: CantonWorld) => acts.some((act) => /^start-.*bank/.test(act)) };
+const common = {
+  intercept: interceptCanton,
+  hasStarted: ({ acts }: CantonWorld) => acts.some((act) => /^start-.*bank/.test(act)),
+};
 const RESTORED = /^restore-bank/;
 
 const otherIdentity = { after: RESTORED, happen: (world: CantonWorld) => (world.database.identity = 'fresh') };
