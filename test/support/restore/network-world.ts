@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
-import type { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import type { RestorePlan } from '../../../src/core/restore/plan.ts';
 import type { Run } from '../../../src/features/restore/contracts/recovery.ts';
 import { type Address, CantonWorld, type Database } from './canton-world.ts';
+import { buildNetworkPlan } from './network-plan.ts';
 
 /** The sequencer `sync` is lost, so it goes back together with the participant. */
 export class NetworkWorld extends CantonWorld {
@@ -14,40 +14,7 @@ export class NetworkWorld extends CantonWorld {
     this.#sequencerPlan = this.planRestore('sequencer');
     this.plan = this.planRestore('participant');
     const plans = [this.#sequencerPlan, this.plan];
-    const { createdAt, vault, network } = this.plan;
-    return this.writeFile({
-      format: 'ledgerhold/network-restore-plan/1',
-      createdAt,
-      vault,
-      network,
-      parts: plans.flatMap(({ node, set, components }) =>
-        components.map(({ component, role }) => ({
-          node,
-          component,
-          role,
-          lost: true,
-          choice: { kind: 'set', set },
-          rejected: [],
-        })),
-      ),
-      restores: plans.map((plan) => ({
-        file: basename(this.writeFile({ ...plan, partOf: 'network.json' })),
-        node: plan.node,
-        set: plan.set,
-        sealedAt: plan.sealedAt,
-        components: plan.components.map(({ component }) => component),
-        usableUntil: createdAt,
-        apply: '',
-      })),
-      check: '',
-      stop: [],
-      start: [],
-      outside: [],
-      waits: [],
-      loses: [],
-      after: [],
-      cautions: [],
-    } satisfies NetworkPlan);
+    return this.writeFile(buildNetworkPlan(plans, (plan) => basename(this.writeFile(plan))));
   }
 
   protected override apply(node?: string): void {
