@@ -111,7 +111,8 @@ export abstract class DatabasesWorld extends CantonWorld {
   }
 
   override run(request: Partial<RunRequest> = {}): Promise<RunResult> {
-    return super.run({ choice: { node: this.lost[0] }, ...request });
+    const [node = ''] = this.lost;
+    return super.run({ choice: { node }, ...request });
   }
 
   protected planNode(node: string): RestorePlan {
