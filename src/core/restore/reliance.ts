@@ -1,8 +1,8 @@
 /** A plan reads only some of a node's backups. These functions say which others could change what it has chosen. */
 
-import type { Invariant } from '../sets/positions.ts';
+import { type Counter, getReadingIfKnown, type Invariant } from '../sets/positions.ts';
 import type { Decided } from './choose-states.ts';
-import { buildReaderSourceLinks, type Part, type State, type StateConflict } from './fit.ts';
+import { buildReaderSourceLinks, isPairCoveredByInvariant, type Part, type State, type StateConflict } from './fit.ts';
 
 /** What a choice takes for granted about the backups that were not read. */
 export interface Reliance {
@@ -16,7 +16,7 @@ export interface NewestFit {
   readonly set: string | undefined;
 }
 
-/** The node's positions have not fallen between these times, in epoch milliseconds. */
+/** Between these times, in epoch milliseconds, the node's positions have neither fallen nor been in another scope. */
 export interface ComparedPeriod {
   readonly node: string;
   readonly from: number;
@@ -63,12 +63,49 @@ function toComparedPeriods(pairs: readonly ComparedPair[]): ComparedPeriod[] {
   });
 }
 
+const listCounters = (state: State | undefined, name: string): Counter[] =>
+  (getReadingIfKnown(state?.reading)?.counters ?? []).filter((counter) => counter.name === name);
+
+/**
+ * A reader's position in a scope that its source never had is not compared. The source may have had it only for a while,
+ * such as the synchronizer of an upgrade that was undone. Its backups around the reader's last event there would show that.
+ */
+function listTimesOfUnknownScopes(
+  parts: readonly Part[],
+  laws: readonly Invariant[],
+  chosen: readonly number[],
+): ComparedPeriod[] {
+  const periods: ComparedPeriod[] = [];
+  for (const law of laws) {
+    for (const source of parts.filter(({ role }) => role === law.upper.role)) {
+      const known = source.states.flatMap((state) => listCounters(state, law.upper.counter));
+      const scopes = new Set(known.map(({ scope }) => scope));
+
+      for (const [index, reader] of parts.entries()) {
+        const state = reader.states[chosen[index] ?? -1];
+        if (state === undefined || reader.role !== law.lower.role || !isPairCoveredByInvariant(law, reader, source))
+          continue;
+
+        for (const { scope, unit, value } of listCounters(state, law.lower.counter)) {
+          if (scope === undefined || scopes.has(scope)) continue;
+          const at = unit === 'microseconds' ? Math.min(Number(value) / 1000, state.at) : state.at;
+          periods.push({ node: source.node, from: at, to: at });
+        }
+      }
+    }
+  }
+  return periods;
+}
+
 /** `chosen` has the index of each part's state, or -1. */
 export const listComparedPeriods = (
   parts: readonly Part[],
   laws: readonly Invariant[],
   chosen: readonly number[],
-): ComparedPeriod[] => toComparedPeriods(compareChosenStates(parts, laws, chosen));
+): ComparedPeriod[] => [
+  ...toComparedPeriods(compareChosenStates(parts, laws, chosen)),
+  ...listTimesOfUnknownScopes(parts, laws, chosen),
+];
 
 /** For the result of `chooseConsistentRestoreStates`. */
 export function findRelianceOfDecisions({ fits, decisions }: Decided, laws: readonly Invariant[]): Reliance {
@@ -130,5 +167,5 @@ export function findRelianceOfSets(
     const fits = [...asReader, ...asSource].every(({ conflict }) => conflict === undefined);
     return { node, set: part !== undefined && (fits || isBehind) ? getSet(part) : undefined };
   });
-  return { newest, periods: toComparedPeriods(pairs) };
+  return { newest, periods: [...toComparedPeriods(pairs), ...listTimesOfUnknownScopes(parts, laws, chosen)] };
 }

@@ -146,7 +146,7 @@ export function createCheckRunner(
       lookupProtocol: getProtocol,
       readTrust,
       readChainState: reads.readChainState,
-      movedTo: ctx !== undefined && usesFormerSecondVault(ctx.config) ? ctx.config.aws : undefined,
+      movedTo: findNewLocation(ctx),
       verifySnapshots: createSnapshotExistenceVerifier(base),
       ...(ctx && { readOwnDrill: (node: string) => readOwnTest(ctx, node) }),
       ...(live && { readLivePositions: live.readPositions }),
@@ -276,9 +276,14 @@ const createEmptyVaultJob = (url: string): CheckJob => ({
 const toCheckThatNeedsConfig = (check: CheckInfo): CheckInfo => ({ ...check, needs: 'config' });
 
 /** The config says nothing about a vault that the caller has named. */
-function findContextOfVault(base: VaultContext): Context | undefined {
+export function findContextOfVault(base: VaultContext): Context | undefined {
   const loaded = base.access.vault === undefined ? base.findConfig() : undefined;
   return loaded && { ...createContext(base, loaded), ...base, ...loaded };
+}
+
+/** Where the stack is, if it has moved to its second vault. */
+export function findNewLocation(ctx: Context | undefined): Inspector['movedTo'] {
+  return ctx !== undefined && usesFormerSecondVault(ctx.config) ? ctx.config.aws : undefined;
 }
 
 /** A machine without the signing key can still check everything but signatures. */

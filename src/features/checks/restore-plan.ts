@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Assessment } from '../../core/checks/findings.ts';
+import type { CheckFinding } from '../../core/checks/results.ts';
 import { getErrorMessage, tryRead } from '../../core/errors.ts';
 import { parseSetSeq } from '../../core/names.ts';
 import { listPlannedChoices } from '../../core/restore/fitting-sets.ts';
@@ -14,9 +15,10 @@ import { RestorePlanJson } from '../restore/plan/json.ts';
 import { chooseSavedRoute } from '../restore/plan/log-route.ts';
 import type { RestorePlanResult } from '../restore/plan/plan.ts';
 import { planRestore } from '../restore/plan/plan.ts';
+import type { PlanRequest } from '../restore/run/choose-plan.ts';
 import { assertNewestSignerKnown } from '../restore/shared/unknown-signer.ts';
 import type { VaultContext } from '../shared/context.ts';
-import { assessNetwork } from './assess.ts';
+import { type AssessOptions, assessNetwork, findContextOfVault, findNewLocation } from './assess.ts';
 import { checkKeysOfSets } from './aws/kms-keys.ts';
 import { ALL_CHECKS } from './registry.ts';
 
@@ -49,60 +51,83 @@ export async function planAssessedRestore(
   const shareListings = memoize(withSharedManifestListings);
   const ctx = { ...base, openVault: async () => shareListings(await base.openVault()) };
 
-  const assessment = await assessBeforeRestore(ctx, request);
+  const assessment = await assessBeforeRestore(ctx, request, SAMPLED);
   await assertNewestSignerKnown(ctx, request);
   const result = await planRestore(ctx, await chooseSavedRoute(ctx, request));
-  await warnOfUncheckedKeys(ctx, listChosenSets(result), assessment);
-  return { result, assessment };
+
+  const endangered = await warnOfUncheckedKeys(ctx, listChosenSets(result));
+  const isComplete = endangered.every((key) => assessment.findings.some((each) => each.occurrence === key.occurrence));
+  return { result, assessment: isComplete ? assessment : await assessQuietly(ctx, request) };
 }
 
 function listChosenSets(result: RestorePlanResult): string[] {
   if (result.kind === 'chain') return [];
   if (result.kind === 'nodes') return result.plans.flatMap(listChosenSets);
-  return [...new Set([...listPlannedChoices(result.plan).values()].flatMap(({ set }) => set ?? []))];
+  return [...listPlannedChoices(result.plan).values()].flatMap(({ set }) => set ?? []);
 }
 
-/** The checks have read each node's newest backup, but only a sample of the others. */
-async function warnOfUncheckedKeys(
+/** The same checks for `restore run`, before and after it makes a plan. */
+export const createPlanChecks = (
   ctx: VaultContext,
-  sets: readonly string[],
-  { findings }: Assessment,
-): Promise<void> {
+  request: RestorePlanRequest,
+): Pick<PlanRequest, 'onPlan' | 'onPlanned'> => ({
+  onPlan: () => assessBeforeRestore(ctx, request, SAMPLED).then(() => assertNewestSignerKnown(ctx, request)),
+  onPlanned: (sets) => warnOfUncheckedKeys(ctx, sets),
+});
+
+/** The checks have read each node's newest backup, but only a sample of the others. Resolves to the keys in danger. */
+async function warnOfUncheckedKeys(ctx: VaultContext, sets: readonly string[]): Promise<CheckFinding[]> {
   const check = async () => {
     const vault = await ctx.openVault();
     const isOlder = async (id: string) => parseSetSeq(id) < (await findNewestSetSeq(vault, id.split('/')[0] ?? ''));
-    return checkKeysOfSets(vault, await filterConcurrent(sets, isOlder));
+    const movedTo = findNewLocation(findContextOfVault(ctx));
+    return checkKeysOfSets(vault, await filterConcurrent([...new Set(sets)], isOlder), movedTo);
   };
-  const read = await tryRead(() => withTimeLimit(DEADLINE_SECONDS, ctx.signal, check));
-  if (read.failure !== undefined)
-    return ctx.report({ type: 'progress', message: `not checked: ${KEYS_CHECK.title} (${read.failure.message})` });
+  const reportUnchecked = (reason: string) =>
+    ctx.report({ type: 'progress', message: `not checked: ${KEYS_CHECK.title} (${reason})` });
 
-  for (const { level, occurrence, text, remedy } of read.value) {
-    const isNew = !findings.some((each) => each.occurrence === occurrence);
-    if (level === 'fail' && isNew) ctx.report({ type: 'warning', message: `${text}. ${remedy}` });
+  const read = await tryRead(() => withTimeLimit(DEADLINE_SECONDS, ctx.signal, check));
+  if (read.failure !== undefined) {
+    reportUnchecked(read.failure.message);
+    return [];
   }
+
+  for (const { level, text, remedy } of read.value) {
+    if (level === 'fail') ctx.report({ type: 'warning', message: `${text}. ${remedy}` });
+    else reportUnchecked(text);
+  }
+  return read.value.filter(({ level }) => level === 'fail');
 }
 
-/**
- * Warns of what the checks find, such as newer backups in the second vault. Running nodes are not checked: on the day of a
- * loss they do not answer.
- */
-export async function assessBeforeRestore(
-  ctx: VaultContext,
-  request: Pick<RestorePlanRequest, 'node' | 'lost'>,
-): Promise<Assessment> {
+type AssessedRequest = Pick<RestorePlanRequest, 'node' | 'lost'>;
+type KeySampling = Pick<AssessOptions, 'samplesKeys'>;
+
+/** Only for callers of `warnOfUncheckedKeys`. */
+const SAMPLED: KeySampling = { samplesKeys: true };
+
+/** Running nodes are not checked: on the day of a loss they do not answer. */
+function assessQuietly(ctx: VaultContext, request: AssessedRequest, sampling: KeySampling = {}): Promise<Assessment> {
   const named = request.lost ?? (request.node === undefined ? undefined : [request.node]);
-  const assessment = await assessNetwork(ctx, {
+  return assessNetwork(ctx, {
+    ...sampling,
     reach: ['vault', 'config', 'aws'],
     nodes: named?.map((name) => name.split('/')[0] ?? name),
     // The schedule is often turned off before a restore.
     includesDisabled: true,
-    samplesKeys: true,
     deadlineSeconds: DEADLINE_SECONDS,
   }).catch((error: unknown) => {
     ctx.signal.throwIfAborted();
     return toEmptyAssessment(ctx.clock.now(), getErrorMessage(error));
   });
+}
+
+/** Warns of what the checks find, such as newer backups in the second vault. */
+export async function assessBeforeRestore(
+  ctx: VaultContext,
+  request: AssessedRequest,
+  sampling?: KeySampling,
+): Promise<Assessment> {
+  const assessment = await assessQuietly(ctx, request, sampling);
   const isShown = ({ id }: { readonly id: string }) => !CHECKS_COVERED_BY_PLAN.includes(id);
   for (const { alarm, severity, message, remedy = '' } of assessment.findings.filter(isShown)) {
     if (alarm !== undefined && severity !== 'unknown')

@@ -68,36 +68,50 @@ async function addLinkFindings(context: VerifyContext, entries: readonly LogEntr
     given.has(seq) ? given.get(seq) : readManifestIfIntact(vault, node, seq).catch(ignoreError(ColdObject)),
   );
 
-  return mapConcurrent(entries, async (entry) => {
-    const { seq, manifest } = entry;
-    // The first manifest has no predecessor, so its link is verified already.
-    if (seq === 1 || manifest === undefined) return entry;
+  // The first manifest has no predecessor, so its link is verified already.
+  const hasLink = ({ seq, manifest }: LogEntry) => seq > 1 && manifest !== undefined;
+  const predecessors = await mapConcurrent(entries, async (entry) =>
+    hasLink(entry) ? read(entry.seq - 1) : undefined,
+  );
 
-    const twin = await findEarlierSeal(context, seq, manifest.value, read);
-    const slots = new Map(twin === undefined ? [] : [[manifest.value.slot, twin]]);
-    return {
-      ...entry,
-      findings: [...entry.findings, ...verifyManifestLink(slots, manifest, seq, await read(seq - 1))],
-    };
-  });
+  const slots = new Map<string, number>();
+  const twins = new Set<number>();
+  const linked: LogEntry[] = [];
+  for (const [index, entry] of entries.entries()) {
+    const { seq, manifest } = entry;
+    if (manifest !== undefined && hasLink(entry)) {
+      const { slot } = manifest.value;
+      const twin = slots.get(slot) ?? (await findEarlierSeal(context, seq, manifest.value, read, twins));
+      if (twin !== undefined) {
+        slots.set(slot, twin);
+        twins.add(seq);
+      }
+    }
+
+    const found = verifyManifestLink(slots, manifest, seq, predecessors[index]);
+    linked.push(hasLink(entry) ? { ...entry, findings: [...entry.findings, ...found] } : entry);
+  }
+  return linked;
 }
 
 /**
  * Finds an earlier backup of the same slot. It would have been sealed after the slot's first lease was taken, and after
- * the backups of earlier slots, so the search usually ends at the manifest before this one.
+ * the backups of earlier slots, so the search usually ends at the manifest before this one. `twins` repeat
+ * a slot themselves, so theirs do not show where the log has come to.
  */
 async function findEarlierSeal(
   { vault, node }: VerifyContext,
   ownSeq: number,
   { slot, fence }: Manifest,
   read: ManifestReader,
+  twins: ReadonlySet<number>,
 ): Promise<number | undefined> {
   const headAtFirstLease = fence === 1 ? ownSeq : await readHeadAtFirstLease(vault, node, slot);
   const findAmong = async (seqs: AsyncIterable<number> | number[]): Promise<number | 'none' | undefined> => {
     for await (const seq of seqs) {
       const other = seq < ownSeq ? (await read(seq))?.value.slot : undefined;
       if (other === slot) return seq;
-      if (other !== undefined && other < slot && seq <= headAtFirstLease) return 'none';
+      if (other !== undefined && other < slot && seq <= headAtFirstLease && !twins.has(seq)) return 'none';
     }
     return undefined;
   };

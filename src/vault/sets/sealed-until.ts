@@ -1,4 +1,8 @@
+import { ignoreError } from '../../core/errors.ts';
+import { ColdObject } from '../../core/vault.ts';
+import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { SETS } from '../logs/manifest-log.ts';
+import { readManifestIfIntact } from '../logs/manifests.ts';
 import { type VerifyContext, verifyManifestOrigin } from '../logs/verify-log.ts';
 
 /**
@@ -21,7 +25,24 @@ export async function findLastSealedUntil(
     if (sealedAt <= time.getTime()) before = { index, sealedAt };
     else after = { index, sealedAt };
   }
-  return seqs[before.index] ?? 0;
+
+  return (await areDatedInOrder(context, seqs.slice(after.index))) ? (seqs[before.index] ?? 0) : undefined;
+}
+
+const CONSECUTIVE_SAMPLES = 8;
+
+/**
+ * Looks for a clock that stepped back to before the first of these backups. Such a step is longer than the time since
+ * that backup, so samples at doubling distances show it. A date can only cause more reading, and needs no signature.
+ */
+async function areDatedInOrder({ vault, node }: VerifyContext, seqs: readonly number[]): Promise<boolean> {
+  const samples = seqs.filter((_, index) => index < CONSECUTIVE_SAMPLES || Number.isInteger(Math.log2(index)));
+  const manifests = await mapConcurrent(samples, (seq) =>
+    readManifestIfIntact(vault, node, seq).catch(ignoreError(ColdObject)),
+  );
+
+  const times = manifests.flatMap((manifest) => (manifest === undefined ? [] : Date.parse(manifest.value.sealedAt)));
+  return times.every((time, index) => time >= (times[index - 1] ?? time));
 }
 
 async function readSealTime(context: VerifyContext, seq: number): Promise<number | undefined> {

@@ -1,5 +1,5 @@
 import { isChainNode } from '../../../config/order.ts';
-import { assessBeforeRestore } from '../../../features/checks/restore-plan.ts';
+import { createPlanChecks } from '../../../features/checks/restore-plan.ts';
 import type { Recovery } from '../../../features/restore/contracts/recovery.ts';
 import type { RestorePlanRequest } from '../../../features/restore/contracts/request.ts';
 import { RESTORE_LEDGERS } from '../../../features/restore/ledgers/ledgers.ts';
@@ -9,7 +9,6 @@ import { DEFAULT_TIMEOUT_SECONDS, type RunRequest } from '../../../features/rest
 import { describeRunningNodes } from '../../../features/restore/run/running.ts';
 import { FenceMissing } from '../../../features/restore/shared/errors.ts';
 import type { FenceConfirmation } from '../../../features/restore/shared/fence-statement.ts';
-import { assertNewestSignerKnown } from '../../../features/restore/shared/unknown-signer.ts';
 import type { Context, VaultAccess } from '../../../features/shared/context.ts';
 import { warnOfIgnoredOptions } from '../../../features/shared/usage-error.ts';
 import type { CliContext } from '../../command.ts';
@@ -71,7 +70,7 @@ export function buildRunRequest(call: RunCall, vault: RecoveryVault): RunRequest
     reloadContext: () => loadContext(cli).then(vault.adapt),
     maySetAside: createSetAsideQuestion(ask, flags.setAside),
     openProgress: (components) => openRestoreProgress(cli, components),
-    onPlan: () => assessBeforeRestore(ctx, choice).then(() => assertNewestSignerKnown(ctx, choice)),
+    ...createPlanChecks(ctx, choice),
     onStep: (event) => print(formatStepEvent(event, cli.renderAdvice)),
     askDone:
       ask && (async () => /^y(es)?$/i.test(await ask('      Is this done, or is there nothing to do? (yes/no) '))),

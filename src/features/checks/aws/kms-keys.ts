@@ -34,8 +34,12 @@ export function createKmsKeysCheck({ clock }: VaultContext, samples = false) {
 }
 
 /** Checks the KMS keys of the backups with these ids. */
-export const checkKeysOfSets = (vault: Vault, sets: readonly string[]): Promise<CheckFinding[]> =>
-  checkKmsKeys({ inspectKey, listRetainedSets: () => readKeysOfSets(vault, sets) });
+export const checkKeysOfSets = (
+  vault: Vault,
+  sets: readonly string[],
+  movedTo: Inspector['movedTo'],
+): Promise<CheckFinding[]> =>
+  checkKmsKeys({ inspectKey, listRetainedSets: () => readKeysOfSets(vault, sets, movedTo) });
 
 /** Loads the AWS SDK only if a backup needs a key. */
 const inspectKey: KeyPorts['inspectKey'] = async (key) =>

@@ -27,12 +27,14 @@ export interface PlanRequest {
   readonly undo?: boolean | undefined;
   /** Called before a new plan is made. */
   readonly onPlan?: () => Promise<unknown>;
+  /** Called with the ids of the backups that a new plan uses. */
+  readonly onPlanned?: (sets: readonly string[]) => Promise<unknown>;
 }
 
 /** `scratch`: the folder for the plans of a dry run. */
 export async function choosePlan(
   ctx: Context,
-  { planFile, choice, identity, takeOver, undo, onPlan }: PlanRequest,
+  { planFile, choice, identity, takeOver, undo, onPlan, onPlanned }: PlanRequest,
   scratch?: string,
 ): Promise<LoadedPlan> {
   const { set, to, at, only, lost, out, timeline, survivor, compare, use, newNames } = choice;
@@ -58,10 +60,11 @@ export async function choosePlan(
   if (open === undefined) {
     await onPlan?.();
     const resolved = await applyDefaultNode(ctx, choice, { isForRun: true });
-    if (scratch !== undefined)
-      return loadPlan(ctx, await planBestRoute(ctx, { ...resolved, out: out ?? join(scratch, 'plan') }));
-    await addMissingStanzas(ctx, resolved);
-    return loadPlan(ctx, await planBestRoute(ctx, resolved));
+    if (scratch === undefined) await addMissingStanzas(ctx, resolved);
+    const request = scratch === undefined ? resolved : { ...resolved, out: out ?? join(scratch, 'plan') };
+    const loaded = await loadPlan(ctx, await planBestRoute(ctx, request));
+    await onPlanned?.(loaded.nodePlans.map((plan) => plan.set));
+    return loaded;
   }
   await assertNotRunning(ctx, open, takeOver);
   await assertRunTrusted(ctx, open);

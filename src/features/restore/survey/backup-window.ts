@@ -85,10 +85,18 @@ export async function openBackupWindow(source: WindowSource, options: WindowOpti
       if (chosen > last) return includeNewestOf(listUnread());
       return includeNewestOf(listUnread().filter((seq) => seq > chosen && seq <= last));
     },
-    readPeriod(period) {
+    async readPeriod(period) {
       // The summary names every break up to its own backup.
       const unknown = listUnread().filter((seq) => seq > (sets.summary?.seq ?? 0));
-      return includeNewestOf(selectWithinPeriod(unknown, listRead(), period));
+      const within = selectWithinPeriod(unknown, listRead(), period);
+
+      // A moment long ago needs only the backups on its two sides.
+      if (period.from === period.to && within.length > FIRST_BATCH) {
+        const before = await sets.findLastSealedUntil(new Date(period.to));
+        const after = within.findIndex((seq) => seq > (before ?? Number.POSITIVE_INFINITY));
+        if (after >= 0 && (await include(within.slice(Math.max(0, after - 1), after + 1)))) return true;
+      }
+      return includeNewestOf(within);
     },
   };
 }

@@ -131,6 +131,25 @@ describe('a plan in a vault with many backups', () => {
     expect((await plan(vault, { to: toTime(150).toISOString() })).set).toBe('bank/150');
   });
 
+  test('finds the newest backup until a time although the clock was ahead for some before it', async () => {
+    const vault = new CountingVault();
+    for (let hour = 1; hour <= 24; hour += 1) {
+      const clock = hour >= 12 && hour <= 15 ? hour + 7.5 : hour;
+      await backUp(vault, 'bank', clock, buildReading('participant', hour));
+    }
+    expect((await plan(vault, { to: toTime(17).toISOString() })).set).toBe('bank/17');
+  });
+
+  test('refuses two old backups that were sealed again as the newest, in their order', async () => {
+    const vault = large.copy();
+    for (const [index, seq] of [100, 150].entries()) {
+      const [old, newest] = await Promise.all([seq, HOURS + index].map((each) => readManifest(vault, 'bank', each)));
+      const twin = { ...old?.value, seq: HOURS + index + 1, previous: newest?.sha256 };
+      await putSigned(vault, keys.signer, getManifestKey('bank', twin.seq), twin);
+    }
+    expect((await plan(vault, {})).set).toBe(`bank/${HOURS}`);
+  });
+
   test('refuses an old backup that was sealed again as the newest', async () => {
     const vault = large.copy();
     const [old, newest] = await Promise.all([150, HOURS].map((seq) => readManifest(vault, 'bank', seq)));
@@ -154,15 +173,17 @@ describe('reading only some backups gives the same decisions as reading all', ()
     /** Default: the sequencer is lost too. */
     readonly survivesAt?: number | undefined;
     readonly scope?: string;
+    /** The participant's synchronizer in its backup of an hour. */
+    readonly getBankScope?: (hour: number) => string;
   }
   const NOW = 100;
   const listHours = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, n) => from + n);
 
-  async function decideBothWays({ sync, bank, damaged, survivesAt, scope }: History) {
+  async function decideBothWays({ sync, bank, damaged, survivesAt, scope, getBankScope }: History) {
     const vault = new CountingVault();
     for (const [hour, position, own] of sync)
       await backUp(vault, 'sync', hour, buildReading('sequencer', position, own));
-    for (const hour of bank) await backUp(vault, 'bank', hour, buildReading('participant', hour));
+    for (const hour of bank) await backUp(vault, 'bank', hour, buildReading('participant', hour, getBankScope?.(hour)));
     for (const seq of damaged) await vault.remove(getManifestKey('bank', seq));
 
     const now = toTime(NOW);
@@ -205,6 +226,13 @@ describe('reading only some backups gives the same decisions as reading all', ()
   test('if the sequencer has left the participant’s synchronizer long ago', async () => {
     const sync = listHours(1, 40).map((hour) => [hour, hour, hour < 9 ? 'sync' : 'other'] as const);
     const history = { sync, bank: [50], damaged: [], survivesAt: NOW, scope: 'other' };
+    expect(await decideBothWays(history)).toEqual(['stay', 'repair']);
+  });
+
+  test('if the participant’s backups are from a synchronizer that the sequencer had only for a while', async () => {
+    const getScope = (hour: number) => (hour >= 10 && hour <= 16 ? 'undone' : 'sync');
+    const sync = listHours(1, 30).map((hour) => [hour, hour, getScope(hour)] as const);
+    const history = { sync, bank: listHours(12, 14), damaged: [], survivesAt: NOW, getBankScope: getScope };
     expect(await decideBothWays(history)).toEqual(['stay', 'repair']);
   });
 
