@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { Assessment } from '../../core/checks/findings.ts';
+import { PLAIN_SETUP, renderRemedy } from '../../core/checks/remedy.ts';
 import type { CheckFinding } from '../../core/checks/results.ts';
 import { getErrorMessage, tryRead } from '../../core/errors.ts';
 import { parseSetSeq } from '../../core/names.ts';
@@ -92,8 +93,9 @@ async function warnOfUncheckedKeys(ctx: VaultContext, sets: readonly string[]): 
     return [];
   }
 
-  for (const { level, text, remedy } of read.value) {
-    if (level === 'fail') ctx.report({ type: 'warning', message: `${text}. ${remedy}` });
+  for (const { level, text, remedy = '' } of read.value) {
+    const advice = renderRemedy(remedy, PLAIN_SETUP).remedy;
+    if (level === 'fail') ctx.report({ type: 'warning', message: `${text}. ${advice}` });
     else reportUnchecked(text);
   }
   return read.value.filter(({ level }) => level === 'fail');
