@@ -68,6 +68,8 @@ interface FindingFields<R extends Remedy> {
   readonly failure?: LedgerholdError | undefined;
   /** As in `NotChecked`. */
   readonly hasFailed?: boolean;
+  /** It is about a server that backups can do without, such as another member's validator. */
+  readonly mayBeDown?: boolean;
   /** The node's next backup ends it. Its alarm waits while a scheduler is expected to take that backup. */
   readonly endsWithBackup?: boolean;
   /** With `endsWithBackup`: the time of the last backup without this problem. Default: the one that a restore takes. */

@@ -28,6 +28,8 @@ export interface Expectation {
 
 /** Whether the check has met silence at a node that must answer. */
 function isUnexpectedSilence({ check, subject }: CheckResult, finding: CheckFinding, expected: Expectation): boolean {
+  if (finding.mayBeDown === true) return false;
+
   const error = finding.failure ?? finding.error;
   const concerned = (finding.nodes ?? [finding.subject ?? subject]).filter((name) => expected.nodes.includes(name));
   const mustAnswer = (names: readonly string[]) =>

@@ -71,7 +71,7 @@ export async function createWorkingConfig(
   if (request.network !== undefined && !NetworkName.safeParse(request.network).success)
     throw new UsageError('--network is not a valid name', 'Write up to 40 lower-case letters, digits and hyphens.');
   const prefix = await chooseFilePrefix(file);
-  const discovery = prefixFiles(await discover(ctx, request), prefix);
+  const discovery = prefixFiles(await discover({ ...ctx, configFolder: dirname(file) }, request), prefix);
   const { vault, isNamed } = await chooseVault(ctx, request.vault, file, prefix);
   const vaultFolder = vault.folder === undefined ? undefined : path(vault.folder);
   if (vaultFolder !== undefined && !relative(vaultFolder, file).startsWith('..'))

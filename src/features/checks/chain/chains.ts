@@ -36,10 +36,10 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   const onWarning = (message: string) => ctx.report({ type: 'warning', message });
   const { monitor, validators } = await openChainClients(ctx, node, onWarning);
   const findings: CheckFinding[] = [];
-  const addFindings = async (find: () => Promise<readonly CheckFinding[]>) => {
+  const addFindings = async (find: () => Promise<readonly CheckFinding[]>, mayBeDown = false) => {
     for (const finding of await catchErrorAsFinding(find)) {
       // An error's message does not name the chain.
-      findings.push({ ...finding, text: addSubject(finding.text, name) });
+      findings.push({ ...finding, text: addSubject(finding.text, name), mayBeDown });
     }
   };
   let head: number | undefined;
@@ -49,9 +49,10 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
     head = await monitor.fetchHead(signal);
     return [toOkFinding(`${name}: ${monitor.name} is at block ${head}`)];
   });
-  for (const each of validators) await addFindings(() => checkValidator(name, each, { genesis, height: head }, signal));
+  for (const each of validators)
+    await addFindings(() => checkValidator(name, each, { genesis, height: head }, signal), true);
   // Without the monitor nothing else can be checked.
-  if (head === undefined) return findings.map((each, at) => (at === 0 ? { ...each, nodes: [name] } : each));
+  if (head === undefined) return findings;
   const height = head;
   let found: FoundEnd | undefined;
   await addFindings(async () => {

@@ -76,6 +76,7 @@ async function checkReferencedFiles(
     mounts: ofService ?? container?.mounts ?? {},
     datadir,
     configFolder: ctx.path('.'),
+    keyFile: restore?.keyFile === undefined ? ofProcess?.keyFile : ctx.path(restore.keyFile),
     isBackedUp: (path) => isBackedUp(path) || path === ofProcess?.keyFile || named.some((each) => isWithin(each, path)),
   });
   const findings = toUnsavedFindings(ctx, mergeWithMounted(named, mounted));

@@ -45,7 +45,7 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
   const ofOwnNode = await catchErrorAsFinding(async () => {
     const own = await readOwnNode(ctx.vault, chain, await ctx.readTrustedKeys());
     return [
-      ...(await checkNodeId(ctx, chain, own, heads)),
+      ...(await catchErrorAsFinding(() => checkNodeId(ctx, chain, own, heads))),
       ...(await checkStoredFiles(ctx, chain, own, heads)),
       ...(await checkNewKeySecrets(ctx, chain, own)),
       ...checkOutdatedFiles(ctx, chain, own),

@@ -116,7 +116,8 @@ function addMountedFiles(
   const unnamed = datadir === undefined ? [] : CLIENT_COMMANDS[client].unnamedFiles.map((name) => join(datadir, name));
   const isBackedUp = (path: string) => path === keyFile || [...files, ...unnamed].some((each) => isWithin(each, path));
 
-  const mounted = findMountedFiles({ client, mounts, datadir, configFolder: ctx.resolvePath('.'), isBackedUp });
+  const { configFolder = ctx.resolvePath('.') } = ctx;
+  const mounted = findMountedFiles({ client, mounts, datadir, configFolder, keyFile, isBackedUp });
   if (mounted.leftOut.length > 0)
     ctx.report({ type: 'warning', message: `${describeLeftOut(mounted)}. ${LEFT_OUT_REMEDY}` });
 

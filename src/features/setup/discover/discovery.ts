@@ -13,6 +13,8 @@ export type Ask = (question: string, options?: { readonly isSecret: boolean }) =
 export interface DiscoveryContext extends BaseContext {
   /** Undefined without a terminal. */
   readonly ask: Ask | undefined;
+  /** Where the config and its keys will be. Default: the working folder. */
+  readonly configFolder?: string;
 }
 
 export interface DiscoveryRequest {

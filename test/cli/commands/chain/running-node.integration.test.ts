@@ -131,6 +131,17 @@ test('the files that only a start script reads are backed up, and `doctor` names
   expect((await cli('doctor')).text).toContain(`no backup has: ${at('data/node.env')}, ${at('config')}`);
 });
 
+test('`init` and `doctor` leave out the key of another validator, and the folder of a config that is elsewhere', async () => {
+  write('config/bank-b/key', KEYS.fresh.text);
+  startBesu(['--data-path=data']);
+  const config = ['--config', 'config/backup/ledgerhold.yaml'];
+  const otherKey = `${at('config/bank-b/key')} (it is the key of another node)`;
+
+  expect((await cli('init', url, ...config)).text).toContain(otherKey);
+  expect(parse(read('config/backup/ledgerhold.yaml')).nodes[0].restore.files).toEqual([at('config/peers.json')]);
+  expect((await cli('doctor', ...config)).text).toContain(otherKey);
+});
+
 /** Backs up a node whose start script is mounted and copies the key, and loses its folders. Its recovery ends at the import. */
 async function loseNode(): Promise<() => ReturnType<typeof cli>> {
   write('config/start.sh', '#!/bin/sh\n');

@@ -11,6 +11,7 @@ import { installToyClient } from '../../../support/chain/toy-client.ts';
 import { buildBranch, extendChain } from '../../../support/chain/toy-network.ts';
 import { buildValidatorBlocks, KEYS } from '../../../support/chain/validators.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { readRequestBody, serve } from '../../../support/loopback.ts';
 import { generateKeys } from '../../../support/sets/toy-sets.ts';
 import '../../../support/no-pauses.ts';
 
@@ -196,6 +197,48 @@ test('a key in UTF-16, a volume with a dead link, and a file that Docker has mad
   expect(await recover('--datadir', 'new', '--identity', 'identity.txt')).toMatchObject({ step: { id: 'start-node' } });
   expect(await list('secrets')).toEqual(['key']);
   expect([await read('secrets/key'), await read('peers.json')]).toEqual([KEYS.own.text, '[]']);
+});
+
+test('a link whose target is lost does not keep a file from coming back', async () => {
+  await writeFile(at('share/peers.json'), '[]');
+  await symlink('share/peers.json', at('peers.json'));
+  const stop = await configure([OWN], { ...FILES, files: ['peers.json'] });
+  await backUp();
+  await stop();
+  await rm(at('share'), { recursive: true });
+
+  expect(await recover('--datadir', 'new', '--identity', 'identity.txt')).toMatchObject({ step: { id: 'start-node' } });
+  expect(await read('peers.json')).toBe('[]');
+});
+
+test('`status --check` passes while another member’s validator is down, but not while the monitor is', async () => {
+  const stopMonitor = await configure([OWN], FILES);
+  const other = await startFakeEthereumNode({ blocks, head: HEAD });
+  await other[Symbol.asyncDispose]();
+  const config = JSON.parse(await read('ledgerhold.yaml'));
+  config.nodes[0].validators.push({ name: 'bank-1', rpc: other.url });
+  await writeFile(at('ledgerhold.yaml'), JSON.stringify(config));
+  await backUp();
+
+  expect(await cli('status', '--check')).toMatchObject({ exit: 0, stdout: expect.stringContaining('ECONNREFUSED') });
+  await stopMonitor();
+  expect(await cli('status', '--check')).toMatchObject({ exit: 3 });
+});
+
+test('a node that fails to tell its id does not hide that a file has no backup', async () => {
+  await configure([OWN], { ...FILES, files: ['absent.toml'] });
+  await backUp();
+  const config = await read('ledgerhold.yaml');
+  const { rpc } = JSON.parse(config).nodes[0].monitor;
+  const proxy = await serve(async (request, response) => {
+    const body = await readRequestBody(request);
+    if (body.includes('net_enode')) response.writeHead(500).end();
+    else response.end(await (await fetch(rpc, { method: 'POST', body })).text());
+  });
+  servers.use(proxy);
+  await writeFile(at('ledgerhold.yaml'), config.replaceAll(rpc, proxy.origin));
+
+  expect(await cli('status', '--check')).toMatchObject({ stdout: expect.stringContaining('NODE_FILES_MISSING') });
 });
 
 test('an empty file, an empty folder and the peers in the data directory come back', async () => {

@@ -1,8 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { findMountedFiles, type MountSearch } from '../../../../src/features/restore/ledgers/chain/mounted-files.ts';
+import { KEYS } from '../../../support/chain/validators.ts';
 
 let dir: string;
 const at = (path: string) => join(dir, path);
@@ -71,6 +72,68 @@ test('Ledgerhold’s own folder is left out, but not another mount in it', () =>
     paths: ['own/config'],
     leftOut: ['own: it also has Ledgerhold’s own files'],
   });
+});
+
+test('Ledgerhold’s own folder is left out also behind a link, and before `init` has created it', () => {
+  write(['own/identity.txt', 'config/genesis.json', 'shared/peers.json']);
+  symlinkSync('../own', at('config/backup'));
+
+  expect(find(['config']).paths).toEqual(['config/genesis.json']);
+  expect(find(['shared'], { configFolder: at('shared/ledgerhold') }).paths).toEqual(['shared/peers.json']);
+});
+
+test('a person’s home folder and logins are left out, but not the data directory there', () => {
+  write(['node/.bashrc', 'node/taxes.pdf', 'node/data/keystore/account', 'config/start.sh']);
+  write(['user/.aws/credentials', 'user/.ssh/id_ed25519', 'user/.kube/config']);
+  symlinkSync('../user/.ssh', at('config/deploy-keys'));
+
+  expect(find(['node', 'user/.aws', 'user/.kube/config', 'config'])).toEqual({
+    paths: ['config/start.sh', 'node/data/keystore'],
+    leftOut: [
+      'node: it is a home folder',
+      'user/.aws: it has a person’s logins',
+      'user/.kube/config: it has a person’s logins',
+      'config/deploy-keys: it has a person’s logins',
+    ],
+  });
+  expect(find(['user/.aws'], { isBackedUp: () => true })).toEqual({ paths: [], leftOut: [] });
+});
+
+test('the key of another node is left out, but neither a copy of the own key nor another secret of its form', () => {
+  const texts = { 'own/key.priv': KEYS.own.text, 'other/key.priv': KEYS.fresh.text, jwtsecret: KEYS.fresh.text };
+  write(['node/data/key', ...Object.keys(texts).map((name) => `keys/${name}`)]);
+  for (const [name, text] of Object.entries(texts)) writeFileSync(at(`keys/${name}`), text);
+  writeFileSync(at('node/data/key'), KEYS.own.text);
+
+  expect(find(['keys'], { keyFile: at('node/data/key') })).toEqual({
+    paths: ['keys/jwtsecret', 'keys/own'],
+    leftOut: ['keys/other/key.priv: it is the key of another node'],
+  });
+  expect(find(['keys'])).toEqual({ paths: ['keys'], leftOut: [] });
+});
+
+test('an old record of what a validator has signed is never put back, and neither is a lock', () => {
+  write(['beacon/slashing_protection.sqlite', 'beacon/wallet.db-wal', 'beacon/slashprotection/a1.yml']);
+  write(['beacon/keystore.json.lock', 'beacon/settings.yml']);
+
+  expect(find(['beacon']).paths).toEqual(['beacon/settings.yml']);
+});
+
+test('a file that this user cannot read does not cost the backup of its folder', () => {
+  write(['config/config.toml', 'config/tls.pem']);
+  chmodSync(dir, 0o755);
+  chmodSync(at('config/tls.pem'), 0);
+  const isRoot = process.geteuid?.() === 0;
+
+  if (isRoot) process.seteuid?.(65_534);
+  try {
+    expect(find(['config'])).toEqual({
+      paths: ['config/config.toml'],
+      leftOut: [expect.stringMatching(/^config\/tls.pem: it cannot be read/)],
+    });
+  } finally {
+    if (isRoot) process.seteuid?.(0);
+  }
 });
 
 test('what a backup cannot store is named', () => {

@@ -1,14 +1,16 @@
-import { readdirSync, statSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { MAX_NODE_FILE_BYTES } from '../../../../core/chain/identity.ts';
-import { getErrorMessage } from '../../../../core/errors.ts';
+import { getErrorMessage, tryOrUndefined } from '../../../../core/errors.ts';
 import { formatBytes } from '../../../../core/text/format-bytes.ts';
 import type { Client } from '../../../../protocols/ethereum/clients.ts';
+import { deriveNodeId } from '../../../../protocols/ethereum/nodes/node-id.ts';
 import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import { isWithin, type Mounts } from '../../../../protocols/ethereum/restore/mounts.ts';
+import { resolveLinks } from './mounted-datadir.ts';
 
 // Nothing shows which files a start script has read. It can read only what its service mounts, so every small file there
-// counts, except what a program writes while it runs.
+// counts, except what a program writes while it runs, and the secrets of others: a vault keeps every version.
 
 export interface MountSearch {
   readonly client: Client;
@@ -17,7 +19,9 @@ export interface MountSearch {
   readonly datadir: string | undefined;
   /** The folder of the config, which has Ledgerhold's own keys. */
   readonly configFolder: string;
-  /** Gets the absolute path of a file. */
+  /** The node's own key on this machine. */
+  readonly keyFile?: string | undefined;
+  /** Gets an absolute path. */
   readonly isBackedUp: (path: string) => boolean;
 }
 
@@ -42,7 +46,19 @@ const leaveOut = (path: string, why: string): Inspected => ({ ...EXCLUDED, leftO
 const SYSTEM_PATH =
   /^\/(?:$|(?:proc|sys|dev|lib|usr\/(?:share|lib)|etc\/(?:localtime|timezone|passwd|group|hosts|resolv\.conf|ssl\/certs))(?:\/|$))/;
 
-const OUTPUT_NAME = /^(?:logs?|\.git|lost\+found|\.ledgerhold-.*)$|\.log(?:[.-]|$)|\.(?:out|pid|db)$|(?:^|\.)replaced-/;
+/** Other programs keep their files there, and most of those do not last. */
+const SHARED_FOLDER = /^\/(?:etc|home|root|run|tmp|usr|var(?:\/(?:lib|run|tmp))?)$/;
+
+/** A folder with one of these belongs to a person. */
+const HOME_FILES = ['.bash_history', '.bashrc', '.profile', '.zshrc'];
+
+const LOGIN_PATH = /\/\.(?:aws|azure|config\/gcloud|docker\/config\.json|git-credentials|gnupg|kube|netrc|ssh)(?:\/|$)/;
+
+/** The usual names of a node's key. Other secrets, such as that for the Engine API, have the same form. */
+const KEY_NAMES = ['key', 'key.priv', 'nodekey'];
+
+const OUTPUT_NAME =
+  /^(?:logs?|\.git|lost\+found|\.ledgerhold-.*|slashprotection)$|\.log(?:[.-]|$)|\.(?:lock|out|pid|swp|tmp)$|\.(?:db|sqlite3?)(?:-(?:journal|shm|wal))?$|(?:^|\.)replaced-/;
 
 /** Keeps a folder for logs or data in a repository. */
 const GIT_PLACEHOLDER = /\/\.git(?:ignore|keep)$/;
@@ -63,8 +79,10 @@ export function findMountedFiles(search: MountSearch): MountedFiles {
     (source) => !SYSTEM_PATH.test(source),
   );
   const outermost = sources.filter((source) => !sources.some((other) => other !== source && isWithin(other, source)));
-  // A folder that is left out, such as that of the config, may have another mount in it.
+  // A folder that is left out, such as that of the config, may have another mount or the data directory in it.
   const ordered = [...outermost, ...sources.filter((source) => !outermost.includes(source))];
+  const { datadir } = search;
+  if (datadir !== undefined && outermost.some((source) => isWithin(source, datadir))) ordered.push(datadir);
 
   const paths: string[] = [];
   const leftOut = new Map<string, string>();
@@ -79,25 +97,37 @@ export function findMountedFiles(search: MountSearch): MountedFiles {
   return { paths, leftOut: Array.from(leftOut, ([path, why]) => ({ path, why })) };
 }
 
-function inspectMount({ client, datadir, configFolder, isBackedUp }: MountSearch, source: string): Inspected {
+function inspectMount(search: MountSearch, source: string): Inspected {
+  const { client, datadir, keyFile, isBackedUp } = search;
+  const configFolder = resolveLinks(search.configFolder);
+  const ownId = keyFile === undefined ? undefined : tryOrUndefined(() => readKeyId(keyFile));
   const databaseNames = CLIENT_COMMANDS[client].database.map((path) => path.split('/')[0]);
   let count = 0;
 
-  const inspectFolder = (folder: string): Inspected => {
+  const inspectFolder = (folder: string, target: string): Inspected => {
     const names = readdirSync(folder).toSorted();
     const isDatadir = folder === datadir;
+    if (!isDatadir && names.some((name) => HOME_FILES.includes(name))) return refuse(folder, 'it is a home folder');
+
     const isOtherDatabase = names.some((name) => DATABASE_LOCKS.includes(name) || name === databaseNames[0]);
     if (!isDatadir && isOtherDatabase && !holdsDatadir(folder)) return EXCLUDED;
 
     const parts = names.map((name) => inspect(join(folder, name)));
     const paths = parts.flatMap((part) => part.paths);
     const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
-    const isPlain = !isDatadir && bytes <= MAX_NODE_FILE_BYTES && parts.every((part) => part.isPlain);
+    // `init` looks before it creates the folder of the config.
+    const willGrow = isDatadir || isWithin(target, configFolder);
+    const isPlain = !willGrow && bytes <= MAX_NODE_FILE_BYTES && parts.every((part) => part.isPlain);
     const leftOut = parts.flatMap((part) => part.leftOut);
     return { paths: isPlain && paths.length > 0 ? [folder] : paths, leftOut, bytes, isPlain };
   };
 
   const holdsDatadir = (folder: string): boolean => datadir !== undefined && isWithin(folder, datadir);
+
+  const refuse = (path: string, why: string): Inspected => (isBackedUp(path) ? EXCLUDED : leaveOut(path, why));
+
+  const isOtherKey = (path: string): boolean =>
+    ownId !== undefined && KEY_NAMES.includes(basename(path)) && (readKeyId(path) ?? ownId) !== ownId;
 
   const inspect = (path: string): Inspected => {
     const name = basename(path);
@@ -105,24 +135,35 @@ function inspectMount({ client, datadir, configFolder, isBackedUp }: MountSearch
 
     count += 1;
     if (count > MAX_INSPECTED_FILES || isOfClient || OUTPUT_NAME.test(name)) return EXCLUDED;
-    if (path === configFolder) return leaveOut(path, 'it also has Ledgerhold’s own files');
+    if (SHARED_FOLDER.test(path)) return refuse(path, 'other programs keep their files there');
 
     try {
       const stats = statSync(path, { throwIfNoEntry: false });
-      if (stats?.isDirectory() === true) return inspectFolder(path);
-      if (stats?.isFile() !== true || GIT_PLACEHOLDER.test(path)) return IGNORED;
+      if (stats === undefined) return IGNORED;
+
+      const target = realpathSync(path);
+      if (target === configFolder) return leaveOut(path, 'it also has Ledgerhold’s own files');
+      if (LOGIN_PATH.test(path) || LOGIN_PATH.test(target)) return refuse(path, 'it has a person’s logins');
+      if (stats.isDirectory()) return inspectFolder(path, target);
+      if (!stats.isFile() || GIT_PLACEHOLDER.test(path)) return IGNORED;
       if (stats.size > MAX_NODE_FILE_BYTES)
         return leaveOut(path, `it has more than ${formatBytes(MAX_NODE_FILE_BYTES)}`);
 
+      // A backup stores a folder whole, or not at all.
+      closeSync(openSync(path, 'r'));
+      if (isOtherKey(path)) return refuse(path, 'it is the key of another node');
+
       return { ...IGNORED, paths: isBackedUp(path) ? [] : [path], bytes: stats.size + path.length };
     } catch (error) {
-      return isBackedUp(path) ? EXCLUDED : leaveOut(path, `it cannot be read: ${getErrorMessage(error)}`);
+      return refuse(path, `it cannot be read: ${getErrorMessage(error)}`);
     }
   };
 
   const found = inspect(source);
   return count > MAX_INSPECTED_FILES ? leaveOut(source, 'it has too many files') : found;
 }
+
+const readKeyId = (path: string): string | undefined => deriveNodeId(readFileSync(path, 'utf8'));
 
 /** The entries for `restore.files` that cover both. */
 export const mergeWithMounted = (named: readonly string[], { paths }: MountedFiles): string[] => [

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir, readFile, rename } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { Readable } from 'node:stream';
@@ -189,7 +189,8 @@ async function writeNodeFiles(
       await createFolders(dirname(path), owner);
       if (path.endsWith(FOLDER_SUFFIX)) continue;
 
-      if (existsSync(path)) {
+      // Also a link whose target is lost.
+      if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) {
         const aside = `${path}.replaced-${randomUUID().slice(0, 8)}`;
         await rename(path, aside);
         report({ type: 'warning', message: `${path} was not the node’s own, and is kept as ${aside}` });
