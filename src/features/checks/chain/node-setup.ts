@@ -76,7 +76,7 @@ async function checkReferencedFiles(
     mounts: ofService ?? container?.mounts ?? {},
     datadir,
     configFolder: ctx.path('.'),
-    keyFile: restore?.keyFile === undefined ? ofProcess?.keyFile : ctx.path(restore.keyFile),
+    keyFile: locateKeyFile(ctx, node, comparison),
     isBackedUp: (path) => isBackedUp(path) || path === ofProcess?.keyFile || named.some((each) => isWithin(each, path)),
   });
   const findings = toUnsavedFindings(ctx, mergeWithMounted(named, mounted));
@@ -84,6 +84,12 @@ async function checkReferencedFiles(
     findings.push(toSkippedFinding('NODE_NOT_COMPARED', describeLeftOut(mounted), LEFT_OUT_REMEDY));
   return findings;
 }
+
+const locateKeyFile = (
+  ctx: CheckContext,
+  { restore }: EthereumNode,
+  comparison: NodeComparison | undefined,
+): string | undefined => (restore?.keyFile === undefined ? comparison?.files?.keyFile : ctx.path(restore.keyFile));
 
 function toUnsavedFindings(ctx: CheckContext, unsaved: readonly string[]): CheckFinding[] {
   if (unsaved.length === 0) return [];
