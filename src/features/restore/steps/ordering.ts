@@ -142,11 +142,11 @@ export function listOrderingConditions(node: RecoveredNode): RunCondition[] {
 
   const id = getOrderingConditionId(node.name);
   const read = async (run: RunState): Promise<StepCheck> => {
-    if (run.done?.includes(id) === true) return DONE;
     const hangs = (await listWaiting(run, node)).flatMap((each) =>
       each.restart.kind === 'hangs' ? describeHang(each.id, each.restart.cause) : [],
     );
-    return hangs.length === 0 ? DONE : notDone(hangs.join('; '));
+    // The read comes first, so that the loop records a confirmation of its failure.
+    return hangs.length === 0 || run.done?.includes(id) === true ? DONE : notDone(hangs.join('; '));
   };
   const remedy = `Follow ${CANNOT_START_GUIDE}, or run \`ledgerhold restore run --abandon\` and recover from another backup or to an earlier time. To start it anyway, add --done ${id}.`;
   return [{ id, title: `the sequencer of ${node.name} can deliver blocks`, read, remedy, answeredBy: 'compare' }];
