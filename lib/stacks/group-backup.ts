@@ -65,8 +65,7 @@ export class GroupBackup extends LedgerBackup {
     }
 
     const isShared = vpc?.id === aws?.vpc?.id;
-    const forMessages = functionNeeds.sendsMessages === true ? [MESSAGE_SERVICE] : [];
-    const services = [...new Set([...functionNeeds.services, ...forMessages, ...(isShared ? ofNodes : [])])];
+    const services = [...new Set([...functionNeeds.services, MESSAGE_SERVICE, ...(isShared ? ofNodes : [])])];
     addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, services, functionNeeds.remote));
     if (vpc !== undefined && !isShared) addStackOutput(this, 'NodeEndpoints', formatVpcEndpoints(this, ofNodes));
   }

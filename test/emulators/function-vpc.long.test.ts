@@ -38,7 +38,7 @@ describeWithEmulator('ministack', 'the example app with all functions in its VPC
       // The emulator keeps a function's `VpcConfig` only as this variable.
       const outside = functions.filter(({ Environment }) => !Environment?.Variables?.['EMULATOR_SECURITY_GROUPS']);
       expect(outside.map(({ FunctionName }) => FunctionName)).toEqual([]);
-      expect(await example.app.output('Endpoints')).toMatch(/\.s3, .*\.states, .*\.rds, .*\.lambda$/);
+      expect(await example.app.output('Endpoints')).toMatch(/\.s3, .*\.states, .*\.rds, .*\.lambda/);
     });
 
     test('it takes backups, and tests an older one in the existing subnets', async () => {
