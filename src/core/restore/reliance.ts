@@ -86,8 +86,10 @@ function listTimesOfUnknownScopes(
         if (state === undefined || reader.role !== law.lower.role || !isPairCoveredByInvariant(law, reader, source))
           continue;
 
-        for (const { scope, unit, value } of listCounters(state, law.lower.counter)) {
-          if (scope === undefined || scopes.has(scope)) continue;
+        const unknown = listCounters(state, law.lower.counter).filter(
+          ({ scope }) => scope !== undefined && !scopes.has(scope),
+        );
+        for (const { unit, value } of unknown) {
           const at = unit === 'microseconds' ? Math.min(Number(value) / 1000, state.at) : state.at;
           periods.push({ node: source.node, from: at, to: at });
         }

@@ -524,7 +524,12 @@ describe('backups', () => {
   test.each<[string, Route, Partial<NetworkPlan>, boolean]>([
     ['resume', 'dump', {}, false],
     ['resume', 'RDS', {}, false],
-    ['stay paused for whole servers', 'dump', { servers: { restore: [], archive: [], backup: [] }, recoveries: [] }, true],
+    [
+      'stay paused for whole servers',
+      'dump',
+      { servers: { restore: [], archive: [], backup: [] }, recoveries: [] },
+      true,
+    ],
   ])('%s after the undo (%s) of a network’s restore', async (_, route, more, staysPaused) => {
     planNetwork(route, more);
     await apply(plan);

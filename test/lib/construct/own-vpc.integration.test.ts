@@ -52,12 +52,14 @@ describe('with `vpc` and `testRestoreVpc`', () => {
     },
   }));
   const template = Template.fromStack(stack);
+  // The other tests write into the same folder.
+  const secondTemplate = Template.fromStack(backup.secondVaultStack as Stack);
   const listOutside = (of: Template) =>
     Object.keys(of.findResources('AWS::Lambda::Function', { Properties: { VpcConfig: Match.absent() } }));
 
   test('only the function that CDK adds for the app’s VPC is outside, and synthesis names it', () => {
     expect(listOutside(template)).toEqual([expect.stringMatching(/^CustomVpcRestrictDefaultSG/)]);
-    expect(listOutside(Template.fromStack(backup.secondVaultStack as Stack))).toEqual([]);
+    expect(listOutside(secondTemplate)).toEqual([]);
     Annotations.fromStack(stack).hasWarning(
       '*',
       Match.stringLikeRegexp('outside a VPC.*: Mine/Custom::VpcRestrict[^,]+\\. See'),

@@ -132,7 +132,7 @@ test('the second account’s network has the three zones that a Multi-AZ cluster
 test.each<[string, Partial<LedgerholdProps>, Partial<ChainProps>]>([
   ['has no schedule', { testRestoreInFargate: {} }, {}],
   ['of 16384 to 61440 MiB', { ...ON, testRestoreInFargate: { cpu: 8192 } }, {}],
-  ['fargate.disk', { ...ON, testRestoreInFargate: { disk: 500 } }, {}],
+  ['testRestoreInFargate.disk', { ...ON, testRestoreInFargate: { disk: 500 } }, {}],
   ['with its tag', ON, { genesis, clientImage: 'besu' }],
   ['needs the chain’s `genesis`', ON, { clientImage: IMAGE.clientImage }],
   ['no test uses it', { testRestoreEvery: every }, IMAGE],

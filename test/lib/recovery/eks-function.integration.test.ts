@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { App, Stack } from 'aws-cdk-lib';
-import { Match, Template } from 'aws-cdk-lib/assertions';
+import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import { type IVpc, SubnetType, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { CfnCluster, Cluster } from 'aws-cdk-lib/aws-eks';
 import { AccountRootPrincipal, Role } from 'aws-cdk-lib/aws-iam';
@@ -16,7 +16,9 @@ afterAll(() => rmSync(outdir, { recursive: true }));
 
 const WORKLOADS = { namespace: 'validator', deployments: ['participant'], apps: ['validator-app'] };
 
-function synthesize(defineEks: (stack: Stack, vpc: IVpc) => Partial<EksDeploymentProps> | undefined): Template {
+type DefineEks = (stack: Stack, vpc: IVpc) => Partial<EksDeploymentProps> | undefined;
+
+function createStack(defineEks: DefineEks): Stack {
   const env = { account: '111111111111', region: 'eu-central-1' };
   const stack = new Stack(new App({ outdir, context: { [UNBUNDLED]: true } }), 'Ledger', { env });
   const types = [SubnetType.PUBLIC, SubnetType.PRIVATE_WITH_EGRESS, SubnetType.PRIVATE_ISOLATED];
@@ -35,8 +37,10 @@ function synthesize(defineEks: (stack: Stack, vpc: IVpc) => Partial<EksDeploymen
   });
   backup.grantRestore(new Role(stack, 'OnCall', { assumedBy: new AccountRootPrincipal() }));
   backup.grantBackup(new Role(stack, 'Pipeline', { assumedBy: new AccountRootPrincipal() }));
-  return Template.fromStack(stack);
+  return stack;
 }
+
+const synthesize = (defineEks: DefineEks): Template => Template.fromStack(createStack(defineEks));
 
 const findFunction = (template: Template, FunctionName: string) =>
   Object.values(template.findResources('AWS::Lambda::Function', { Properties: { FunctionName } }))[0]?.['Properties'];
@@ -89,13 +93,18 @@ test('a stack without `eks` gains nothing', () => {
   expect(JSON.stringify(synthesize(() => undefined).toJSON())).not.toMatch(/EKS|_Eks_|eks:/);
 });
 
-test.each<[RegExp, (vpc: IVpc) => object]>([
-  [/isolated subnets.*eks/, (vpc) => ({ subnets: vpc.isolatedSubnets })],
+test('synthesis refuses subnets that cannot reach EKS', () => {
+  const stack = createStack((_, vpc) => ({ subnets: vpc.isolatedSubnets }));
+
+  Annotations.fromStack(stack).hasError('*', Match.stringLikeRegexp('isolated subnets.*eks'));
+});
+
+test.each<[RegExp, () => object]>([
   [/not an ARN/, () => ({ cluster: 'arn:aws:eks:eu-central-1:111111111111:cluster/ledger' })],
   [/has no cluster/, () => ({ cluster: undefined })],
   [/only the name/, () => ({ deployments: ['deployment/participant'] })],
   [/not a list of constructs/, () => ({ securityGroups: ['sg-0123abcd'] })],
   [/did you mean apps/, () => ({ app: ['validator-app'] })],
 ])('synthesis refuses with %s', (message, define) => {
-  expect(() => synthesize((_, vpc) => define(vpc))).toThrow(message);
+  expect(() => synthesize(define)).toThrow(message);
 });
