@@ -52,7 +52,7 @@ export { RemoveJson as RemoveResult } from '../src/features/restore/apply/remove
 export { DrillJson as DrillResult } from '../src/features/restore/drill/json.ts';
 export { FailoverJson as FailoverResult } from '../src/features/restore/failover/json.ts';
 export { ExtractJson as ExtractResult } from '../src/features/restore/kinds/file/extract.ts';
-export { CopyJson as RestoreCopyResult } from '../src/features/restore/kinds/rds/copy/copy.ts';
+export { RestoreCopyJson as RestoreCopyResult } from '../src/features/restore/kinds/rds/copy/copy.ts';
 export { DeduplicationJson as DeduplicationResult } from '../src/features/restore/ledgers/canton/await-dedup.ts';
 export { RestoredUsersJson as RestoredUsersResult } from '../src/features/restore/ledgers/canton/users.ts';
 export { ChainCheckJson as ChainCheckResult } from '../src/features/restore/ledgers/chain/check.ts';

@@ -26,7 +26,7 @@ test('with `--stack`, everyday commands and their failures name the stack, and n
     ['doctor --verbose', 'the config of stack Ledger is valid'],
     ['members list', '--deliver --stack Ledger`'],
     ['rotation status', '--key NEW_KEY --stack Ledger`'],
-    ['notify test', 'the config of stack Ledger has no receiver'],
+    ['notify test', 'the stack Ledger sends no messages'],
     ['restore plan', 'run ledgerhold restore run --stack Ledger with this plan'],
     ['restore run --dry-run', 'Stack: Ledger'],
     ['restore apply missing.json', '`ledgerhold restore plan --stack Ledger`'],

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { MAX_COPY_SECONDS } from '../../../core/restore/database-copy.ts';
-import { CopyJson, type CopyRequest, copyBackup } from '../../../features/restore/kinds/rds/copy/copy.ts';
+import { type CopyRequest, copyBackup, RestoreCopyJson } from '../../../features/restore/kinds/rds/copy/copy.ts';
 import { assertSetBelongsToNode } from '../../../features/restore/survey/choose-set.ts';
 import type { VaultAccess } from '../../../features/shared/context.ts';
 import { UsageError } from '../../../features/shared/usage-error.ts';
@@ -48,5 +48,5 @@ async function runCopy(cli: CliContext, flags: CopyFlags): Promise<CommandResult
   const request = { ...flags, securityGroups: flags.securityGroup ?? [], seconds: flags.for };
   const result = await copyBackup(await loadRestoreVaultContext(cli, flags), request);
   const code = result.copy === null ? 'NO_COPY_NEEDED' : 'COPIED';
-  return { exit: 0, code, data: result, schema: CopyJson, text: formatCopy(result), isDocument: true };
+  return { exit: 0, code, data: result, schema: RestoreCopyJson, text: formatCopy(result), isDocument: true };
 }

@@ -18,7 +18,7 @@ export interface CopyRequest extends ComponentSource {
   readonly use?: readonly string[] | undefined;
 }
 
-export const CopyJson = z.strictObject({
+export const RestoreCopyJson = z.strictObject({
   /** The backup. For a point in time, it supplies only the databases' settings. */
   set: z.string(),
   /** Null if the backup has no database in RDS. */
@@ -26,7 +26,7 @@ export const CopyJson = z.strictObject({
   /** A dump needs no copy. `command` extracts the table `TABLE`, or all of a dump that `pg_restore` cannot read. */
   dumps: z.array(z.strictObject({ component: z.string(), command: z.string() })),
 });
-export type CopyResult = Json<typeof CopyJson>;
+export type CopyResult = Json<typeof RestoreCopyJson>;
 
 /** Makes a backup readable beside the running node: restores its databases in RDS, and says how to read its dumps. */
 export async function copyBackup(base: VaultContext, request: CopyRequest): Promise<CopyResult> {
