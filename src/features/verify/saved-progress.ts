@@ -78,9 +78,12 @@ const hashJson = (value: unknown): string => sha256(Buffer.from(JSON.stringify(v
 
 /** Undefined without a safe place for it. Progress only saves time, so no failure of its file is an error. */
 export async function openSavedProgress(ctx: BaseContext, scope: ProgressScope): Promise<SavedProgress | undefined> {
+  const getPath = findProgressPlace(ctx, scope);
+  if (getPath === undefined) return undefined;
+
   const commandId = hashJson([await readPackageVersion(), getVaultId(scope.vault), scope.command]);
-  const path = findProgressPath(ctx, scope, commandId);
-  if (path === undefined || !(await isSafeFromOperator(ctx, path, scope.vault))) return undefined;
+  const path = getPath(commandId);
+  if (!(await isSafeFromOperator(ctx, path, scope.vault))) return undefined;
 
   const earlier = scope.continues ? await readEntries(ctx, path) : new Map<string, Entry>();
   const taken = { files: new Set<string>(), chainFiles: new Set<string>(), times: new Set<string>() };
@@ -150,11 +153,15 @@ export async function openSavedProgress(ctx: BaseContext, scope: ProgressScope):
 }
 
 /** Never in the current folder, which may be a copy that its operator can write to. */
-function findProgressPath({ childEnv }: BaseContext, scope: ProgressScope, commandId: string): string | undefined {
-  if (scope.checkpointFile !== undefined) return `${scope.checkpointFile}${PROGRESS_SUFFIX}`;
+function findProgressPlace(
+  { childEnv }: BaseContext,
+  { checkpointFile }: ProgressScope,
+): ((commandId: string) => string) | undefined {
+  if (checkpointFile !== undefined) return () => `${checkpointFile}${PROGRESS_SUFFIX}`;
 
   const folder = findUserStateFolder(childEnv);
-  return folder && join(folder, 'verify', `${commandId.slice(0, 16)}${PROGRESS_SUFFIX}`);
+  if (folder === undefined) return undefined;
+  return (commandId) => join(folder, 'verify', `${commandId.slice(0, 16)}${PROGRESS_SUFFIX}`);
 }
 
 /** A copy may be a home folder, or hold the state folder. Its operator could then declare any blocks valid. */
