@@ -29,6 +29,8 @@ export interface BackupKind {
   readonly outside?: {
     /** Which key opens the data. */
     readonly key: string;
+    /** The reference is a manifest that a recovery applies, so `restore --only` extracts it. */
+    readonly isManifest?: true;
     /** What `verify` cannot show. */
     readonly claim: { readonly code: string; readonly text: string };
     /** The code of the finding that its place does not answer. */

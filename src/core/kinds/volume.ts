@@ -17,6 +17,7 @@ export const VOLUME: BackupKind = {
   copy: 'none',
   outside: {
     key: 'the volume’s key',
+    isManifest: true,
     claim: { code: 'VOLUMES', text: 'what snapshots of volumes hold: the vault has only their names' },
     unseenCode: 'VOLUME_UNSEEN',
     describeLoss: (id, names, isListed) => {

@@ -64,7 +64,7 @@ export function warnIfUnverified(ctx: BaseContext, set: VerifiedSet): void {
 /** The file of a backup that is kept outside the vault only refers to the data. */
 function assertHoldsData({ report }: VerifiedSet, component: string, artifact: Artifact): void {
   const kind = getKindOfArtifact(artifact);
-  if (kind.outside === undefined) return;
+  if (kind.outside === undefined || kind.outside.isManifest === true) return;
 
   const remedy =
     kind.keptBy === 'aws'
