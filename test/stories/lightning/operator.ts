@@ -29,6 +29,8 @@ export class Operator implements AsyncDisposable {
   #address: string | undefined;
   /** The replica's options for a vault, if it waits for one. */
   #vault: string[] = [];
+  /** The hour at which the story begins, so that the next scheduled backup is a day away at any time of day. */
+  readonly #dailyAt = `${new Date().toISOString().slice(11, 13)}:00`;
   #stopReplica: ((signal: NodeJS.Signals) => Promise<unknown>) | undefined;
 
   static async create(): Promise<Operator> {
@@ -132,7 +134,7 @@ export class Operator implements AsyncDisposable {
       vault: { folder: join(this.#root, 'vault') },
       encryption: { recipients: [this.#recipient] },
       signing: { keyFile: join(this.#root, 'signing-key.pem') },
-      nodes: [{ name: 'shop', protocol: 'lightning', folder: join(this.dir(machine), 'regtest') }],
+      nodes: [{ name: 'shop', protocol: 'lightning', folder: join(this.dir(machine), 'regtest'), at: this.#dailyAt }],
     };
     writeFileSync(config, JSON.stringify(settings));
     return config;
