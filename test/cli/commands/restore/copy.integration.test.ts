@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { COPY_TAG } from '../../../../src/core/restore/database-copy.ts';
-import { CopyJson } from '../../../../src/features/restore/kinds/rds/copy/copy.ts';
+import { RestoreCopyJson } from '../../../../src/features/restore/kinds/rds/copy/copy.ts';
 import { listKeys } from '../../../../src/vault/access/listing.ts';
 import { readCopyHistory } from '../../../../src/vault/records/database-copies.ts';
 import { Refusal } from '../../../fakes/snapshots/wire.ts';
@@ -15,7 +15,7 @@ const COPY = ['restore', 'copy', '--security-group', 'sg-a0d1'];
 async function createCopy(stack: CopyStack, ...args: readonly string[]) {
   const result = await stack.json(...COPY, ...args);
   expect(result).toMatchObject({ ok: true, code: 'COPIED' });
-  return CopyJson.shape.copy.unwrap().parse(result['copy']);
+  return RestoreCopyJson.shape.copy.unwrap().parse(result['copy']);
 }
 
 async function listCopiesInStatus(stack: CopyStack): Promise<unknown> {

@@ -88,8 +88,8 @@ describe('a Kubernetes Deployment', () => {
     error = 'Error from server (NotFound)';
     answers = {
       'pods -o json': { items: [...strangers, ...pods] },
-      'deployment/app -o json': describeWorkload(0),
-      ...(replicas !== undefined && { 'deployment/node -o json': describeWorkload(replicas) }),
+      'deployment/app -o json --show-managed-fields': describeWorkload(0),
+      ...(replicas !== undefined && { 'deployment/node -o json --show-managed-fields': describeWorkload(replicas) }),
     };
 
     const service = await readSecondService(open());
