@@ -1,3 +1,4 @@
+import { isDumpedInFargate } from '../aws/capture-sources.ts';
 import { runsOnAws } from '../from-aws.ts';
 import type { AnyNode } from '../nodes.ts';
 import { isChainNode } from '../order.ts';
@@ -21,8 +22,7 @@ export function explainUntestable(config: Config, node: AnyNode): string | undef
 
 /** `serve` leaves a node that Fargate dumps to its stack, although a command can test it here. */
 export function canServeTest(config: Config, node: AnyNode): boolean {
-  const usesFargate = config.aws !== undefined && !isChainNode(node) && node.fargate !== undefined;
-  return !usesFargate && explainUntestable(config, node) === undefined;
+  return !isDumpedInFargate(config, node) && explainUntestable(config, node) === undefined;
 }
 
 /** The seconds between the restore tests that `serve` runs for the node. Undefined if it runs none. */
