@@ -459,7 +459,7 @@ async function verifyArtifactsAtRequestedDepth(
 ): Promise<{ findings: readonly Finding[]; bytes: number }> {
   options.signal?.throwIfAborted();
   if (options.depth === 'structure') return { findings: [], bytes: 0 };
-  const { vault, deep, resume } = options;
+  const { deep, resume } = options;
   let bytes = parts.reduce((sum, { artifact }) => sum + artifact.size, 0);
 
   if (deep !== undefined) {
@@ -468,8 +468,8 @@ async function verifyArtifactsAtRequestedDepth(
       bytes = opened.bytes;
       return opened.findings;
     };
-    const keys = parts.map(({ artifact }) => artifact.key);
-    const findings = await (resume?.(vault, keys, [manifest.sha256, verification.findings], open) ?? open());
+    const files = parts.map(({ artifact }) => artifact);
+    const findings = await (resume?.(options, files, [manifest.sha256, verification.findings], open) ?? open());
     return { findings, bytes };
   }
 
