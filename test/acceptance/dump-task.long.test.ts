@@ -177,7 +177,7 @@ describeWithPostgres('the program of the dump task', () => {
   /** A dump that would take hours. */
   const slow = { source: { urlSecretArn: `${SECRETS}participant`, bytesPerSecond: 2_000 } };
 
-  test('a Fargate task uses the connections that the previous backup suggests', async () => {
+  test('a Fargate task uses the connections that the previous backup suggests, unless a later one did not finish', async () => {
     const node = NodeName.parse('far-1');
     const earlier = new MemoryVault();
     const keys = generateKeys();
@@ -192,6 +192,12 @@ describeWithPostgres('the program of the dump task', () => {
       const order = await claimed(orderAt('suggested', { node }));
       expect(await start(order).ended).toMatchObject({ code: 0 });
       expect(await resultOf(order)).toMatchObject({ captured: { notes: { dumpJobs: '4' } } });
+
+      // That attempt has left no manifest.
+      const next = await claimed(orderAt('unfinished', { node }));
+      expect(await start(next).ended).toMatchObject({ code: 0 });
+      expect(await resultOf(next)).toMatchObject({ captured: { notes: { rangeSetbacks: '1' } } });
+      expect(await resultOf(next)).not.toHaveProperty('captured.notes.dumpJobs');
     } finally {
       await database.query('DROP TABLE large');
       await database.end();

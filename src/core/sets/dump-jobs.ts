@@ -71,10 +71,16 @@ export interface DumpJobNotes {
   readonly dumpJobs?: string;
   /** Why `dumpJobs` was set, but could not be used. */
   readonly dumpJobsUnused?: string;
-  /** Why a dump without `dumpJobs` could not use the connections that the previous one suggested. */
+  /** Why a dump without `dumpJobs` could not use the connections that it would have chosen. */
   readonly suggestedJobsUnused?: string;
   /** The number of connections for the next dump, unless `dumpJobs` is set. Absent for one. */
   readonly suggestedJobs?: string;
+  /** With `suggestedJobs`: the bytes a second of the last dump over one connection. */
+  readonly speedAlone?: string;
+  /** How many dumps by ranges in a row have failed, or were no faster than one connection. */
+  readonly rangeSetbacks?: string;
+  /** How many of the next dumps use one connection for that reason. */
+  readonly rangePause?: string;
   /** `connection` if the dump mostly waited for its one connection, and could use more. */
   readonly limitedBy?: string;
 }
@@ -85,55 +91,6 @@ const MIN_WAIT_SECONDS = 3;
 /** Whether more connections could at least halve a dump's time. In the rest of it, the dump was compressed, throttled or stored. */
 export const isLimitedByConnection = (waitedSeconds: number, totalSeconds: number): boolean =>
   waitedSeconds >= Math.max(MIN_WAIT_SECONDS, totalSeconds / 2);
-
-/** What a dump has measured. */
-export interface DumpTimes {
-  readonly bytes: number;
-  readonly seconds: number;
-  /** The part of `seconds` in which no data was ready. */
-  readonly waitedSeconds: number;
-  /** If it used ranges: the sum of the times for which its connections were reading. */
-  readonly connectionSeconds?: number | undefined;
-}
-
-const MAX_DEFAULT_JOBS = 8;
-
-/**
- * What a dump costs its node, in processor time and in displaced pages, grows with its speed. So connections are added
- * only up to this many bytes a second, which take about a third of one of the server's cores.
- */
-const MAX_DEFAULT_BYTES_PER_SECOND = 64e6;
-
-/** A shorter dump is not worth more connections. */
-const MIN_SECONDS_TO_ADD_JOBS = 60;
-/** Lower, so that a dump of about a minute does not alternate between one connection and several. */
-const MIN_SECONDS_TO_KEEP_JOBS = 45;
-
-/** If the server shares overloaded cores with the dump, the dump waits for about half of its time, and gains nothing. */
-const MIN_WAIT_SHARE_TO_ADD_JOBS = 3 / 4;
-
-/** The number of connections for the next dump. A dump by ranges is judged by the time that one connection would need. */
-export function suggestDumpJobs({ bytes, seconds, waitedSeconds, connectionSeconds }: DumpTimes): number {
-  const secondsAlone = connectionSeconds ?? seconds;
-  if (secondsAlone <= (connectionSeconds === undefined ? MIN_SECONDS_TO_ADD_JOBS : MIN_SECONDS_TO_KEEP_JOBS)) return 1;
-
-  if (connectionSeconds === undefined && waitedSeconds < MIN_WAIT_SHARE_TO_ADD_JOBS * seconds) return 1;
-
-  const storingSeconds = seconds - waitedSeconds;
-  if (secondsAlone <= storingSeconds) return 1;
-
-  const jobs = boundDefaultJobs(Math.floor(MAX_DEFAULT_BYTES_PER_SECOND / (bytes / secondsAlone)));
-  // Two keep the vault or `rateLimit` busy. One would be the limit again, so the dumps would alternate.
-  return isLimitedByConnection(secondsAlone - storingSeconds, secondsAlone) ? jobs : Math.min(jobs, 2);
-}
-
-const boundDefaultJobs = (jobs: number): number => Math.max(1, Math.min(MAX_DEFAULT_JOBS, jobs));
-
-/** The suggestion of a component's dump in a manifest's facts. It is bounded, because no signature was verified. */
-export function getSuggestedJobs(facts: Readonly<Record<string, string>>, component: string): number {
-  const jobs = Number(facts[`${component}.suggestedJobs`]);
-  return Number.isInteger(jobs) ? boundDefaultJobs(jobs) : 1;
-}
 
 /** Warns of each dump in a manifest's facts that could not use `dumpJobs`. */
 export const listUnusedDumpJobs = (facts: Readonly<Record<string, string>>): string[] =>

@@ -14,7 +14,7 @@ import { createValidatingPositionReader } from '../../../protocols/readers/posit
 import { type StoreOptions, storeArtifact } from '../../../vault/transfer/artifact.ts';
 import type { CaptureControl, LocalCapture } from './captures.ts';
 import type { PairedDumps } from './paired-dumps.ts';
-import { readSuggestedJobs } from './previous-dump.ts';
+import { readDumpPlan } from './previous-dump.ts';
 import { createSharedMomentError, type DumpStandby, dumpPreferringStandby, type TakeDump } from './standby-dumps.ts';
 import { openDumpSession, takeDumpSnapshot } from './startable-snapshot.ts';
 
@@ -105,7 +105,7 @@ export async function captureDatabase(
       clock,
       signal,
       jobs,
-      readSuggestedJobs: () => readSuggestedJobs(ports.vault, order, progress),
+      readPlan: () => readDumpPlan(ports.vault, order, progress),
       concurrent,
       onProgress: progress,
       ...(opened && { opened }),

@@ -8,8 +8,8 @@ import {
   isLimitedByConnection,
   MIN_RANGED_TABLE_BYTES,
   MIN_RANGED_TABLE_MULTIPLE,
-  suggestDumpJobs,
 } from '../../../core/sets/dump-jobs.ts';
+import { addSetback, type DumpPlan, type DumpTimes, planNextDump, toPlanNotes } from '../../../core/sets/dump-plan.ts';
 import { type Artifact, type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
 import { escapeInvisible } from '../../../core/text/printable.ts';
 import { type Connection, type PostgresSource, parseConnection } from '../connection.ts';
@@ -78,8 +78,8 @@ export interface DumpOptions extends ToolOptions {
   readonly store: (dump: AsyncIterable<Uint8Array>) => Promise<Artifact>;
   /** The number of connections that read large tables by ranges. With 1, `pg_dump` reads everything. */
   readonly jobs?: number | undefined;
-  /** Without `jobs`: the previous dump's suggestion. It is read only if the database could use ranges. Default: 1. */
-  readonly readSuggestedJobs?: () => Promise<number>;
+  /** Without `jobs`: what the earlier dumps suggest. Called only if ranges could be used. Default: one connection. */
+  readonly readPlan?: () => Promise<DumpPlan>;
   /** The other dumps for which connections must remain. Default: none. */
   readonly concurrent?: ConcurrentDumps | undefined;
   /** Default: sizes that suit tables of gigabytes. */
@@ -97,6 +97,8 @@ interface RangeState {
   isInUse: boolean;
   /** Why they have failed. All later attempts use one connection. */
   failure?: string;
+  /** Absent if `jobs` is set, or if the database cannot use ranges. */
+  plan?: DumpPlan;
 }
 
 /** The loss of a connection or a program. `pg_dump` alone has fewer of both, and none of them waits. */
@@ -198,11 +200,10 @@ async function storeWithFallback(attempt: Attempt, options: DumpOptions): Promis
   ranges.isInUse = false;
   const artifact = await storePgDumpOutput(attempt, { ...options, jobs: 1 });
 
-  // These would advise more connections, or claim that they were used.
-  delete notes['limitedBy'];
-  delete notes['suggestedJobs'];
+  // The failed attempt has claimed that they were used.
   delete notes['dumpJobs'];
   Object.assign(notes, buildUnusedJobsNote(ranges.failure, options));
+  if (ranges.plan !== undefined) Object.assign(notes, toPlanNotes(addSetback(ranges.plan)));
   return artifact;
 }
 
@@ -210,7 +211,7 @@ async function storePgDumpOutput(
   { connection, snapshot, notes, ranges }: Attempt,
   options: DumpOptions,
 ): Promise<Artifact> {
-  const jobs = await chooseJobs(snapshot, options);
+  const jobs = await chooseJobs(snapshot, ranges, options);
   const watch = new AbortController();
   void snapshot.watchForWaiter(watch.signal).then(async (gaveWay) => {
     if (gaveWay === undefined) return;
@@ -246,8 +247,13 @@ async function storePgDumpOutput(
     // Every program that reads rows now holds its locks.
     await assertTablesUnchanged(snapshot);
 
-    const archive = couldUseRanges(snapshot, options) ? noteSpeed(started, jobs, notes) : started.archive;
-    return options.store(streamVerifiedDump(archive, snapshot, options, notes));
+    const measured: { times?: DumpTimes } = {};
+    const archive = measureDump(started, measured);
+    const artifact = await options.store(streamVerifiedDump(archive, snapshot, options, notes));
+
+    if (measured.times !== undefined && ranges.failure === undefined && couldUseRanges(snapshot, options))
+      Object.assign(notes, buildSpeedNotes(measured.times, jobs, ranges.plan));
+    return artifact;
   }).finally(() => watch.abort());
 }
 
@@ -256,10 +262,12 @@ function couldUseRanges(snapshot: Snapshot, { rangeSizes }: DumpOptions): boolea
   return snapshot.bytes >= minBytes && findRangeObstacle(snapshot) === undefined;
 }
 
-async function chooseJobs(snapshot: Snapshot, options: DumpOptions): Promise<number> {
+async function chooseJobs(snapshot: Snapshot, ranges: RangeState, options: DumpOptions): Promise<number> {
   if (options.jobs !== undefined) return options.jobs;
-  if (options.readSuggestedJobs === undefined || !couldUseRanges(snapshot, options)) return 1;
-  return options.readSuggestedJobs();
+  if (options.readPlan === undefined || !couldUseRanges(snapshot, options)) return 1;
+
+  ranges.plan ??= await options.readPlan();
+  return ranges.plan.jobs;
 }
 
 function buildUnusedJobsNote(reason: string, { jobs }: DumpOptions): DumpJobNotes {
@@ -267,23 +275,31 @@ function buildUnusedJobsNote(reason: string, { jobs }: DumpOptions): DumpJobNote
   return jobs === undefined ? { suggestedJobsUnused: note } : { dumpJobsUnused: note };
 }
 
-/** Passes the archive on, and measures how long its consumer waits for it. The next dump and `doctor` read the notes. */
-async function* noteSpeed(
+/** Passes the archive on, and measures how long its consumer waits for it. */
+async function* measureDump(
   { archive, readers }: StartedDump,
-  requestedJobs: number,
-  notes: Record<string, string>,
+  measured: { times?: DumpTimes },
 ): AsyncGenerator<Uint8Array, void> {
   const waits: Waits = { bytes: 0, seconds: 0 };
   const startedAt = readSeconds();
   yield* measureWaits(archive, waits);
-  const seconds = readSeconds() - startedAt;
 
-  if (requestedJobs === 1 && isLimitedByConnection(waits.seconds, seconds))
-    Object.assign(notes, { limitedBy: 'connection' } satisfies DumpJobNotes);
+  measured.times = {
+    bytes: waits.bytes,
+    seconds: readSeconds() - startedAt,
+    waitedSeconds: waits.seconds,
+    connectionSeconds: readers?.waits.seconds,
+  };
+}
 
-  const connectionSeconds = readers?.waits.seconds;
-  const suggested = suggestDumpJobs({ bytes: waits.bytes, seconds, waitedSeconds: waits.seconds, connectionSeconds });
-  if (suggested > 1) Object.assign(notes, { suggestedJobs: String(suggested) } satisfies DumpJobNotes);
+/** The next dump and `doctor` read these notes. */
+function buildSpeedNotes(times: DumpTimes, requestedJobs: number, plan: DumpPlan | undefined): DumpJobNotes {
+  const notes: DumpJobNotes = plan === undefined ? {} : toPlanNotes(planNextDump(plan, times));
+  if (requestedJobs > 1 || !isLimitedByConnection(times.waitedSeconds, times.seconds)) return notes;
+  if (notes.rangePause === undefined) return { ...notes, limitedBy: 'connection' };
+
+  const reason = 'the last backups that tried them have failed, or were no faster';
+  return { ...notes, suggestedJobsUnused: reason };
 }
 
 /**

@@ -1,13 +1,18 @@
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
 import type { Client } from 'pg';
+import { type DumpPlan, FIRST_DUMP_PLAN } from '../../../../../src/core/sets/dump-plan.ts';
 import type { DumpOptions } from '../../../../../src/io/postgres/dumps/dump.ts';
+import { DumpCutShort } from '../../../../../src/io/postgres/errors.ts';
 import type { ThrowawayPostgres } from '../../../../../src/io/postgres/servers/server.ts';
+import { readAllBytes } from '../../../../../src/io/streams/chunks.ts';
 import { compareWithPgDump, dumpByRanges } from '../../../../support/postgres/ranged-dumps.ts';
 import { startTestPostgres } from '../../../../support/postgres/test-server.ts';
 import { describeWithPostgres } from '../../../../support/postgres.ts';
 import { connectPostgres } from '../../../../support/sets/demo-network.ts';
 
-const SUGGESTED: Partial<DumpOptions> = { jobs: undefined, readSuggestedJobs: async () => 8 };
+const PLAN: DumpPlan = { ...FIRST_DUMP_PLAN, jobs: 8 };
+const PAUSED: DumpPlan = { jobs: 1, setbacks: 2, pause: 8 };
+const SUGGESTED: Partial<DumpOptions> = { jobs: undefined, readPlan: async () => PLAN };
 
 describeWithPostgres('a dump without `dumpJobs`', () => {
   let server: ThrowawayPostgres;
@@ -40,13 +45,13 @@ describeWithPostgres('a dump without `dumpJobs`', () => {
   });
 
   test('ignores the suggestion if `dumpJobs` is set, behind `via`, and for a small database', async () => {
-    const readSuggestedJobs = jest.fn(async () => 8);
-    const options = { jobs: undefined, readSuggestedJobs };
+    const readPlan = jest.fn(async () => PLAN);
+    const options = { jobs: undefined, readPlan };
 
     await dumpByRanges({ url }, { ...options, jobs: 1 });
     await dumpByRanges({ url, via: `env PATH=${server.tools}:/bin` }, options);
     await dumpByRanges({ url }, { ...options, rangeSizes: {} });
-    expect(readSuggestedJobs).not.toHaveBeenCalled();
+    expect(readPlan).not.toHaveBeenCalled();
   });
 
   test('suggests more connections after a long wait for one, and again after it has used them', async () => {
@@ -61,9 +66,27 @@ describeWithPostgres('a dump without `dumpJobs`', () => {
       }
     };
 
-    const first = await dumpByRanges({ url }, { jobs: undefined, store });
+    const first = await dumpByRanges({ url }, { ...SUGGESTED, readPlan: async () => FIRST_DUMP_PLAN, store });
     expect(first.notes).toMatchObject({ limitedBy: 'connection', suggestedJobs: '8' });
     const second = await dumpByRanges({ url }, { ...SUGGESTED, store });
     expect(second.notes).toMatchObject({ dumpJobs: '3', suggestedJobs: '8' });
+
+    const paused = await dumpByRanges({ url }, { ...SUGGESTED, readPlan: async () => PAUSED, store });
+    expect(paused.notes).toMatchObject({
+      rangeSetbacks: '2',
+      rangePause: '7',
+      suggestedJobsUnused: expect.any(String),
+    });
+    expect(paused.notes).not.toHaveProperty('suggestedJobs');
+  });
+
+  test('lengthens the pause if its ranges fail again', async () => {
+    const store = jest.fn<DumpOptions['store']>(async (dump) => (await readAllBytes(dump)) as never);
+    store.mockRejectedValueOnce(new DumpCutShort('a reader has ended', 'Run again.'));
+    const readPlan = async () => ({ ...PLAN, setbacks: 1 });
+
+    const { notes } = await dumpByRanges({ url }, { jobs: undefined, readPlan, store });
+    expect(notes).toMatchObject({ rangeSetbacks: '2', rangePause: '8' });
+    expect(notes).not.toHaveProperty('dumpJobs');
   });
 });
