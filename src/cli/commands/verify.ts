@@ -21,7 +21,10 @@ export function define(command: Command, act: HandlerFactory): void {
       '--checkpoint <file>',
       'as --all, but save what was verified here: later runs read a chain’s new files and a share of the old',
     )
-    .option('--no-checkpoint', 'read everything again, also what this config’s key has verified in the last 7 days')
+    .option(
+      '--no-checkpoint',
+      'read everything again: ignore an interrupted run’s saved progress, and what was verified in the last 7 days',
+    )
     .option('--deep', 'also decrypt every file, and check its contents again')
     .option('--genesis <file...>', 'as --all, and verify who committed the blocks; with several chains: CHAIN=FILE')
     .option(...IDENTITY_OPTION)

@@ -28,7 +28,7 @@ export const VerifyJson = z.object({
   /** With `--checkpoint`. `ignored` says why an existing checkpoint was not used. */
   checkpointFile: z.object({ file: z.string(), written: z.boolean(), ignored: z.string().optional() }).optional(),
   /** What was taken over from an interrupted run: `files` were not read again, and `chainFiles` only for their digests. */
-  continued: z.object({ since: z.string(), files: z.int(), chainFiles: z.int() }).optional(),
+  continued: z.object({ since: z.string(), files: z.int(), hashedFiles: z.int(), chainFiles: z.int() }).optional(),
   secondVault: SecondVaultReport.optional(),
   compared: z.array(z.object({ with: z.string(), chains: z.array(Head) })).optional(),
   remembered: z.object({ file: z.string(), written: z.boolean() }).optional(),

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getErrorMessage, ignoreError } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
@@ -28,7 +28,7 @@ export async function openCheckpointsIfOwnVault(
   const store = createSignedCheckpointStore(findConfigStateFolders(config).current, vault.url, signer);
   return {
     clock: ctx.clock,
-    version: await readPackageVersion(),
+    version: readPackageVersion(),
     read: resume ? store.read : async () => undefined,
     // The result is valid without a checkpoint, for example if this key may not sign, or the folder is read-only.
     write: (value) =>
@@ -38,7 +38,7 @@ export async function openCheckpointsIfOwnVault(
   };
 }
 
-export async function readPackageVersion(): Promise<string> {
-  const { version } = JSON.parse(await readFile(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
+export function readPackageVersion(): string {
+  const { version } = JSON.parse(readFileSync(join(PACKAGE_ROOT, 'package.json'), 'utf8')) as { version: string };
   return version;
 }

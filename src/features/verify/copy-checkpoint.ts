@@ -48,7 +48,7 @@ export async function verifyWithCheckpointFile(
   const { checkpoint: previous, fault, isUnrecognized = false } = await readCopyCheckpoint(file);
   if (fault !== undefined) onMismatch(fault);
 
-  const request = { previous, now: ctx.clock.now(), version: await readPackageVersion(), onMismatch };
+  const request = { previous, now: ctx.clock.now(), version: readPackageVersion(), onMismatch };
   const { report, next } = await verifyCopyUsingCheckpoint(options, request);
 
   const saveCheckpoint = async (final: VerifyReport): Promise<CheckpointFileSummary> => {

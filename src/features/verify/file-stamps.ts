@@ -1,13 +1,10 @@
-import { stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { runBestEffort } from '../../core/errors.ts';
 import type { Vault } from '../../core/vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { listKeyHistories } from '../../vault/access/versions.ts';
 import { getFolder } from '../../vault/layout/layout.ts';
 
-/** A file's stamp changes with every write, and no writer can set it back. Undefined if it cannot be read. */
+/** The stamp of a bucket's object changes with every write, and no writer can set it back. Undefined if it cannot be read. */
 export type ReadStamp = (vault: Vault, key: string) => Promise<string | undefined>;
 
 /** `readsAll`: all of a node's files will be asked for, so one listing of them is cheaper than one for each backup. */
@@ -15,18 +12,9 @@ export function createStampReader(readsAll: boolean): ReadStamp {
   const listOnce = memoize((vault: Vault) => memoize((prefix: string) => listObjectStamps(vault, prefix)));
 
   return async (vault, key) => {
-    if (vault.url.startsWith('file:')) return readFileStamp(join(fileURLToPath(vault.url), key));
-
     const prefix = readsAll ? `${key.split('/', 2).join('/')}/` : getFolder(key);
     return (await listOnce(vault)(prefix)).get(key);
   };
-}
-
-/** Unlike the time of modification, the time of the last status change cannot be set. */
-async function readFileStamp(path: string): Promise<string | undefined> {
-  // oxlint-disable-next-line ledgerhold/no-dropped-failure -- a file without a stamp is read, which reports the failure
-  const stats = await stat(path, { bigint: true }).catch(() => undefined);
-  return stats && `${stats.ino} ${stats.size} ${stats.mtimeNs} ${stats.ctimeNs}`;
 }
 
 async function listObjectStamps(vault: Vault, prefix: string): Promise<ReadonlyMap<string, string>> {

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { getErrorMessage } from '../../core/errors.ts';
+import { getErrorMessage, readOrElse } from '../../core/errors.ts';
 import { toInstant } from '../../core/names.ts';
 import { formatCount } from '../../core/text/format-count.ts';
 import { DAY_MS } from '../../core/time/day.ts';
@@ -10,6 +10,7 @@ import { CHECKPOINT_DAYS } from '../../core/verify/checkpoint.ts';
 import { type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
 import { FindingJson, type Limit } from '../../core/verify/verify-report.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
+import { memoize } from '../../io/async/memoize.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { resolveRealPath } from '../../local/disk/real-path.ts';
 import {
@@ -20,8 +21,9 @@ import {
 } from '../../local/state/progress-file.ts';
 import { findUserStateFolder } from '../../local/state/state-folder.ts';
 import type { SealSpan } from '../../protocols/ethereum/seals/spans.ts';
-import type { ResumeCheck } from '../../vault/files/verify-files.ts';
-import type { BaseContext } from '../shared/context.ts';
+import { type ResumeCheck, verifyStoredSha256 } from '../../vault/files/verify-files.ts';
+import { readEvidenceWithKeys } from '../../vault/records/evidence.ts';
+import type { BaseContext, VaultContext } from '../shared/context.ts';
 import { readPackageVersion } from './checkpoints.ts';
 import { isInsideVault } from './copy-checkpoint.ts';
 import { createStampReader } from './file-stamps.ts';
@@ -36,8 +38,10 @@ export interface SavedBlocks {
 export interface Continuation {
   /** When the oldest result that was taken over was saved. */
   readonly since: string;
-  /** Files that were not read again. */
+  /** Files in a bucket that were not read again. */
   readonly files: number;
+  /** Files in a folder whose digests were compared, but that were not decoded again. */
+  readonly hashedFiles: number;
   /** Chain files whose digests were compared, but whose blocks were not verified again. */
   readonly chainFiles: number;
 }
@@ -57,7 +61,7 @@ export interface ProgressScope {
   /** Only a verification of the same vault with an equal value continues this one. */
   readonly command: unknown;
   readonly readsAll: boolean;
-  /** If false, progress is saved, but none is taken over. */
+  /** If false, the earlier progress is deleted: this run may find damage in files that it covers. */
   readonly continues: boolean;
   /** A member's checkpoint, beside which the progress is kept. Its folder may be the only one that lasts. */
   readonly checkpointFile: string | undefined;
@@ -77,16 +81,20 @@ const ABANDONED_AFTER_MS = 30 * DAY_MS;
 const hashJson = (value: unknown): string => sha256(Buffer.from(JSON.stringify(value)));
 
 /** Undefined without a safe place for it. Progress only saves time, so no failure of its file is an error. */
-export async function openSavedProgress(ctx: BaseContext, scope: ProgressScope): Promise<SavedProgress | undefined> {
-  const getPath = findProgressPlace(ctx, scope);
-  if (getPath === undefined) return undefined;
+export async function openSavedProgress(ctx: VaultContext, scope: ProgressScope): Promise<SavedProgress | undefined> {
+  const commandId = hashJson([readPackageVersion(), getVaultId(scope.vault), scope.command]);
+  const path = findProgressPath(ctx, scope, commandId);
+  if (path === undefined || !(await isSafeFromOperator(ctx, path, scope.vault))) return undefined;
 
-  const commandId = hashJson([await readPackageVersion(), getVaultId(scope.vault), scope.command]);
-  const path = getPath(commandId);
-  if (!(await isSafeFromOperator(ctx, path, scope.vault))) return undefined;
-
+  if (!scope.continues) await removeProgress(ctx, path, scope);
   const earlier = scope.continues ? await readEntries(ctx, path) : new Map<string, Entry>();
-  const taken = { files: new Set<string>(), chainFiles: new Set<string>(), times: new Set<string>() };
+  const taken = {
+    files: new Set<string>(),
+    hashedFiles: new Set<string>(),
+    chainFiles: new Set<string>(),
+    times: new Set<string>(),
+  };
+  const mayBeDamaged = createDamageReader(ctx, scope.vault);
   const readStamp = createStampReader(scope.readsAll);
   let state: 'empty' | 'saved' | 'unwritable' = earlier.size > 0 ? 'saved' : 'empty';
 
@@ -107,22 +115,42 @@ export async function openSavedProgress(ctx: BaseContext, scope: ProgressScope):
     taken.times.add(entry.at);
   };
 
-  const resume: ResumeCheck = async (vault, keys, subject, check) => {
+  const checkAndSave = async (id: string, check: () => Promise<Finding[]>): Promise<Finding[]> => {
+    const findings = await check();
+    if (getWorstFindingStatus(findings) === 'proven') save({ id, findings });
+    return findings;
+  };
+
+  // A disk can damage a file without any sign, so a result counts only for bytes with the same digest.
+  const resumeInFolder: ResumeCheck = async (options, files, subject, check) => {
+    const id = hashJson([commandId, getVaultId(options.vault), files, subject]);
+    const entry = earlier.get(id);
+    if (entry?.findings === undefined) return checkAndSave(id, check);
+
+    take(entry);
+    const damage: Finding[] = [];
+    for (const file of files) {
+      damage.push(...(await verifyStoredSha256(file, options)));
+      taken.hashedFiles.add(`${getVaultId(options.vault)} ${file.key}`);
+    }
+    return damage.length > 0 ? damage : entry.findings;
+  };
+
+  // The download is most of the work, so a result counts for the same version of an object.
+  const resumeInBucket: ResumeCheck = async ({ vault }, files, subject, check) => {
+    const keys = files.map(({ key }) => key);
     // Before the check, so that a write during it changes them.
     const stamps = await mapConcurrent(keys, (key) => readStamp(vault, key));
     if (stamps.includes(undefined)) return check();
 
-    const id = hashJson([commandId, getVaultId(vault), keys, stamps, subject]);
+    const id = hashJson([commandId, getVaultId(vault), files, stamps, subject]);
     const entry = earlier.get(id);
-    if (entry?.findings !== undefined && isRecent(entry, ctx.clock.now())) {
-      take(entry);
-      for (const key of keys) taken.files.add(`${getVaultId(vault)} ${key}`);
-      return entry.findings;
-    }
+    if (entry?.findings === undefined || !isRecent(entry, ctx.clock.now())) return checkAndSave(id, check);
+    if ((await mapConcurrent(keys, mayBeDamaged)).includes(true)) return check();
 
-    const findings: Finding[] = await check();
-    if (getWorstFindingStatus(findings) === 'proven') save({ id, findings });
-    return findings;
+    take(entry);
+    for (const key of keys) taken.files.add(`${getVaultId(vault)} ${key}`);
+    return entry.findings;
   };
 
   const blocks: SavedBlocks = {
@@ -138,7 +166,8 @@ export async function openSavedProgress(ctx: BaseContext, scope: ProgressScope):
   };
 
   return {
-    resume,
+    resume: (options, ...rest) =>
+      (options.vault.url.startsWith('file:') ? resumeInFolder : resumeInBucket)(options, ...rest),
     blocks,
     reportInterruption() {
       if (state === 'saved')
@@ -147,21 +176,37 @@ export async function openSavedProgress(ctx: BaseContext, scope: ProgressScope):
     async end() {
       await removeProgress(ctx, path, scope);
       const [since] = [...taken.times].sort();
-      return since === undefined ? undefined : { since, files: taken.files.size, chainFiles: taken.chainFiles.size };
+      if (since === undefined) return undefined;
+      return { since, files: taken.files.size, hashedFiles: taken.hashedFiles.size, chainFiles: taken.chainFiles.size };
     },
   };
 }
 
 /** Never in the current folder, which may be a copy that its operator can write to. */
-function findProgressPlace(
+function findProgressPath(
   { childEnv }: BaseContext,
   { checkpointFile }: ProgressScope,
-): ((commandId: string) => string) | undefined {
-  if (checkpointFile !== undefined) return () => `${checkpointFile}${PROGRESS_SUFFIX}`;
+  commandId: string,
+): string | undefined {
+  if (checkpointFile !== undefined) return `${checkpointFile}${PROGRESS_SUFFIX}`;
 
   const folder = findUserStateFolder(childEnv);
-  if (folder === undefined) return undefined;
-  return (commandId) => join(folder, 'verify', `${commandId.slice(0, 16)}${PROGRESS_SUFFIX}`);
+  return folder && join(folder, 'verify', `${commandId.slice(0, 16)}${PROGRESS_SUFFIX}`);
+}
+
+/** The read-back or a restore may have found damage since the interruption, in either vault. */
+function createDamageReader(ctx: VaultContext, first: Vault): (key: string) => Promise<boolean> {
+  const readDamage = memoize(async (node: string) => {
+    const { damage } = await readEvidenceWithKeys(first, await ctx.readTrustedKeys(), node, ctx.clock.now());
+    return new Set(damage.map(({ file }) => file));
+  });
+
+  return (key) =>
+    readOrElse(
+      async () => (await readDamage(key.split('/')[1] ?? '')).has(key),
+      // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the file is then read again
+      () => true,
+    );
 }
 
 /** A copy may be a home folder, or hold the state folder. Its operator could then declare any blocks valid. */
@@ -185,7 +230,7 @@ async function readEntries({ report }: BaseContext, path: string): Promise<Map<s
   }
 }
 
-/** A disk can damage a file without changing its stamp, so a result stands only as long as a checkpoint does. */
+/** A store can damage an object without changing its stamp, so a result stands only as long as a checkpoint does. */
 function isRecent({ at }: Entry, now: Date): boolean {
   const ageMs = now.getTime() - Date.parse(at);
   return ageMs >= 0 && ageMs < CHECKPOINT_DAYS * DAY_MS;

@@ -71,24 +71,25 @@ export function verifySize(
   return [createViolation(found === undefined ? 'ARTIFACT_MISSING' : 'ARTIFACT_CUT', key, text)];
 }
 
+type StoredFile = Pick<Artifact, 'key' | 'sha256'> & { readonly size?: number | undefined };
+
 /**
- * Runs a check of files, unless an interrupted verification has passed it, and none of them was written since.
- * `subject` has all else that the result depends on, such as the expected digest.
+ * Runs a check of files, unless an interrupted verification has passed it, and they have not changed since.
+ * `subject` has all else that the result depends on.
  */
 export type ResumeCheck = (
-  vault: Vault,
-  keys: readonly string[],
+  options: BytesOptions,
+  files: readonly StoredFile[],
   subject: unknown,
   check: () => Promise<Finding[]>,
 ) => Promise<Finding[]>;
 
 /** Runs the check of one file through `options.resume`, if there is one. */
-export const resumeFileCheck = <File extends { readonly key: string }>(
+export const resumeFileCheck = <File extends StoredFile>(
   check: (file: File, options: BytesOptions) => Promise<Finding[]>,
   file: File,
   options: BytesOptions,
-): Promise<Finding[]> =>
-  options.resume?.(options.vault, [file.key], file, () => check(file, options)) ?? check(file, options);
+): Promise<Finding[]> => options.resume?.(options, [file], file, () => check(file, options)) ?? check(file, options);
 
 export interface BytesOptions {
   readonly vault: Vault;
@@ -98,10 +99,7 @@ export interface BytesOptions {
 }
 
 /** Reads a stored artifact as a stream and compares its digest. */
-export async function verifyStoredSha256(
-  { key, sha256, size }: Pick<Artifact, 'key' | 'sha256'> & { readonly size?: number | undefined },
-  options: BytesOptions,
-): Promise<Finding[]> {
+export async function verifyStoredSha256({ key, sha256, size }: StoredFile, options: BytesOptions): Promise<Finding[]> {
   let found: string | undefined;
   try {
     const stored = options.vault.read(key, undefined, { reuseBuffer: true });

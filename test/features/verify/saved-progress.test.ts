@@ -1,9 +1,10 @@
-import { chmod, glob, mkdtemp, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { chmod, glob, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RLP } from '@ethereumjs/rlp';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { generateIdentity } from 'age-encryption';
+import { NetworkName } from '../../../src/core/names.ts';
 import { DAY_MS } from '../../../src/core/time/day.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import type { ProgressEvent } from '../../../src/features/shared/context.ts';
@@ -12,6 +13,8 @@ import { type VerifyRequest, verifyBackups } from '../../../src/features/verify/
 import { createFolderVault } from '../../../src/local/folder/folder-vault.ts';
 import { toHex } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import { forwardVault } from '../../../src/vault/access/forward.ts';
+import { readVaultFormat } from '../../../src/vault/logs/format.ts';
+import { recordResults } from '../../../src/vault/records/evidence.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { buildSealedChain, createMembers, type SealedBlock } from '../../support/chain/sealed-chain.ts';
 import { createHistoryFixture } from '../../support/chain/toy-history.ts';
@@ -65,21 +68,25 @@ function createVerifier(stored: Vault, publicKey: string, isFile: (key: string) 
   return { verify, interrupt, time };
 }
 
-describe('the backups in a folder', () => {
-  async function createSite(folder = 'vault') {
-    const memory = new MemoryVault();
-    const keys = generateKeys();
-    await writeToyBackups({ vault: memory, keys, node: 'bank' }, listTimesUpTo(new Date('2026-12-30T08:00Z'), 10, 4));
-    const vault = createFolderVault(join(cwd, folder));
-    for (const [key, bytes] of memory.objects) await vault.putOnce(key, bytes);
+const isArtifact = (key: string): boolean => key.includes('/runs/') && !key.endsWith('.json');
 
-    const isArtifact = (key: string): boolean => key.includes('/runs/') && !key.endsWith('.json');
-    const files = [...memory.objects.keys()].filter(isArtifact).sort();
-    return { ...createVerifier(vault, keys.publicKey, isArtifact), files };
-  }
+async function createBucketSite() {
+  const memory = new MemoryVault();
+  const keys = generateKeys();
+  await writeToyBackups({ vault: memory, keys, node: 'bank' }, listTimesUpTo(new Date('2026-12-30T08:00Z'), 10, 4));
 
+  const files = [...memory.objects.keys()].filter(isArtifact).sort();
+  const first = String(files[0]);
+  /** Changes the first file's bytes, but not its size or time. */
+  const rot = (): void => void memory.objects.set(first, Buffer.alloc(Number(memory.objects.get(first)?.length)));
+  return { ...createVerifier(memory, keys.publicKey, isArtifact), memory, keys, files, first, rot };
+}
+
+const DAMAGED = { status: 'violated', codes: ['BYTES_CHANGED'] };
+
+describe('the backups in a bucket', () => {
   test('are read once by an interrupted verification and its continuation, and all again by the next', async () => {
-    const { verify, interrupt, files } = await createSite();
+    const { verify, interrupt, files } = await createBucketSite();
     await interrupt(12);
     const second = await verify();
 
@@ -94,31 +101,38 @@ describe('the backups in a folder', () => {
     expect(third).not.toHaveProperty('continued');
   });
 
-  test('are read again if they were changed, even with their old size and time', async () => {
-    const { verify, interrupt, files } = await createSite();
-    const path = join(cwd, 'vault', String(files[0]));
-    await utimes(path, 1e9, 1e9);
+  test('are read again if they were written since', async () => {
+    const { verify, interrupt, memory, rot } = await createBucketSite();
     await interrupt(12);
+    rot();
+    memory.modifiedAt.setTime(memory.modifiedAt.getTime() + 1);
 
-    await chmod(path, 0o600);
-    await writeFile(path, Buffer.alloc((await stat(path)).size));
-    await utimes(path, 1e9, 1e9);
-
-    expect(await verify()).toMatchObject({ status: 'violated', codes: ['BYTES_CHANGED'], continued: {} });
+    expect(await verify()).toMatchObject(DAMAGED);
   });
 
-  test('that were damaged before the interruption are still reported', async () => {
-    const { verify, interrupt, files } = await createSite();
-    const path = join(cwd, 'vault', String(files[0]));
-    await chmod(path, 0o600);
-    await writeFile(path, Buffer.alloc((await stat(path)).size));
+  test('are read again if another command has recorded their damage', async () => {
+    const { verify, interrupt, memory, keys, first, rot, time } = await createBucketSite();
     await interrupt(12);
+    rot();
+    const network = NetworkName.parse((await readVaultFormat(memory))?.network);
+    const clock = { now: () => new Date(time.now) };
+    const writer = { vault: memory, network, signer: keys.signer, trust: new Map(), clock, by: 'read-back' };
+    await recordResults(writer, 'bank', [{ kind: 'damaged', vault: 'first', seq: 1, file: first, text: 'changed' }]);
 
-    expect(await verify()).toMatchObject({ status: 'violated', codes: ['BYTES_CHANGED'], continued: {} });
+    expect(await verify()).toMatchObject({ ...DAMAGED, continued: {} });
+  });
+
+  test('are read again if a run with --no-checkpoint has found their damage before its own interruption', async () => {
+    const { verify, interrupt, rot } = await createBucketSite();
+    await interrupt(12);
+    rot();
+    await interrupt(12, { checkpoint: false });
+
+    expect(await verify()).toMatchObject(DAMAGED);
   });
 
   test('are all read with --no-checkpoint, after a week, and if anybody could have written the progress', async () => {
-    const { verify, interrupt, files, time } = await createSite();
+    const { verify, interrupt, files, time } = await createBucketSite();
 
     await interrupt(12);
     expect((await verify({ checkpoint: false })).reads.toSorted()).toEqual(files);
@@ -132,16 +146,8 @@ describe('the backups in a folder', () => {
     expect((await verify()).reads.toSorted()).toEqual(files);
   });
 
-  test('are all read if the state folder is inside the vault, where its operator could forge the progress', async () => {
-    const { verify, interrupt, files } = await createSite('.');
-    await interrupt(12);
-
-    expect(await listProgressFiles()).toEqual([]);
-    expect((await verify()).reads.toSorted()).toEqual(files);
-  });
-
   test('are all read with another decryption key, also in a file of the same name', async () => {
-    const { verify, interrupt, files } = await createSite();
+    const { verify, interrupt, files } = await createBucketSite();
     const request = { identity: 'identity.txt' };
     const writeNewKey = async () => writeFile(join(cwd, request.identity), await generateIdentity());
     await writeNewKey();
@@ -149,6 +155,53 @@ describe('the backups in a folder', () => {
 
     await writeNewKey();
     expect((await verify(request)).reads.toSorted()).toEqual(files);
+  });
+});
+
+describe('the backups in a folder', () => {
+  async function createSite(folder = 'vault') {
+    const { memory, keys, files, rot } = await createBucketSite();
+    const vault = createFolderVault(join(cwd, folder));
+    for (const [key, bytes] of memory.objects) await vault.putOnce(key, bytes);
+
+    // Its files stay as they are, and only a read shows a change, as on a failing disk.
+    const read: Vault['read'] = (key, ...rest) => (isArtifact(key) ? memory : vault).read(key, ...rest);
+    return { ...createVerifier({ ...forwardVault(vault), read }, keys.publicKey, isArtifact), files, rot };
+  }
+
+  test('are all hashed by a continuation', async () => {
+    const { verify, interrupt, files } = await createSite();
+    await interrupt(12);
+    const second = await verify();
+
+    expect(second).toMatchObject({ status: 'proven', continued: { files: 0 } });
+    expect(second.continued?.hashedFiles).toBeGreaterThanOrEqual(8);
+    expect(second.reads.toSorted()).toEqual(files);
+    expect(second.skipped.map(({ code }) => code)).not.toContain('SINCE_INTERRUPTION');
+  });
+
+  test('are reported if they have changed without a write', async () => {
+    const { verify, interrupt, rot } = await createSite();
+    await interrupt(12);
+    rot();
+
+    expect(await verify()).toMatchObject({ ...DAMAGED, continued: {} });
+  });
+
+  test('that were damaged before the interruption are still reported', async () => {
+    const { verify, interrupt, rot } = await createSite();
+    rot();
+    await interrupt(12);
+
+    expect(await verify()).toMatchObject({ status: 'violated', codes: ['BYTES_CHANGED'], continued: {} });
+  });
+
+  test('are all read if the state folder is inside the vault, where its operator could forge the progress', async () => {
+    const { verify, interrupt, files } = await createSite('.');
+    await interrupt(12);
+
+    expect(await listProgressFiles()).toEqual([]);
+    expect((await verify()).reads.toSorted()).toEqual(files);
   });
 
   test('keep their progress while another form of the command runs', async () => {

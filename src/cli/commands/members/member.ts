@@ -63,10 +63,11 @@ export function define(command: Command, act: HandlerFactory): void {
     toStatusResult(client, await own.leaveNetwork(client)),
   );
   add('files', 'list your chains’ files, and which were delivered', runFiles).option('--chain <name>', 'only this one');
-  add('verify', 'verify every file in your bucket', runVerify)
+  add('verify', 'verify every file in your bucket; an interrupted run continues', runVerify)
     .requiredOption('--public-key <file...>', 'the operator’s key (PEM file or fingerprint), not one from the bucket')
     .option('--remember <file>', 'save the copy’s state here, so that the next run detects removed parts')
     .option('--checkpoint <file>', 'save what was verified here: later runs read the new files and a share of the old')
+    .option('--no-checkpoint', 'read everything again: ignore an interrupted run’s saved progress')
     .option('--ended <chain...>', 'chains that are no longer backed up, so their copy may be old')
     .option('--compare <other...>', 'another member’s copy, or its --remember file; detects a fork')
     .option('--genesis <file...>', 'also verify who signed the blocks; with several chains: CHAIN=FILE');
