@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import type { BenchResult } from './result.ts';
@@ -5,6 +7,7 @@ import { measureCosts } from './support/dumps/costs.ts';
 import { countDumpReaders, type LargeParticipant, startLargeParticipant } from './support/dumps/participant.ts';
 import { computeP99, timeWritesDuring } from './support/dumps/writes.ts';
 import { startCappedLink } from './support/far/database.ts';
+import { hasProgram } from './support/requirements.ts';
 import { computeMedian, measureInterleaved } from './support/rounds.ts';
 import { runCli } from './support/sites.ts';
 import { chooseSize } from './support/size.ts';
@@ -15,7 +18,7 @@ const ROUNDS = Number(process.env['ROUNDS'] ?? chooseSize(5, 1));
 const MAX_RATIO = 1.2;
 
 /** The node's own rows fill half of the cache, and the dump is larger than all of it. */
-const SETTINGS = { shared_buffers: '64MB' };
+const SETTINGS = { shared_buffers: process.env['SHARED_BUFFERS'] ?? '64MB' };
 const NODE_SQL = `CREATE TABLE contracts (id int PRIMARY KEY, n int, body text) WITH (fillfactor = 80);
   INSERT INTO contracts SELECT id, 0, repeat('x', 400) FROM generate_series(1, 55000) id;
   CREATE TABLE events (id bigserial PRIMARY KEY, body text); ANALYZE`;
@@ -26,6 +29,24 @@ const WRITE_SQL = `WITH changed AS (UPDATE contracts SET n = n + 1
 const WARM_SQL = `SELECT sum((SELECT n FROM contracts WHERE id = wanted))
   FROM generate_series(1, 5), generate_series(1, 55000, 7) wanted`;
 const MISSES_SQL = "SELECT heap_blks_read + idx_blks_read AS n FROM pg_statio_user_tables WHERE relname = 'contracts'";
+
+/** A backup behind a slow link runs on another machine, so it gets its own cores. `SHARED_CORES=1` lets all use all. */
+const LAST_CORE = availableParallelism() - 1;
+const HAS_OWN_CORES = process.env['SHARED_CORES'] === undefined && LAST_CORE > 0 && hasProgram('taskset');
+const SERVER_CORES = `0-${Math.floor((LAST_CORE - 1) / 2)}`;
+const BACKUP_CORES = `${Math.floor((LAST_CORE + 1) / 2)}-${LAST_CORE}`;
+
+function useCores(cores: string): void {
+  if (HAS_OWN_CORES) execFileSync('taskset', ['--cpu-list', '--pid', cores, String(process.pid)]);
+}
+
+/** A process inherits the cores that its parent has when it starts. */
+function startOnBackupCores<T>(start: () => T): T {
+  useCores(BACKUP_CORES);
+  const started = start();
+  useCores(SERVER_CORES);
+  return started;
+}
 
 interface Window {
   readonly times: readonly number[];
@@ -39,14 +60,18 @@ interface Window {
  * backup, and with `dumpJobs: 1`. `JOBS=2,4` adds those values of `dumpJobs`.
  */
 export async function run(): Promise<BenchResult> {
+  console.error(
+    HAS_OWN_CORES ? `the server has cores ${SERVER_CORES}, the backup ${BACKUP_CORES}` : 'all share the cores',
+  );
+  useCores(SERVER_CORES);
   await using participant = await startLargeParticipant(GIGABYTES, SETTINGS);
-  using link = await startCappedLink(participant);
+  using link = await startOnBackupCores(() => startCappedLink(participant));
   const url = link.url('participant');
 
   const sites = new Map([['default', await participant.createSite({ url })]]);
   for (const jobs of ['1', ...(process.env['JOBS']?.split(',') ?? [])])
     sites.set(`dumpJobs: ${jobs}`, await participant.createSite({ url, node: { dumpJobs: Number(jobs) } }));
-  await runCli(String(sites.get('default')), ['backup']);
+  await startOnBackupCores(() => runCli(String(sites.get('default')), ['backup']));
 
   const node = new pg.Client({ connectionString: participant.server.url('postgres') });
   await node.connect();
@@ -87,7 +112,7 @@ async function measureWindow(
 
   let times: number[] = [];
   const { serverCpuSeconds = 0, seconds = 1 } = await measureCosts(server, async () => {
-    const backup = runCli(cwd, ['backup'], { interruptAfterSeconds });
+    const backup = startOnBackupCores(() => runCli(cwd, ['backup'], { interruptAfterSeconds }));
     times = await timeWritesDuring(node, WRITE_SQL, backup);
   });
   return { times, seconds, misses: (await readMisses(node)) - missesBefore, serverCores: serverCpuSeconds / seconds };
