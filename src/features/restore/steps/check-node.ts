@@ -8,14 +8,13 @@ import { type PreparedNode, prepareSetNode } from '../../shared/nodes.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { listPostRollbackWaits } from '../failover/follow-ups.ts';
 import { isOutOfReach } from '../shared/unread.ts';
-import { compareNetworkPositions } from '../survey/compare-positions.ts';
 import {
   type ConfiguredPart,
   listConfiguredDatabasesWithInvariants,
   listInvariants,
   prepareNodeWithNewestSetFallback,
 } from '../survey/parts.ts';
-import { type RestoreCheckRequest, type RestoreCheckResult, repeatWhileWaiting } from './check-restore.ts';
+import { type CheckOptions, checkDatabases, type RestoreCheckResult } from './check-restore.ts';
 
 export interface NodeCheckResult extends RestoreCheckResult {
   /** What no database of the config shows, one sentence each. */
@@ -29,7 +28,7 @@ export interface NodeCheckResult extends RestoreCheckResult {
 export async function checkNodeWithoutPlan(
   ctx: Context,
   name: string,
-  { wait = false, toleranceSeconds }: Pick<RestoreCheckRequest, 'wait' | 'toleranceSeconds'>,
+  { wait = false, toleranceSeconds }: CheckOptions,
 ): Promise<NodeCheckResult> {
   const node = requireNamedOrOnlyNode(ctx.config, name);
   const parts = listConfiguredDatabasesWithInvariants(ctx).filter((part) => part.node === node.name);
@@ -38,21 +37,18 @@ export async function checkNodeWithoutPlan(
   const prepared = await prepareStoppedNode(ctx, node);
   // A node must run to catch up.
   const { inUse = [], unasked = [] } = wait ? {} : await findDatabasesInUse(ctx, prepared);
-  const plan = {
+  const orderOnly = new Set<string>();
+  const databases = {
     prepared,
     // The backup is not one of ours, so it has no name.
     parts: parts.map((part) => ({ ...part, choice: { kind: 'set', set: '' } as const })),
+    restores: [],
     waits: listPostRollbackWaits(parts),
-    toleranceSeconds,
-    needsWaits: wait,
-    checksOrderers: true,
     stoppedBy: ctx.clock.now().getTime(),
+    doubts: inUse,
+    onOrderOnly: (id: string) => orderOnly.add(id),
   };
-  const orderOnly = new Set<string>();
-  const result = await repeatWhileWaiting(ctx, wait, async () => {
-    const comparison = await compareNetworkPositions(ctx, { ...plan, onOrderOnly: (id) => orderOnly.add(id) }, []);
-    return { ...comparison, open: [...inUse, ...comparison.open] };
-  });
+  const result = await checkDatabases(ctx, databases, { wait, toleranceSeconds });
   return {
     ...result,
     unseen: [

@@ -14,7 +14,7 @@ import { recordAddressesReplacedByFailover } from '../records/moves.ts';
 import { recordConsistentReaders, recordPromotedStandbys, recordRestoredServers } from '../records/record.ts';
 import { type CheckablePlan, readNodePlans, toDatabasePlan } from '../shared/plan-file.ts';
 import { describeWait, formatPartId } from '../shared/wording.ts';
-import { compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
+import { type ComparedPlan, compareNetworkPositions, type NetworkComparison } from '../survey/compare-positions.ts';
 import { selectHangs } from '../survey/orderers.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../survey/parts.ts';
 import { pollWaits } from '../survey/waits.ts';
@@ -77,20 +77,36 @@ export const checkPlan = (
 ): Promise<RestoreCheckResult> =>
   'moves' in plan ? checkFailoverPlan(ctx, plan, options) : checkDatabasePlan(ctx, plan, options);
 
-async function checkDatabasePlan(
-  ctx: Context,
-  plan: DatabasePlan,
-  { wait, toleranceSeconds }: CheckOptions,
-): Promise<RestoreCheckResult> {
+async function checkDatabasePlan(ctx: Context, plan: DatabasePlan, options: CheckOptions): Promise<RestoreCheckResult> {
   const parts = listComparedParts(ctx, plan);
   // The check of a network records the restore and ends its pause, so each database must show that it is restored.
   const restores = plan.restores.map((each) => (plan.node === undefined ? each.plan : omitManualComponents(each.plan)));
   const planned = plan.node === undefined ? { waits: plan.waits } : findWaitsOfNode(ctx, plan);
-  const compared = { ...planned, parts, outside: plan.outside, toleranceSeconds, needsWaits: wait === true };
+  const record = (comparison: NetworkComparison) => recordComparison(ctx, plan, comparison);
+
+  return checkDatabases(ctx, { ...planned, parts, outside: plan.outside, restores, record }, options);
+}
+
+/** The databases that were restored, with or without a plan. */
+interface RestoredDatabases extends Omit<ComparedPlan, 'toleranceSeconds' | 'needsWaits' | 'checksOrderers'> {
+  readonly restores: readonly RestorePlan[];
+  /** Why the comparison cannot be trusted, whatever it shows. One sentence each. */
+  readonly doubts?: readonly string[];
+  readonly record?: (comparison: NetworkComparison) => Promise<void>;
+}
+
+/** The one check of restored databases: of a node or a network, by a plan or by other means. */
+export function checkDatabases(
+  ctx: Context,
+  { restores, doubts = [], record, ...databases }: RestoredDatabases,
+  { wait, toleranceSeconds }: CheckOptions,
+): Promise<RestoreCheckResult> {
+  const compared = { ...databases, toleranceSeconds, needsWaits: wait === true, checksOrderers: true };
 
   return repeatWhileWaiting(ctx, wait, async () => {
-    const comparison = await compareNetworkPositions(ctx, { ...compared, checksOrderers: true }, restores);
-    await recordComparison(ctx, plan, comparison);
+    const found = await compareNetworkPositions(ctx, compared, restores);
+    const comparison = { ...found, open: [...doubts, ...found.open] };
+    await record?.(comparison);
     return comparison;
   });
 }
@@ -162,7 +178,7 @@ async function checkFailoverPlan(
 }
 
 /** Checks once, or with `wait` until the waits are over, or can never be. */
-export async function repeatWhileWaiting(
+async function repeatWhileWaiting(
   ctx: Context,
   wait: boolean | undefined,
   check: () => Promise<NetworkComparison>,

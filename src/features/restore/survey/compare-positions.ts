@@ -56,7 +56,7 @@ export interface NetworkComparison {
 }
 
 /** The fields of a network plan that the comparison needs. */
-interface ComparedPlan extends PlannedWaits, Pick<NetworkPlan, 'outside'> {
+export interface ComparedPlan extends PlannedWaits, Pick<NetworkPlan, 'outside'> {
   readonly parts: readonly ChosenPart[];
   /** A time after the old node's stop, for databases that were restored by hand. Milliseconds since 1970. */
   readonly stoppedBy?: number;
