@@ -1,6 +1,7 @@
 import { defineError, ignoreError } from '../../../core/errors.ts';
 import { formatIsoSeconds, formatSetId } from '../../../core/names.ts';
 import type { Point } from '../../../core/restore/points.ts';
+import type { LoggedServer } from '../../../core/restore/server-steps.ts';
 import { formatPositionDrop, type Rollback } from '../../../core/sets/rollback.ts';
 import { ColdObject, type Vault } from '../../../core/vault.ts';
 import { readManifestIfIntact } from '../../../vault/logs/manifests.ts';
@@ -8,6 +9,7 @@ import type { Backup } from '../../../vault/sets/catalogue.ts';
 import { listFallsOfStates, type StateTimes } from '../../../vault/sets/falls.ts';
 import { readSetRecoveryPoint } from '../../../vault/sets/recovery-point.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
+import type { ConfiguredPart } from '../survey/parts.ts';
 
 // After a node has gone back, its newest state and the last backup from before each have something that the other lacks.
 
@@ -23,6 +25,19 @@ export interface PlannedState {
 
 export function toStateAtPoints(node: string, points: ReadonlyMap<string, Pick<Point, 'at'>>): PlannedState {
   return { node, times: new Map([...points].map(([component, { at }]) => [component, at])) };
+}
+
+/** One for each node that has a database on these servers. */
+export function listStatesOfServers(
+  parts: readonly ConfiguredPart[],
+  servers: readonly LoggedServer[],
+): PlannedState[] {
+  const times = new Map<string, Map<string, number>>();
+  for (const { id, node, component } of parts) {
+    const server = servers.find((each) => each.parts.includes(id));
+    if (server !== undefined) times.set(node, (times.get(node) ?? new Map()).set(component, server.at));
+  }
+  return [...times].map(([node, ofNode]) => ({ node, times: ofNode }));
 }
 
 /** `wanted`: the components to restore; default: all. */

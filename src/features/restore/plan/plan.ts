@@ -6,10 +6,10 @@ import type { ChainPlanResult } from '../ledgers/chain/plan.ts';
 import { OWN_RESTORES } from '../ledgers/ledgers.ts';
 import { applyDefaultNode, assertSetBelongsToNode } from '../survey/choose-set.ts';
 import { suggestArchives } from './archive-advice.ts';
-import { planWalRestoreIfArchived } from './network/logged-servers.ts';
+import { findArchivedLoss } from './network/log-survey.ts';
 import { planNetworkRestore } from './network/plan.ts';
 import type { NetworkPlanResult } from './network/plan-folder.ts';
-import { planLostNodesWithoutConfig, type VaultPlansResult } from './network/without-config.ts';
+import { planLostNodesWithoutConfig, type VaultPlansResult } from './node/lost-nodes.ts';
 import { type NodePlanResult, planNodeRestore } from './node/plan.ts';
 
 export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanResult | VaultPlansResult;
@@ -20,22 +20,20 @@ export type RestorePlanResult = NodePlanResult | ChainPlanResult | NetworkPlanRe
  */
 export const planRestore = (base: VaultContext, request: RestorePlanRequest): Promise<RestorePlanResult> =>
   request.full === true
-    ? withRecording(base, 'restore plan --full', (ctx) => choosePlanner(ctx, request))
-    : choosePlanner(base, request);
+    ? withRecording(base, 'restore plan --full', (ctx) => planAndWrite(ctx, request))
+    : planAndWrite(base, request);
 
-async function choosePlanner(ctx: VaultContext, originalRequest: RestorePlanRequest): Promise<RestorePlanResult> {
+async function planAndWrite(ctx: VaultContext, originalRequest: RestorePlanRequest): Promise<RestorePlanResult> {
   const request = await applyDefaultNode(ctx, await selectSingleLostNode(ctx, originalRequest));
   assertSetBelongsToNode(request.node, request.set);
   const configured = findConfiguredContext(ctx);
   assertOptions(request, configured?.config);
-  const servers =
-    request.at === undefined ? undefined : configured && (await planWalRestoreIfArchived(configured, request));
-  if (servers !== undefined) return servers;
+  const archived = configured && request.at !== undefined ? findArchivedLoss(configured, request) : undefined;
   try {
-    if (request.lost === undefined) return await planNodeRestore(ctx, request);
-    return await (configured === undefined
-      ? planLostNodesWithoutConfig(ctx, request)
-      : planNetworkRestore(configured, request));
+    // Only a network's plan can describe the recovery of a server from its archived log.
+    if (request.lost === undefined && archived === undefined) return await planNodeRestore(ctx, request);
+    if (configured === undefined) return await planLostNodesWithoutConfig(ctx, request);
+    return await planNetworkRestore(configured, request, archived);
   } catch (error) {
     throw suggestArchives(configured, request, error);
   }

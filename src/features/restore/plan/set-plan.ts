@@ -20,6 +20,7 @@ import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
 import type { CurrentNames } from '../../../core/restore/targets.ts';
 import { sha256 } from '../../../io/crypto/digest.ts';
+import type { SynchronizerPart } from '../../../protocols/canton/orderer/outlook.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { Backup } from '../../../vault/sets/catalogue.ts';
 import { toVerifiedSet, type VerifiedSet } from '../../../vault/verify/verified-set.ts';
@@ -28,10 +29,12 @@ import type { Context, VaultContext } from '../../shared/context.ts';
 import type { PlannedPart, Planning } from '../contracts/kind.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { addNeeds, findUnfinishedPlan, queryCurrentNames, RESTORE_KINDS } from '../kinds/kinds.ts';
+import type { Points } from '../kinds/points.ts';
 import { type ApplyCommands, formatApplyCommands } from '../shared/commands.ts';
 import { prepareNodeWithCapturedNameFallback } from '../shared/prepare-stopped.ts';
 import { LOG_END_NOTE } from '../shared/wording.ts';
 import { findChangesSinceBackup } from '../survey/changes.ts';
+import type { ConfiguredPart } from '../survey/parts.ts';
 import type { RecoverySurvey } from '../survey/stored-sets.ts';
 import { buildRecovery, toDeploymentSteps } from './build-recovery.ts';
 import { describeFallLosses, type PlannedState, toStateAtPoints, toStateOfBackup } from './falls.ts';
@@ -51,8 +54,24 @@ export interface ChosenSet extends Pick<Verdict<Backup>, 'backup' | 'accepted'> 
   readonly peerHelp?: ReadonlyMap<string, PeerHelp>;
 }
 
+/** What a survey has if its parts are the databases of the config, and not one whole node. */
+export interface SurveyedDatabases {
+  /** In the order of `parts`. */
+  readonly databases: readonly ConfiguredPart[];
+  /** The ids of the parts that the user has named as lost. */
+  readonly named: ReadonlySet<string>;
+  /** The ids of the parts that may go back, in the order in which their servers are restored. */
+  readonly sourcesFirst: readonly string[];
+  /** The points in time of a restore by transaction logs. */
+  readonly logs: Points | undefined;
+}
+
 /** What a plan is made from. */
-export interface PlanSurvey extends RecoverySurvey {
+export interface PlanSurvey extends RecoverySurvey, Partial<SurveyedDatabases> {
+  /** No backup was verified, so the rules for several sequencers have nothing to choose from. */
+  readonly isOfLogsOnly?: boolean;
+  /** By id: what such a survey knows about the sequencers and orderers of the nodes that go back. */
+  readonly synchronizerParts?: ReadonlyMap<string, SynchronizerPart>;
   /** Undefined if the node is planned without a config. */
   readonly configured: Context | undefined;
   /** The points in time of a restore by transaction logs, by component. */

@@ -45,7 +45,7 @@ export function listChosenParts(choice: Choice, survey: PlanSurvey): Synchronize
   const chosen = choice.parts.flatMap((part, index) =>
     part.component === undefined
       ? listPartsOfNode(choice.sets[0], survey)
-      : toChosenPart(part, choice.decisions[index]),
+      : toChosenPart(part, choice.decisions[index], survey),
   );
   return addLogs(chosen, survey.configured);
 }
@@ -54,19 +54,29 @@ export function listChosenParts(choice: Choice, survey: PlanSurvey): Synchronize
  * Says whether the chosen states let each sequencer order again. It changes no choice. `judged`: the ids of the
  * sequencers whose recovery together with their peers is planned.
  */
-export const listSynchronizerCautions = (
+export function listSynchronizerCautions(
   choice: Choice,
   survey: PlanSurvey,
   judged: readonly string[],
-): SynchronizerCaution[] =>
-  listCautions(listChosenParts(choice, survey), (problem) => describeAlternative(problem, choice), judged);
+): SynchronizerCaution[] {
+  const parts = listChosenParts(choice, survey);
+  const problems = findRestartProblems(parts).map((problem) => {
+    const sentences = [`${describeRestartProblem(problem)}.`, ...describeAlternative(problem, choice)];
+    return { about: formatId(problem.sequencer), text: sentences.join(' ') };
+  });
+  const risks = findForkRisks(parts).filter(({ behind }) => !behind.some((each) => judged.includes(formatId(each))));
+  const forks = risks.flatMap((risk) =>
+    risk.behind.slice(0, 1).map((first) => ({ about: formatId(first), text: `${describeForkRisk(risk)}.` })),
+  );
+  return [...problems, ...forks];
+}
 
-/** The same for a plan that restores servers from their archived logs, and needs no backup. `points`: by part id. */
-export async function listSynchronizerCautionsAtPoints(
+/** For a survey without backups: the sequencers and orderers of the nodes that go back, by id. `points`: by part id. */
+export async function readSynchronizerParts(
   ctx: Context,
   configured: readonly ConfiguredPart[],
   points: ReadonlyMap<string, Point>,
-): Promise<SynchronizerCaution[]> {
+): Promise<Map<string, SynchronizerPart>> {
   const deciding = configured.filter(({ role }) => role === SEQUENCER || role === ORDERER);
   const nodes = new Set(deciding.filter(({ id }) => points.has(id)).map(({ node }) => node));
 
@@ -74,14 +84,13 @@ export async function listSynchronizerCautionsAtPoints(
     deciding.filter(({ node }) => nodes.has(node)),
     async (part) => {
       const known = await readNewestKnownPart(ctx, part);
-      const point = points.get(part.id);
-      if (point !== undefined) return atPoint(known, point.at);
+      if (points.has(part.id)) return known;
 
       const reading = (await readLiveDatabase(ctx, part))?.reading;
       return toSurvivor(known, reading, ctx.clock.now().getTime());
     },
   );
-  return listCautions(addLogs(parts, ctx), () => []);
+  return new Map(parts.map((part) => [formatId(part), part]));
 }
 
 /** What the newest backup knows about a database, if there is one. */
@@ -94,22 +103,6 @@ async function readNewestKnownPart(ctx: Context, part: ConfiguredPart): Promise<
   const reader = { component, role, reads: config.components[component]?.reads };
   const unknown = { at: 0, reading: undefined, state: {}, isExact: false };
   return { ...reader, ...unknown, node, isRestored: true, expectsPeers: hasPeersByDefault(protocol) };
-}
-
-function listCautions(
-  parts: readonly SynchronizerPart[],
-  listAlternatives: (problem: RestartProblem) => string[],
-  judged: readonly string[] = [],
-): SynchronizerCaution[] {
-  const problems = findRestartProblems(parts).map((problem) => {
-    const sentences = [`${describeRestartProblem(problem)}.`, ...listAlternatives(problem)];
-    return { about: formatId(problem.sequencer), text: sentences.join(' ') };
-  });
-  const risks = findForkRisks(parts).filter(({ behind }) => !behind.some((each) => judged.includes(formatId(each))));
-  const forks = risks.flatMap((risk) =>
-    risk.behind.slice(0, 1).map((first) => ({ about: formatId(first), text: `${describeForkRisk(risk)}.` })),
-  );
-  return [...problems, ...forks];
 }
 
 export const formatId = ({ node, component }: SynchronizerPart): string => `${node}/${component}`;
@@ -148,9 +141,12 @@ function listPartsOfNode(chosen: ChosenSet | undefined, survey: PlanSurvey): Syn
   });
 }
 
-function toChosenPart(part: AssessedPart, decision: Decision | undefined): SynchronizerPart[] {
+function toChosenPart(part: AssessedPart, decision: Decision | undefined, survey: PlanSurvey): SynchronizerPart[] {
   const choice = decision?.choice;
   if (choice === undefined || choice.kind === 'repair') return [];
+
+  const known = survey.synchronizerParts?.get(part.id);
+  if (known !== undefined) return [choice.kind === 'time' ? atPoint(known, Date.parse(choice.at)) : known];
 
   const backups = part.verdicts.map(({ backup }) => backup);
   const findIn = (backup: Backup) =>

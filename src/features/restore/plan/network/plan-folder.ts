@@ -1,11 +1,14 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { getErrorCode } from '../../../../core/errors.ts';
-import type { Decision } from '../../../../core/restore/choose-states.ts';
 import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Notice } from '../../../../core/restore/notices.ts';
-import { findEarliestRestorePoint, type groupPointsByServer } from '../../../../core/restore/points.ts';
-import { buildRestoreStepsForAllServers, describeServerDataLoss } from '../../../../core/restore/server-steps.ts';
+import { findEarliestRestorePoint } from '../../../../core/restore/points.ts';
+import {
+  buildRestoreStepsForAllServers,
+  describeServerDataLoss,
+  type LoggedServer,
+} from '../../../../core/restore/server-steps.ts';
 import { type ListedStep, listDirections, toListedStep } from '../../../../core/restore/steps.ts';
 import { quoteShellPath } from '../../../../core/text/shell-quote.ts';
 import type { Vault } from '../../../../core/vault.ts';
@@ -19,9 +22,10 @@ import { mergePreflightItems } from '../../shared/foreseen.ts';
 import { toDatabasePlan, writePlan } from '../../shared/plan-file.ts';
 import { readUnlessVaultLost } from '../../shared/unread.ts';
 import { listHostedNeighborLosses } from '../../survey/neighbors.ts';
-import { type ConfiguredPart, prepareNodeWithNewestSetFallback } from '../../survey/parts.ts';
+import { prepareNodeWithNewestSetFallback } from '../../survey/parts.ts';
 import { buildRecovery } from '../build-recovery.ts';
-import { describeFallLosses } from '../falls.ts';
+import type { PlannedComponent } from '../components.ts';
+import { describeFallLosses, listStatesOfServers, type PlannedState } from '../falls.ts';
 import { outlineNetworkPlan } from '../outline/network.ts';
 import type { PlanOutline } from '../outline/outline.ts';
 import { joinRunbookLines } from '../runbooks/markdown.ts';
@@ -45,20 +49,15 @@ export interface NetworkPlanResult {
   readonly folder: string | null;
 }
 
-export interface PlannedComponent extends ConfiguredPart, Pick<NetworkPlan['parts'][number], 'lost'> {
-  readonly choice: Exclude<Decision['choice'], { kind: 'repair' }> | { readonly kind: 'repair'; readonly how: string };
-  readonly rejected: Decision['rejected'];
-}
-
 interface NetworkPlanInput extends Pick<NetworkPlan, 'outside' | 'cautions'> {
   readonly now: Date;
   readonly vault: Vault;
   readonly folder: string;
   readonly parts: readonly PlannedComponent[];
-  /** Absent if only servers are restored. */
-  readonly restores?: readonly SetPlan[];
+  /** Undefined if only servers are restored. */
+  readonly restores: readonly SetPlan[] | undefined;
   /** The servers that are restored from archived WAL. */
-  readonly servers: ReturnType<typeof groupPointsByServer> | undefined;
+  readonly servers: readonly LoggedServer[] | undefined;
   /** Repeated in the command that checks the restore. */
   readonly checkOptions?: CommandOptions;
 }
@@ -129,26 +128,15 @@ async function listServerLosses(ctx: Context, { vault, parts, servers = [] }: Ne
   }));
 
   return [
-    ...(await mapConcurrent(nodes, ({ name }) => listFallLossesAtPoints(vault, name, parts, ids))).flat(),
+    ...(await mapConcurrent(listStatesOfServers(parts, servers), (state) => listKnownFallLosses(vault, state))).flat(),
     ...servers.map(describeServerDataLoss),
     ...(await listHostedNeighborLosses(ctx, owners, ids)),
   ];
 }
 
 /** A log restores a server without the vault, which may have been lost with it. */
-async function listFallLossesAtPoints(
-  vault: Vault,
-  node: string,
-  parts: readonly PlannedComponent[],
-  loggedIds: readonly string[],
-): Promise<string[]> {
-  const own = parts.filter((part) => part.node === node && loggedIds.includes(part.id));
-  const times = new Map(
-    own.flatMap(({ component, choice }) =>
-      choice.kind === 'time' ? [[component, Date.parse(choice.at)] as const] : [],
-    ),
-  );
-  const read = () => describeFallLosses(vault, { node, times });
+async function listKnownFallLosses(vault: Vault, state: PlannedState): Promise<string[]> {
+  const read = () => describeFallLosses(vault, state);
   return (await readUnlessVaultLost(() => vault, read)) ?? [];
 }
 

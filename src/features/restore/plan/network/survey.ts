@@ -1,4 +1,4 @@
-import { addTransitiveReaders } from '../../../../core/restore/network-plan.ts';
+import { addTransitiveReaders, listIdsSourcesFirst } from '../../../../core/restore/network-plan.ts';
 import { addPointInTimeStates, expandLostComponents } from '../../../../core/restore/points.ts';
 import { VaultUnavailable } from '../../../../core/vault.ts';
 import { createViolation } from '../../../../core/verify/proof.ts';
@@ -7,33 +7,16 @@ import type { Backup } from '../../../../vault/sets/catalogue.ts';
 import { toVerifiedSet } from '../../../../vault/verify/verified-set.ts';
 import type { Context } from '../../../shared/context.ts';
 import type { RestorePlanRequest } from '../../contracts/request.ts';
-import {
-  mapPartIdsToWalArchiveServers,
-  mapPointsByComponent,
-  type Points,
-  resolveRestorePoints,
-} from '../../kinds/points.ts';
+import { mapPartIdsToWalArchiveServers, mapPointsByComponent, resolveRestorePoints } from '../../kinds/points.ts';
 import { readEveryByte } from '../../survey/candidates.ts';
-import {
-  type ConfiguredPart,
-  listConfiguredDatabasesWithInvariants,
-  listInvariants,
-  resolvePartIds,
-} from '../../survey/parts.ts';
+import { listConfiguredDatabasesWithInvariants, listInvariants, resolvePartIds } from '../../survey/parts.ts';
 import { listDatabaseIds, readSynchronizers } from '../../survey/sequencers.ts';
 import { selectStartedParts } from '../../survey/started-parts.ts';
 import type { SurveyOptions } from '../../survey/stored-sets.ts';
 import { surveyAffectedParts } from '../../survey/survey-parts.ts';
-import type { PlanSurvey } from '../set-plan.ts';
+import type { PlanSurvey, SurveyedDatabases } from '../set-plan.ts';
 
-export interface NetworkSurvey extends PlanSurvey {
-  /** In the order of `parts`. */
-  readonly databases: readonly ConfiguredPart[];
-  /** The ids of the parts that the user has named as lost. */
-  readonly named: ReadonlySet<string>;
-  /** The points in time of a restore by transaction logs. */
-  readonly logs: Points | undefined;
-}
+export type NetworkSurvey = PlanSurvey & SurveyedDatabases;
 
 /** Reads the states that each database of the config can have: its present one, its sets, and its log. */
 export async function surveyNetwork(
@@ -72,6 +55,7 @@ export async function surveyNetwork(
     configured: ctx,
     databases: configured,
     named: lost,
+    sourcesFirst: listIdsSourcesFirst(configured, invariants),
     logs,
     repairs: Object.assign({}, ...configured.map(({ config }) => getProtocol(config.protocol).restore.repairs)),
     withRepairs: request.withRepairs === true,

@@ -77,8 +77,9 @@ export async function chooseWithQuorums(
   }
 }
 
-async function surveySynchronizers({ configured: ctx, lost, options }: PlanSurvey): Promise<SurveyedSynchronizer[]> {
-  if (ctx === undefined) return [];
+async function surveySynchronizers(survey: PlanSurvey): Promise<SurveyedSynchronizer[]> {
+  const { configured: ctx, lost, options } = survey;
+  if (ctx === undefined || survey.isOfLogsOnly === true) return [];
 
   // The survey of a whole node names only the node.
   const parts = listConfiguredDatabasesWithInvariants(ctx, lost).filter(

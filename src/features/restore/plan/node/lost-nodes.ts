@@ -4,8 +4,8 @@ import type { VaultContext } from '../../../shared/context.ts';
 import { UsageError } from '../../../shared/usage-error.ts';
 import { assertSupportedRequest, type RestorePlanRequest } from '../../contracts/request.ts';
 import type { ChainPlanResult } from '../../ledgers/chain/plan.ts';
-import { type NodePlanResult, planNodeRestore } from '../node/plan.ts';
-import { listVaultInvariants, readDatabasesFromNewestManifests } from './vault-nodes.ts';
+import { listVaultInvariants, readDatabasesFromNewestManifests } from '../network/vault-nodes.ts';
+import { type NodePlanResult, planNodeRestore } from './plan.ts';
 
 export interface VaultPlansResult {
   readonly kind: 'nodes';
