@@ -38,6 +38,20 @@ async function plan(ctx: VaultContext, request: RestorePlanRequest) {
   return result;
 }
 
+/** Puts these databases on a server whose log reaches until after every backup. */
+async function loadContextWithArchive(roles: readonly string[]) {
+  const file = join(cwd, 'ledgerhold.yaml');
+  let config = await readFile(file, 'utf8');
+  for (const role of roles)
+    config = config.replace(`/${role}?host=${cwd}"`, (url) => `${url}, pgbackrest: { stanza: main, data: /srv/main }`);
+  await writeFile(file, config);
+  await writeFakeBackrest(join(cwd, 'bin'), {
+    backups: [{ segment: '1:1', stop: Date.parse('2026-11-01T00:00:00Z') }],
+    segments: { '1:1': [], '1:2': [Date.parse('2026-11-01T14:00:00Z')] },
+  });
+  return loadTestContext({ ...createOptions(), env: { PATH: `${join(cwd, 'bin')}:/usr/bin:/bin` } });
+}
+
 // One node with two sets. Its databases are unreachable.
 beforeEach(async () => {
   cwd = await mkdtemp(join(tmpdir(), 'ledgerhold-plan-'));
@@ -107,6 +121,19 @@ describe('planRestore', () => {
       status: 'planned',
       plans: [{ plan: { set: 'bank/2' } }],
       conflicts: [],
+    });
+  });
+
+  test('a restore from archived logs is planned without a backup and without a key', async () => {
+    const ctx = await loadContextWithArchive(ROLES);
+    await rm(join(cwd, 'signing-key.pem'));
+    await rm(join(cwd, 'vault'), { recursive: true });
+
+    const back = { lost: true, choice: { kind: 'time' }, rejected: [] };
+    expect(await plan(ctx, { node: 'bank', at: 'latest' })).toMatchObject({
+      kind: 'servers',
+      status: 'planned',
+      plan: { parts: [back, back], restores: [], recoveries: [{ parts: ['bank/participant', 'bank/app'] }] },
     });
   });
 
@@ -227,18 +254,21 @@ describe('after a node has gone back', () => {
   });
 
   test('so does a chosen time in an archived log, whose end is no choice', async () => {
-    const file = join(cwd, 'ledgerhold.yaml');
-    const archived = '", pgbackrest: { stanza: main, data: /srv/main } } }';
-    await writeFile(file, (await readFile(file, 'utf8')).replaceAll('" } }', archived));
-    await writeFakeBackrest(join(cwd, 'bin'), {
-      backups: [{ segment: '1:1', stop: Date.parse('2026-11-01T00:00:00Z') }],
-      segments: { '1:1': [], '1:2': [Date.parse('2026-11-01T14:00:00Z')] },
-    });
-    const ctx = await loadTestContext({ ...createOptions(), env: { PATH: `${join(cwd, 'bin')}:/usr/bin:/bin` } });
+    const ctx = await loadContextWithArchive(ROLES);
 
     await expect(plan(ctx, { node: 'bank', at: 'latest' })).rejects.toMatchObject(REFUSED);
     const chosen = await plan(ctx, { node: 'bank', at: '2026-11-01T13:00:00Z' });
     expect(Object(chosen).plan.loses.join()).toContain('what only bank/2 has');
+  });
+
+  test('the end of an archived log is no choice either if another database comes from a backup', async () => {
+    const ctx = await loadContextWithArchive(['participant']);
+
+    await expect(plan(ctx, { lost: ['bank'], at: 'latest' })).rejects.toMatchObject(REFUSED);
+    expect(await plan(ctx, { lost: ['bank'], at: '2026-11-01T13:00:00Z' })).toMatchObject({
+      kind: 'network',
+      plan: { parts: [{ choice: { kind: 'set' } }, { choice: { kind: 'time' } }] },
+    });
   });
 
   test('each time that the refusal of a network’s plan offers chooses the backup that it names', async () => {
