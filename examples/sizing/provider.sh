@@ -10,6 +10,7 @@ cat <<END
 network: provider
 aws: { account: '111111111111', region: eu-central-1, drills: { every: 30 days }, snapshotQuota: $((count * 41)) }
 retention: { keepLast: 6, daily: 7 }
+# Before a deployment, add your own public age key as encryption.recipients. Without it, plan warns and cdk refuses.
 secondVault:
   s3: { bucket: example-second-bucket, region: eu-west-1, account: '222222222222' }
   retention: { keepLast: 6, daily: 7 }
