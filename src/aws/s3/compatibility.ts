@@ -114,12 +114,16 @@ async function assertListingsComplete(bucket: S3Bucket): Promise<void> {
   const expected = [FIRST_TEST_KEY, SECOND_TEST_KEY].join();
   const joinKeysExceptPassedMarker = async (listedObjects: AsyncIterable<{ readonly key: string }>): Promise<string> =>
     (await Array.fromAsync(listedObjects, ({ key }) => key)).filter((key) => key !== PASSED_KEY).join();
-  const listed = await joinKeysExceptPassedMarker(listObjects(bucket, CANARY_FOLDER));
+  const [listed, listedAfterKey, listedInPages] = await Promise.all([
+    joinKeysExceptPassedMarker(listObjects(bucket, CANARY_FOLDER)),
+    joinKeysExceptPassedMarker(listObjects(bucket, CANARY_FOLDER, FIRST_TEST_KEY)),
+    joinKeysExceptPassedMarker(listOneKeyPerPage(bucket)),
+  ]);
+
   if (listed !== expected)
     throw createVaultUnfitError(bucket, 'lists fewer objects than there are, or in the wrong order');
-  if ((await joinKeysExceptPassedMarker(listObjects(bucket, CANARY_FOLDER, FIRST_TEST_KEY))) !== SECOND_TEST_KEY)
-    throw createVaultUnfitError(bucket, 'cannot begin a listing after a key');
-  if ((await joinKeysExceptPassedMarker(listOneKeyPerPage(bucket))) !== expected)
+  if (listedAfterKey !== SECOND_TEST_KEY) throw createVaultUnfitError(bucket, 'cannot begin a listing after a key');
+  if (listedInPages !== expected)
     throw createVaultUnfitError(bucket, 'repeats or skips objects on the next page of a listing');
 }
 

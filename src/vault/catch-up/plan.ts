@@ -40,6 +40,7 @@ import {
   dropRepeatedKeys,
   type ObjectToTake,
 } from './check-objects.ts';
+import { viewListedVault } from './listed-copy.ts';
 import { planRecordChanges } from './records.ts';
 import { citeKeys, listBackupRepairs, listJunkLeases, listRecordRepairs } from './repairs.ts';
 import { readHistories } from './versions.ts';
@@ -101,7 +102,8 @@ export async function planCatchUp(request: CatchUpInput): Promise<CatchUpPlan | 
   const repairs = await planRepairs(context, logs);
   // A manifest or record that will be repaired must not be taken for the start of a branch.
   const repairedKeys = new Set(repairs.take.map(({ key }) => key));
-  const repaired = viewWithRepairs(vault, copy.vault, repairedKeys);
+  const listed = histories === undefined ? vault : viewListedVault(vault, histories);
+  const repaired = viewWithRepairs(listed, copy.vault, repairedKeys);
   const found = await mapConcurrent(logs, ([log, node]) => readBranches({ ...context, vault: repaired }, log, node), 1);
   const branches = found.filter((each) => each !== undefined);
   const records = await planRecordChanges(repaired, copy, branches);

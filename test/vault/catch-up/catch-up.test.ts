@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { NetworkName, NodeName, Seq, toInstant } from '../../../src/core/names.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
@@ -100,6 +100,16 @@ async function expectBothSound(vault: MemoryVault, second: MemoryVault, network?
   for (const each of [vault, second]) expect(await verify(each)).toMatchObject({ status: 'proven', findings: [] });
   expect(await plan(vault, second, network)).toBeUndefined();
 }
+
+test('a plan does not list each of the vault’s folders again', async () => {
+  const copy = new MemoryVault();
+  await backUp(copy, [1, 2]);
+  const vault = new MemoryVault();
+  const list = jest.spyOn(vault, 'list');
+
+  expect((await plan(vault, copy))?.take).toHaveLength(copy.objects.size);
+  expect(list.mock.calls.map(([prefix]) => prefix).sort()).toEqual(['', 'keys/', 'sets/toy-1/manifests/']);
+});
 
 describe('catching up from a copy that lacks a manifest', () => {
   /** The copy has the backups of days 1, 3 and 4, and the vault the first `count` of all four. */

@@ -1,6 +1,7 @@
 import { ignoreError, readOrElse } from '../../../core/errors.ts';
 import { toInstant } from '../../../core/names.ts';
 import { isSameVault, type Vault } from '../../../core/vault.ts';
+import { memoizeSuccesses } from '../../../io/async/memoize.ts';
 import { CheckTimedOut, withTimeLimit } from '../../../io/async/time-limit.ts';
 import { createLeaseHolderId, markHolderFailed } from '../../../local/holder.ts';
 import { listKeys } from '../../../vault/access/listing.ts';
@@ -60,6 +61,8 @@ export interface FillJournal {
 export function openFillJournal(ctx: Context, request: FillRecord['request'] = {}): FillJournal {
   const { vault: location, aws } = ctx.config;
   const holder = createLeaseHolderId();
+  const openToFill = memoizeSuccesses<void, Vault>(() => openVaultToFill(location, ctx));
+  let hasRecorded = false;
   const toAbsolute = (address: string) =>
     formatVaultLocation(parseVaultLocation(address, ctx.resolvePath('.')), String);
 
@@ -73,11 +76,12 @@ export function openFillJournal(ctx: Context, request: FillRecord['request'] = {
       () => undefined,
     );
     const fields = { state, holder, request: stored, at: toInstant(ctx.clock.now()) };
-    await appendFillRecord(await openVaultToFill(location, ctx), fields, signer);
+    await appendFillRecord(await openToFill(), fields, signer);
+    hasRecorded = state !== 'ended';
   };
 
   const end = async (): Promise<void> => {
-    if ((await findOpenFill(ctx)) === undefined) return;
+    if (!hasRecorded && (await findOpenFill(ctx)) === undefined) return;
     // A bucket may forbid deletions.
     if (location.folder === undefined) return append('ended');
 
