@@ -39,7 +39,8 @@ test('if a backup’s RDS snapshot is deleted, `status` falls back to the previo
   snapshots.delete([...snapshots.keys()].at(-1) ?? '');
   const reason = expect.stringMatching(/^bank\/2: the snapshot .* is missing/);
   expect(await ask()).toMatchObject({ exit: 1, restorable: 'yes', backup: 'bank/1', reason });
-  expect((await site.cli('restore', 'plan', '--json')).stdout).toContain('"set":"bank/1"');
+  const now = new Date((await site.load()).clock.now()).toISOString();
+  expect((await site.cli('restore', 'plan', '--to', now, '--json')).stdout).toContain('"set":"bank/1"');
   site.rds.onCall(() => ({ code: 'AccessDenied' }));
   expect(await ask()).toMatchObject({ exit: 3, restorable: 'unknown' });
 });

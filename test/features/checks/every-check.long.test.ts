@@ -27,7 +27,10 @@ test('every health check is documented and has a fault injection test', () => {
 
 type Row = Fault & CheckInfo;
 
-const needsPerson = ({ alarm, isFirstDay = false }: Row): boolean => alarm !== undefined || isFirstDay;
+function getCheckExitCode({ alarm, isFirstDay = false, isUnread = false }: Row): number {
+  if (alarm !== undefined || isFirstDay) return 1;
+  return isUnread ? 3 : 0;
+}
 
 const WITHOUT_PROBES: readonly Need[] = ['vault', 'config', 'node', 'aws'];
 
@@ -60,7 +63,7 @@ async function expectInStatus(site: Site, row: Row): Promise<string> {
   expectReported(assessment, row, WITHOUT_PROBES);
   const alarming = assessment.findings.flatMap((each) => (each.alarm === undefined ? [] : [each.id]));
   expect(new Set(alarming)).toEqual(new Set(alarm === undefined ? [] : [id, ...follows]));
-  expect(checked.exit).toBe(needsPerson(row) ? 1 : 0);
+  expect(checked.exit).toBe(getCheckExitCode(row));
   const { exit, stdout, stderr } = await site.cli('status', '--verbose');
   expect(exit).toBe(0);
   expect(`${stdout}${stderr}`.replace(/\s+/g, ' ')).toMatch(needs === 'probe' ? /not checked: this machine/ : message);
@@ -89,7 +92,8 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
   const rendered = await metrics.render();
   const series = row.needs === 'probe' ? 'checks_skipped' : 'findings';
   expect(rendered).toMatch(new RegExp(`^ledgerhold_${series}\\{.*check="${row.id}"`, 'm'));
-  expect(rendered).toMatch(new RegExp(`^ledgerhold_needs_attention\\{.*\\} ${Number(needsPerson(row))}$`, 'm'));
+  const needsAttention = Number(getCheckExitCode(row) !== 0);
+  expect(rendered).toMatch(new RegExp(`^ledgerhold_needs_attention\\{.*\\} ${needsAttention}$`, 'm'));
   // The dead man's switch is the site's only receiver.
   const isRaised = assessment.findings.some(({ level }) => level !== 'show');
   if (ctx.config.notify?.deadMansSwitch !== undefined)

@@ -53,6 +53,8 @@ export interface Fault {
   readonly refusal?: RegExp;
   /** The node has no backup yet, so it needs attention without an alarm. */
   readonly isFirstDay?: boolean;
+  /** The fault keeps a check from reading, so `status --check` has no answer. */
+  readonly isUnread?: boolean;
   /** `serve` takes the backup that fixes it, and raises no alarm. */
   readonly isMendedByServe?: boolean;
   readonly doctorOptions?: readonly string[];
@@ -274,6 +276,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       site.env['STATE_DIRECTORY'] = site.resolve('public-key.pem/state');
     }),
     message: /public-key.pem/,
+    isUnread: true,
   },
   'second-vault': {
     cause: afterUsers(async (site, { node }) => {
@@ -375,6 +378,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       await query('postgres', `DROP DATABASE ${bank.database}`);
     },
     message: /does not exist/,
+    isUnread: true,
   },
   positions: {
     cause: async (site, { server }) => {
