@@ -1,6 +1,7 @@
 import type { NodeName } from '../names.ts';
 import { type ChosenPart, listRestoredParts, type NetworkPlan, type PlanPart } from './network-plan.ts';
-import type { Advice, RestorePlan } from './plan.ts';
+import type { RestorePlan } from './plan.ts';
+import { type PlanNotice } from './plan-notices.ts';
 
 /** The plan for one backup of a node, and its file. */
 export interface PlanFile {
@@ -27,7 +28,7 @@ export interface DatabasePlan extends NetworkFields {
   readonly check: string | undefined;
   /** This is one file of a network's plan, so it does not show which other nodes go back. */
   readonly isPartial: boolean;
-  readonly advice: readonly Advice[];
+  readonly advice: readonly PlanNotice[];
 }
 
 export const hasDatabases = (plan: { readonly format: string }): plan is RestorePlan | NetworkPlan =>

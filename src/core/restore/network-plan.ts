@@ -5,6 +5,7 @@ import type { Invariant } from '../sets/positions.ts';
 import { type Choice, isPairCoveredByInvariant, type Part } from './fit.ts';
 import { LeftOut } from './left-out.ts';
 import { Command, findComponentRestorePoint, type RestorePlan } from './plan.ts';
+import { PlanNotice } from './plan-notices.ts';
 import { ServerRecovery } from './server-steps.ts';
 
 const StoredChoice = z.discriminatedUnion('kind', [
@@ -80,8 +81,11 @@ export const NetworkPlan = z.strictObject({
   check: z.string(),
   /** Actions that are allowed only after the restored component has caught up to a certain time. */
   waits: z.array(z.strictObject({ id: z.string(), node: NodeName, component: ComponentName, text: z.string() })),
-  /** What the restores lose, and what a person must do afterwards. */
+  /** The messages of `losses`. */
   loses: z.array(z.string()),
+  /** What the restores lose. Absent in a plan of 0.12.0. */
+  losses: z.array(PlanNotice).optional(),
+  /** What a person must do afterwards. */
   after: z.array(z.string()),
   /** Things that the operator must check manually, each with the value to compare. */
   cautions: z.array(

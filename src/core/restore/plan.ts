@@ -21,6 +21,7 @@ import type { Invariant } from '../sets/positions.ts';
 import { Artifact } from '../sets/receipts.ts';
 import { RdsIdentifier, SnapshotReference } from '../snapshots/snapshots.ts';
 import { LeftOut } from './left-out.ts';
+import { type ComponentNotice, listMessages, PlanNotice, toLosses, toNotices } from './plan-notices.ts';
 import { describeSettingsNotRestored } from './rds-settings.ts';
 import { MAX_NAME_BYTES, type PlannedRestore, truncateUtf8 } from './state.ts';
 
@@ -99,10 +100,6 @@ const TieTask = z.strictObject({
 });
 export type TieTask = z.infer<typeof TieTask>;
 
-/** Something to do or to know after the restore. Programs read `code`, and people read `message`. */
-const Advice = z.strictObject({ code: z.string(), message: z.string() });
-export type Advice = z.infer<typeof Advice>;
-
 /** The plan for the restore of one backup. `apply` does exactly this. No code reads its sentences: facts are fields. */
 export const RestorePlan = z.strictObject({
   format: z.literal('ledgerhold/restore-plan/1'),
@@ -131,8 +128,10 @@ export const RestorePlan = z.strictObject({
         role: z.string(),
         artifact: Artifact,
         target: Target,
-        /** What a person must know before the restore, one sentence each. */
+        /** The messages of `notices`. */
         notes: z.array(z.string()).optional(),
+        /** What a person must know before the restore. */
+        notices: z.array(PlanNotice).optional(),
         /** Set if it catches up from its peers, so that its members are not restored. */
         peerHelp: z.enum(['seen', 'confirmed']).optional(),
         /** It takes the name of a stack's database, and has another major version of PostgreSQL, or may have. */
@@ -162,12 +161,15 @@ export const RestorePlan = z.strictObject({
       }),
     )
     .optional(),
+  /** The messages of `losses`. */
   loses: z.array(z.string()),
+  losses: z.array(PlanNotice),
   /** What the node recovers automatically afterwards. */
   returns: z.array(z.string()).optional(),
   /** The messages of `advice`. */
   after: z.array(z.string()),
-  advice: z.array(Advice),
+  /** What to do or to know after the restore. */
+  advice: z.array(PlanNotice),
   /** File name of the network plan that includes this plan. The node must stay stopped until all of it is applied. */
   partOf: z.string().optional(),
   /** Set by `toCurrentPlan` if the stored plan has its facts only as sentences. */
@@ -211,7 +213,7 @@ export function getRestoreMarkIdentity(
   return { manifest: plan.manifest, artifact: artifact.sha256, plan: plan.id };
 }
 
-/** Input for a plan. Targets, artifacts and notes are by component. */
+/** Input for a plan. Targets, artifacts and notices are by component. */
 export interface PlanInput {
   /** Unique for each plan. */
   readonly id: string;
@@ -220,7 +222,7 @@ export interface PlanInput {
   readonly manifest: { readonly value: Manifest; readonly sha256: Sha256 };
   readonly artifacts: Readonly<Record<string, Artifact>>;
   readonly targets: Readonly<Record<string, PlannedTarget>>;
-  readonly notes?: Readonly<Record<string, readonly string[]>>;
+  readonly notices?: Readonly<Record<string, readonly ComponentNotice[]>>;
   readonly accepted: RestorePlan['accepted'];
   readonly protocol: {
     readonly laws: readonly Invariant[];
@@ -253,6 +255,10 @@ export function buildRestorePlan(input: PlanInput): RestorePlan {
   if (wanted.length === 0) throw new NotInSet(input.only ?? '', formatSetId(node, seq));
   if (input.fitting === undefined) assertNoSourceRestoredWithoutReader(manifest, wanted, input.protocol.laws);
   assertNoPartialVolume(manifest, wanted, input.targets);
+
+  const losses = toLosses('SINCE_BACKUP', input.protocol.restore.loses);
+  if (absence !== undefined)
+    losses.unshift({ code: 'IDENTITIES', message: describeRestoreLossWithoutIdentities(absence) });
   return {
     format: 'ledgerhold/restore-plan/1',
     id: input.id,
@@ -273,28 +279,40 @@ export function buildRestorePlan(input: PlanInput): RestorePlan {
       if (artifact === undefined || target === undefined) throw new NoTarget(component);
       const planned = { component, role, artifact, target: buildTarget(target, manifest, input) };
       const dropped = planned.target.kind === 'rds' ? describeSettingsNotRestored(planned.target.snapshot) : [];
-      const notes = [...(input.notes?.[component] ?? []), ...dropped];
-      return notes.length === 0 ? planned : { ...planned, notes };
+      return addNotices(planned, [
+        ...(input.notices?.[component] ?? []),
+        ...toNotices('SETTINGS_NOT_RESTORED', dropped),
+      ]);
     }),
     // The steps follow from the finished plan.
     deployment: { kind: 'other', stop: [], start: [] },
-    loses: [
-      ...(absence === undefined ? [] : [describeRestoreLossWithoutIdentities(absence)]),
-      ...input.protocol.restore.loses,
-    ],
+    loses: listMessages(losses),
+    losses,
     ...(returns && { returns: [...returns] }),
     after: Object.values(after),
     advice: Object.entries(after).map(([code, message]) => ({ code, message })),
   };
 }
 
-export function addNotes(part: PlannedComponent, added: readonly string[]): PlannedComponent {
-  return added.length === 0 ? part : { ...part, notes: [...(part.notes ?? []), ...added] };
+export function addNotices(part: PlannedComponent, added: readonly ComponentNotice[]): PlannedComponent {
+  return added.length === 0 ? part : replaceNotices(part, [...(part.notices ?? []), ...added]);
 }
 
-export const replaceAdvice = (plan: RestorePlan, advice: Advice[]): RestorePlan => ({
+export const replaceNotices = (part: PlannedComponent, notices: PlanNotice[]): PlannedComponent => ({
+  ...part,
+  notes: listMessages(notices),
+  notices,
+});
+
+export const replaceLosses = (plan: RestorePlan, losses: PlanNotice[]): RestorePlan => ({
   ...plan,
-  after: advice.map(({ message }) => message),
+  loses: listMessages(losses),
+  losses,
+});
+
+export const replaceAdvice = (plan: RestorePlan, advice: PlanNotice[]): RestorePlan => ({
+  ...plan,
+  after: listMessages(advice),
   advice,
 });
 

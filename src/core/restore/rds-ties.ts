@@ -1,5 +1,6 @@
 import type { SnapshotKind } from '../snapshots/snapshots.ts';
 import type { TieTask } from './plan.ts';
+import { type ComponentNotice, toNotices } from './plan-notices.ts';
 
 // A tie belongs to a database itself, and not to its name, so a restored database lacks it. spec/rds-recovery.md has the sources.
 
@@ -76,13 +77,13 @@ const TASK_TIMES: Readonly<Record<TieTask['when'], string>> = {
   end: 'after the recovery,',
 };
 
-export const describeTask = ({ when, text }: TieTask): string => `${TASK_TIMES[when]} ${text}`;
+const describeTask = ({ when, text }: TieTask): string => `${TASK_TIMES[when]} ${text}`;
 
 /** What a person must do about the old database's ties. */
 export interface PlannedTies {
   readonly tasks: TieTask[];
   /** The tasks as sentences, and what could not be checked. */
-  readonly notes: string[];
+  readonly notices: ComponentNotice[];
 }
 
 export function planTies({ ties, unchecked }: DatabaseTies, names: Succession): PlannedTies {
@@ -92,7 +93,10 @@ export function planTies({ ties, unchecked }: DatabaseTies, names: Succession): 
     return `${describeUncheckedTie(names.old, each)}. If it has one, ${advice}`;
   });
 
-  return { tasks, notes: [...tasks.map(describeTask), ...doubts] };
+  return {
+    tasks,
+    notices: [...toNotices('TIE_TASK', tasks.map(describeTask)), ...toNotices('TIES_NOT_CHECKED', doubts)],
+  };
 }
 
 type Task = readonly [TieTask['when'], string];

@@ -1,10 +1,11 @@
 import type * as z from 'zod';
-import { type Advice, type PlannedComponent, RestorePlan, type TieTask } from './plan.ts';
+import { type PlannedComponent, RestorePlan, type TieTask } from './plan.ts';
+import { type ComponentNoticeCode, type PlanNotice } from './plan-notices.ts';
 
 // Release 0.12.0 has stored some facts only as sentences. No other file knows them, and they must never change here.
 
-/** A node's plan as a file or the vault has it. That of 0.12.0 has no `advice`. */
-export const StoredRestorePlan = RestorePlan.partial({ advice: true });
+/** A node's plan as a file or the vault has it. That of 0.12.0 has no `advice` and no `losses`. */
+export const StoredRestorePlan = RestorePlan.partial({ advice: true, losses: true });
 export type StoredRestorePlan = z.infer<typeof StoredRestorePlan>;
 
 const LOG_END =
@@ -32,14 +33,15 @@ const ADVICE_PATTERNS: Readonly<Record<string, RegExp>> = {
 
 /** Reads a stored plan into today's type. `toStoredPlan` takes that back, so the plan keeps its digest. */
 export function toCurrentPlan(stored: StoredRestorePlan): RestorePlan {
-  const { advice, isConverted } = stored;
-  if (advice !== undefined && isConverted === undefined) return { ...stored, advice };
+  const { advice, losses, isConverted } = stored;
+  if (advice !== undefined && losses !== undefined && isConverted === undefined) return { ...stored, advice, losses };
 
   // The digest of such a plan does not cover the fields, so only its sentences count.
   const original = omitConvertedFields(stored);
   const plan: RestorePlan = {
     ...original,
     components: original.components.map(convertComponent),
+    losses: original.loses.map((message) => ({ code: 'OTHER', message })),
     advice: original.after.map(convertAdvice),
     isConverted: true,
   };
@@ -54,9 +56,10 @@ export const toStoredPlan = (plan: { readonly format: string }): object =>
 const isConvertedPlan = (plan: object): plan is RestorePlan => 'isConverted' in plan;
 
 function omitConvertedFields(plan: StoredRestorePlan): StoredRestorePlan {
-  const { advice: _advice, isToLogEnd: _isToLogEnd, isConverted: _isConverted, ...original } = plan;
+  const { advice: _advice, losses: _losses, isToLogEnd: _isToLogEnd, isConverted: _isConverted, ...original } = plan;
   const components = plan.components.map(
-    ({ peerHelp: _peerHelp, changesVersion: _changesVersion, tasks: _tasks, ...component }) => component,
+    ({ notices: _notices, peerHelp: _peerHelp, changesVersion: _changesVersion, tasks: _tasks, ...component }) =>
+      component,
   );
   return { ...original, components };
 }
@@ -64,6 +67,8 @@ function omitConvertedFields(plan: StoredRestorePlan): StoredRestorePlan {
 function convertComponent(stored: PlannedComponent): PlannedComponent {
   const component = { ...stored };
   const sentences = stored.notes ?? [];
+  if (sentences.length > 0)
+    component.notices = sentences.map((message) => ({ code: findNoticeCode(message), message }));
 
   if (sentences.includes(SEEN_PEERS)) component.peerHelp = 'seen';
   else if (sentences.includes(CONFIRMED_PEERS)) component.peerHelp = 'confirmed';
@@ -78,7 +83,14 @@ function convertComponent(stored: PlannedComponent): PlannedComponent {
   return component;
 }
 
-function convertAdvice(sentence: string): Advice {
+function findNoticeCode(sentence: string): ComponentNoticeCode | 'OTHER' {
+  if (sentence === LOG_END) return 'LOG_END';
+  if (sentence === SEEN_PEERS || sentence === CONFIRMED_PEERS) return 'PEER_HELP';
+  if (sentence.endsWith(VERSION_CHANGE_END)) return 'VERSION_CHANGE';
+  return TASK_BEGINNINGS.some(([, beginning]) => sentence.startsWith(beginning)) ? 'TIE_TASK' : 'OTHER';
+}
+
+function convertAdvice(sentence: string): PlanNotice {
   const [code = 'OTHER'] = Object.entries(ADVICE_PATTERNS).find(([, pattern]) => pattern.test(sentence)) ?? [];
   return { code, message: sentence };
 }

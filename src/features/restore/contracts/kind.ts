@@ -2,6 +2,7 @@ import type { SetNode } from '../../../config/nodes.ts';
 import type { BackupKind } from '../../../core/kinds/kind.ts';
 import type { DatabasePlan } from '../../../core/restore/database-plan.ts';
 import type { Command, PlannedTarget, RestorePlan, Target } from '../../../core/restore/plan.ts';
+import { type ComponentNotice, type Loss } from '../../../core/restore/plan-notices.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import type { Vault } from '../../../core/vault.ts';
 import type { VerifiedSet } from '../../../vault/verify/verified-set.ts';
@@ -33,7 +34,7 @@ export interface Planning {
 export interface PlannedPart {
   readonly component: string;
   readonly target: PlannedTarget;
-  readonly notes?: string[] | undefined;
+  readonly notices?: readonly ComponentNotice[];
 }
 
 export interface PlanChoices {
@@ -93,7 +94,7 @@ export interface RestoreKind {
   /** None of these changes anything. */
   readonly plan: {
     readonly chooseTargets: (planning: Planning) => PlannedPart[] | Promise<PlannedPart[]>;
-    readonly listLosses?: (plan: RestorePlan, planning: Planning) => string[] | Promise<string[]>;
+    readonly listLosses?: (plan: RestorePlan, planning: Planning) => Loss[] | Promise<Loss[]>;
     /** Adds what the restore needs at its destination. Rejects if that is unusable. */
     readonly addNeeds?: (plan: RestorePlan, choices: PlanChoices) => Promise<RestorePlan>;
   };

@@ -1,5 +1,6 @@
 import { defineError, ignoreError } from '../../../core/errors.ts';
 import { formatIsoSeconds, formatSetId } from '../../../core/names.ts';
+import { type Loss } from '../../../core/restore/plan-notices.ts';
 import type { Point } from '../../../core/restore/points.ts';
 import type { LoggedServer } from '../../../core/restore/server-steps.ts';
 import { formatPositionDrop, type Rollback } from '../../../core/sets/rollback.ts';
@@ -108,8 +109,9 @@ function describeFallenState({ backup, times }: PlannedState, falls: readonly Ro
 }
 
 /** For the losses of a plan whose state the operator has chosen. */
-export async function describeFallLosses(vault: Vault, { node, times }: PlannedState): Promise<string[]> {
+export async function describeFallLosses(vault: Vault, { node, times }: PlannedState): Promise<Loss[]> {
   const falls = await listFallsOfStates(vault, node, times);
   if (falls.length === 0) return [];
-  return [`what only ${formatKeptBackups(falls)} has, from before ${node} went back: ${formatDrops(falls)}`];
+  const message = `what only ${formatKeptBackups(falls)} has, from before ${node} went back: ${formatDrops(falls)}`;
+  return [{ code: 'BEFORE_ROLLBACK', message }];
 }

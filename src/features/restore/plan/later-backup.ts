@@ -1,5 +1,5 @@
 import { explainTooOld } from '../../../core/restore/faults.ts';
-import { addNotes, findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
+import { addNotices, findComponentRestorePoint, type RestorePlan } from '../../../core/restore/plan.ts';
 import { findEarliestRestorePoint, OutsideLog } from '../../../core/restore/points.ts';
 import { describeChanges } from '../../../core/rotation/inventory.ts';
 import { findNewestManifest } from '../../../vault/sets/newest.ts';
@@ -34,8 +34,8 @@ export async function adaptToLaterBackup(
     changes[part.component] = { ...sincePoint, keyChanges: sinceBackup.keyChanges, isComplete: false };
 
     const known = describeChanges(sincePoint).join(', ');
-    const note = `${plan.set} is newer than this time, and supplies only the settings. Add again any packages and keys from after ${point}${known && `, which may be ${known}`}`;
-    components.push(addNotes(part, [note]));
+    const message = `${plan.set} is newer than this time, and supplies only the settings. Add again any packages and keys from after ${point}${known && `, which may be ${known}`}`;
+    components.push(addNotices(part, [{ code: 'BACKUP_AFTER_POINT', message }]));
   }
   return { ...plan, accepted, changes, components };
 }

@@ -9,12 +9,14 @@ import {
   type PeerHelp,
 } from '../../../core/restore/peer-help.ts';
 import {
-  addNotes,
+  addNotices,
   buildRestorePlan,
   PartialRestore,
   type PlanInput,
   type RestorePlan,
+  replaceLosses,
 } from '../../../core/restore/plan.ts';
+import { type ComponentNotice, type PlanNotice, toLosses, toNotices } from '../../../core/restore/plan-notices.ts';
 import { findEarliestRestorePoint, type Point, toPointInTimePlan } from '../../../core/restore/points.ts';
 import { listRdsTargets } from '../../../core/restore/rds.ts';
 import { type ListedStep, toListedStep } from '../../../core/restore/steps.ts';
@@ -133,10 +135,11 @@ export async function planSet(
       ? built
       : await adaptToLaterBackup(toPointInTimePlan(built, points, sha256), planning, request);
   const fallLosses = await describeFallLosses(vault, toPlannedState(chosen, survey, request));
-  const needy = await addNeeds(
-    { ...decided, loses: [...fallLosses, ...decided.loses] },
-    { ctx: configured, set, options: request },
-  );
+  const needy = await addNeeds(replaceLosses(decided, [...fallLosses, ...decided.losses]), {
+    ctx: configured,
+    set,
+    options: request,
+  });
   const warnings = await reportSetWarnings(planning, needy);
   const plan = await format.complete(needy, { set, file, warnings });
   const { steps, facts, notices = [] } = await buildRecovery({ ctx, vault, identity }, plan, file);
@@ -188,12 +191,15 @@ async function buildSetPlan(
     ({ component }) => wanted?.includes(component) ?? true,
   );
   for (const { warning } of restored) if (warning !== undefined) ctx.report({ type: 'warning', message: warning });
-  const listNotes = ({ component, notes = [] }: PlannedPart): string[] => [
-    ...listIdentityNotes(set, component),
-    ...restored.flatMap((each) => (each.component === component ? (each.warning ?? []) : [])),
-    ...listUnconfirmedNameNotes(planning, component),
-    ...notes,
-  ];
+  const listNotices = ({ component, notices = [] }: PlannedPart): ComponentNotice[] => {
+    const changes = restored.flatMap((each) => (each.component === component ? (each.warning ?? []) : []));
+    return [
+      ...toNotices('IDENTITY', listIdentityNotes(set, component)),
+      ...toNotices('CHANGED_SINCE_BACKUP', changes),
+      ...toNotices('NAME_NOT_CONFIRMED', listUnconfirmedNameNotes(planning, component)),
+      ...notices,
+    ];
+  };
   const input: PlanInput = {
     id: randomUUID(),
     createdAt: toInstant(now),
@@ -202,38 +208,41 @@ async function buildSetPlan(
     digest: sha256,
     artifacts: Object.fromEntries(set.proof.artifacts.map(({ component, artifact }) => [component, artifact])),
     targets: Object.fromEntries(parts.map(({ component, target }) => [component, target])),
-    notes: Object.fromEntries(parts.map((part) => [part.component, listNotes(part)])),
+    notices: Object.fromEntries(parts.map((part) => [part.component, listNotices(part)])),
     accepted: [...accepted],
     protocol: getProtocol(set.manifest.value.protocol),
     ...(fitting && { fitting }),
   };
   let built = addPeerHelp(await buildContinuablePlan(input, only, planning), peerHelp);
   if (byLog && at === 'latest') built = markAsToLogEnd(built);
-  const losses = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.listLosses?.(built, planning) ?? []));
-  return {
-    ...built,
-    changes: Object.fromEntries(restored.map((each) => [each.component, each.changes])),
-    loses: [
-      ...lacking.map((name) => `all of ${name}, which the backup does not have`),
-      ...(byLog ? [] : describeNewerBackups(passedOver.filter((each) => !each.backup.expired))),
-      ...(wanted === undefined ? await describeSurvivors(planning, built) : []),
-      ...(isCoveredByPeers(built) ? [LOCAL_CHANGES_LOSS] : built.loses),
-      ...losses.flat(),
-    ],
-  };
+  const ofKinds = await Promise.all(RESTORE_KINDS.map(async (kind) => kind.plan.listLosses?.(built, planning) ?? []));
+
+  const lacks = lacking.map((name) => `all of ${name}, which the backup does not have`);
+  const losses: PlanNotice[] = toLosses('COMPONENT_NOT_IN_BACKUP', lacks);
+  const newer = passedOver.filter((each) => !each.backup.expired);
+  if (!byLog) losses.push(...toLosses('NEWER_BACKUPS', describeNewerBackups(newer)));
+  if (wanted === undefined) losses.push(...toLosses('SURVIVING_DATABASES', await describeSurvivors(planning, built)));
+  losses.push(...(isCoveredByPeers(built) ? toLosses('LOCAL_CHANGES', [LOCAL_CHANGES_LOSS]) : built.losses));
+  losses.push(...ofKinds.flat());
+
+  const changes = Object.fromEntries(restored.map((each) => [each.component, each.changes]));
+  return replaceLosses({ ...built, changes }, losses);
 }
 
 function addPeerHelp(plan: RestorePlan, helped: ChosenSet['peerHelp']): RestorePlan {
   const components = plan.components.map((part) => {
     const peerHelp = helped?.get(`${plan.node}/${part.component}`);
-    return peerHelp === undefined ? part : { ...addNotes(part, [PEER_HELP_NOTES[peerHelp]]), peerHelp };
+    if (peerHelp === undefined) return part;
+    return { ...addNotices(part, [{ code: 'PEER_HELP', message: PEER_HELP_NOTES[peerHelp] }]), peerHelp };
   });
   return { ...plan, components };
 }
 
 function markAsToLogEnd(plan: RestorePlan): RestorePlan {
   const [first] = listRdsTargets(plan).map(([component]) => component);
-  const components = plan.components.map((part) => (part.component === first ? addNotes(part, [LOG_END_NOTE]) : part));
+  const components = plan.components.map((part) =>
+    part.component === first ? addNotices(part, [{ code: 'LOG_END', message: LOG_END_NOTE }]) : part,
+  );
   return { ...plan, components, isToLogEnd: true };
 }
 

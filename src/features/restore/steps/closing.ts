@@ -1,6 +1,7 @@
 import { tryRead } from '../../../core/errors.ts';
 import { RESTORED_AT } from '../../../core/restore/notes/databases.ts';
-import type { Advice, RestorePlan } from '../../../core/restore/plan.ts';
+import type { RestorePlan } from '../../../core/restore/plan.ts';
+import { type PlanNotice } from '../../../core/restore/plan-notices.ts';
 import { quoteShellPath } from '../../../core/text/shell-quote.ts';
 import { getProtocol } from '../../../protocols/registry.ts';
 import type { VaultContext } from '../../shared/context.ts';
@@ -14,7 +15,7 @@ const WAIT_SCOPE = { role: 'participant', settledBy: 'catch-up' };
 const WAIT_CODE = 'WAIT_FOR_CATCH_UP';
 
 /** The item with the command that waits, if a restored part has a wait. It names the plan's file, so no ledger can list it. */
-export function listWaitAdvice(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): Advice[] {
+export function listWaitAdvice(ctx: VaultContext, { protocol, components }: RestorePlan, file: string): PlanNotice[] {
   const { waits = [] } = getProtocol(protocol).restore;
   if (!waits.some(({ role }) => components.some((each) => each.role === role))) return [];
   const command = ctx.formatCommand(['restore', 'check', quoteShellPath(file), '--wait']);
@@ -22,22 +23,22 @@ export function listWaitAdvice(ctx: VaultContext, { protocol, components }: Rest
   return [{ code: WAIT_CODE, message }];
 }
 
-const findScope = ({ code }: Advice, { protocol }: RecoveredNode) =>
+const findScope = ({ code }: PlanNotice, { protocol }: RecoveredNode) =>
   code === WAIT_CODE ? WAIT_SCOPE : protocol.restore.scopes?.[code];
 
 /** Of what a plan leaves to a person, the items that concern a restored node, and that no step of the run does for it. */
 export function selectClosingItems(
-  items: readonly Advice[],
+  items: readonly PlanNotice[],
   nodes: readonly RecoveredNode[],
   steps: readonly Step[],
 ): Required<Pick<Recovery, 'after' | 'listSettled'>> {
-  const listConcerned = (item: Advice) =>
+  const listConcerned = (item: PlanNotice) =>
     nodes.filter((node) => {
       const scope = findScope(item, node);
       if (scope === undefined || !node.parts.some(({ role }) => role === (scope.role ?? role))) return false;
       return !steps.some(({ id }) => id === `${scope.settledBy}-${node.name}`);
     });
-  const listScopes = (item: Advice) => nodes.flatMap((node) => findScope(item, node) ?? []);
+  const listScopes = (item: PlanNotice) => nodes.flatMap((node) => findScope(item, node) ?? []);
   const open = items.filter((item) => listScopes(item).length === 0 || listConcerned(item).length > 0);
   const waits = open.filter((item) => listScopes(item).some(({ settledBy }) => settledBy === 'catch-up'));
   const wait = waits.length === 0 ? [] : [waits.map(({ message }) => message).join(' ')];

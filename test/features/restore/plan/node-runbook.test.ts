@@ -44,6 +44,7 @@ const plan = RestorePlan.parse({
     start: [{ run: '# start the node', why: 'as usual' }],
   },
   loses: ['users since then'],
+  losses: [{ code: 'SINCE_BACKUP', message: 'users since then' }],
   after: ['Send a ping.'],
   advice: [{ code: 'SEND_TEST', message: 'Send a ping.' }],
 });

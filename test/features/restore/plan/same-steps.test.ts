@@ -68,17 +68,26 @@ function addFacts(given: RestorePlan): RestorePlan {
 
 function reword(plan: RestorePlan): RestorePlan {
   const rewordAll = (sentences: readonly string[] = []) => sentences.map((_, index) => `Satz ${index}`);
+  const rewordNotices = (notices: RestorePlan['advice'] = []) =>
+    notices.map(({ code }, index) => ({ code, message: `Satz ${index}` }));
   return {
     ...plan,
-    components: plan.components.map((each) => ({ ...each, notes: rewordAll(each.notes) })),
+    components: plan.components.map((each) => ({
+      ...each,
+      notes: rewordAll(each.notes),
+      notices: rewordNotices(each.notices),
+    })),
     loses: rewordAll(plan.loses),
+    losses: rewordNotices(plan.losses),
     after: rewordAll(plan.after),
-    advice: plan.advice.map(({ code }, index) => ({ code, message: `Satz ${index}` })),
+    advice: rewordNotices(plan.advice),
   };
 }
 
-function toReleasedForm({ advice: _, ...plan }: RestorePlan, after = RELEASED.after.canton) {
-  return { ...plan, foreseen: [], after };
+function toReleasedForm({ advice: _, losses: _losses, ...plan }: RestorePlan, after = RELEASED.after.canton) {
+  // A network's plan has none.
+  const components = plan.components?.map(({ notices: _notices, ...component }) => component);
+  return { ...plan, components, foreseen: [], after };
 }
 
 describe('the sentences of a plan', () => {
@@ -125,6 +134,11 @@ describe('a plan of 0.12.0', () => {
       ],
       advice: codes.map((code) => ({ code })),
     });
+    const [{ notes, notices = [] }] = Object(plan).components as [RestorePlan['components'][number]];
+    expect(notices.map(({ message }) => message)).toEqual(notes);
+    expect(notices.map(({ code }) => code)).toEqual(
+      expect.arrayContaining(['LOG_END', 'PEER_HELP', 'VERSION_CHANGE', 'TIE_TASK']),
+    );
     expect(computePlanDigest(plan)).toBe(sha256(toCanonicalBytes(written)));
     expect([digest, copy.digest]).toEqual(Array(2).fill(sha256(toCanonicalBytes([written]))));
   });

@@ -1,5 +1,6 @@
 import { LedgerholdError, readOrElse } from '../../../../core/errors.ts';
-import { NoTarget, type RestorePlan } from '../../../../core/restore/plan.ts';
+import { NoTarget, type RestorePlan, replaceLosses } from '../../../../core/restore/plan.ts';
+import { toLosses } from '../../../../core/restore/plan-notices.ts';
 import { parseRestoreMark } from '../../../../core/restore/state.ts';
 import type { CurrentNames } from '../../../../core/restore/targets.ts';
 import { type PostgresSource, parseConnection } from '../../../../io/postgres/connection.ts';
@@ -25,7 +26,7 @@ export const dumpPlanner: RestoreKind['plan'] = {
   addNeeds: async (plan, { ctx, set }) => {
     // Side by side, because a lost server may hang until each connection times out.
     const [foreseen, losses] = await Promise.all([predictMissingObjects(ctx, plan, set), reportAttachments(ctx, plan)]);
-    return { ...plan, foreseen, loses: [...plan.loses, ...losses] };
+    return replaceLosses({ ...plan, foreseen }, [...plan.losses, ...toLosses('ATTACHMENTS', losses)]);
   },
 };
 

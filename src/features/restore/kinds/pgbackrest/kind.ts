@@ -1,5 +1,6 @@
 import { PGBACKREST } from '../../../../core/kinds/pgbackrest.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { type Loss } from '../../../../core/restore/plan-notices.ts';
 import { findPgBackRestReference } from '../../../../core/sets/pgbackrest.ts';
 import { ArchiveUnusable } from '../../../../io/postgres/wal/backrest.ts';
 import type { Planning, RestoreKind } from '../../contracts/kind.ts';
@@ -45,12 +46,12 @@ export const pgBackRestKind: RestoreKind = {
  * Says that a plan leaves out commits which pgBackRest may have. Asks no archive: the plan from a backup must work
  * when that does not answer.
  */
-function listUnusedLog(plan: RestorePlan, { ctx, set, node, usesLogs }: Planning): string[] {
+function listUnusedLog(plan: RestorePlan, { ctx, set, node, usesLogs }: Planning): Loss[] {
   const isArchived = (name: string) =>
     findPgBackRestConfig(node?.node.components ?? {}, name) ?? findPgBackRestReference(set.manifest.value, name);
   const archived = plan.components.map(({ component }) => component).filter(isArchived);
   if (usesLogs || archived.length === 0) return [];
   const unused = `the commits of ${archived.join(', ')} that pgBackRest has archived since the backup. To keep them, plan with ${node === undefined ? 'the config and ' : ''}\`--at latest\` instead`;
   ctx.report({ type: 'warning', message: `the plan for ${plan.node} leaves out ${unused}` });
-  return [unused];
+  return [{ code: 'ARCHIVED_LOG', message: unused }];
 }

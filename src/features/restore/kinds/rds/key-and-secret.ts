@@ -9,7 +9,7 @@ export const NeedUnusable = defineError('NeedUnusable', 'refused');
 
 /** Undefined if the database keeps the key of its backup. RDS needs that one in any case. */
 export async function chooseKey(
-  { target, notes }: Pick<Planning, 'target' | 'notes'>,
+  { target, notices }: Pick<Planning, 'target' | 'notices'>,
   own: string | undefined,
   wanted = own,
 ): Promise<string | undefined> {
@@ -27,7 +27,8 @@ export async function chooseKey(
         `RDS cannot restore ${component} without the key ${key}: ${fault}`,
         `Enable it as docs/runbooks/key-endangered.md says, or choose another ${key === own ? 'backup with --set' : 'with --use key=ARN'}.`,
       );
-    if (unseen !== undefined) notes.push(`not checked: whether the key ${key} is enabled`);
+    if (unseen !== undefined)
+      notices.push({ code: 'KEY_NOT_CHECKED', message: `not checked: whether the key ${key} is enabled` });
   }
   if (wanted === own) return undefined;
   if (kind === 'instance' && target.log !== undefined)
@@ -36,30 +37,34 @@ export async function chooseKey(
       'Restore a backup with --set, or keep the key.',
     );
   const copy = kind === 'instance' ? `, through the snapshot ${target.beside}, which you may delete afterwards` : '';
-  notes.push(`it gets the key ${wanted}${copy}`);
+  notices.push({ code: 'KEY_CHANGE', message: `it gets the key ${wanted}${copy}` });
   return wanted;
 }
 
 /** The config's master secret, unless the backup is a copy and the secret is not in its account and Region. */
-export function findOwnSecret({ target, config, location, use, notes }: Planning): string | undefined {
+export function findOwnSecret({ target, config, location, use, notices }: Planning): string | undefined {
   const isHere = (arn = '') => isInAccountAndRegion(location, arn);
   const isCopy = !isHere(target.snapshot.sourceArn);
   if (!isCopy || isHere(config.masterSecret)) return config.masterSecret;
 
   if (use.secret === undefined)
-    notes.push('its master password is that of the lost database: to set another, add --use secret=ARN');
+    notices.push({
+      code: 'PASSWORD_OF_BACKUP',
+      message: 'its master password is that of the lost database: to set another, add --use secret=ARN',
+    });
   return undefined;
 }
 
 /** A backup has the passwords of its time, and a secret may have been rotated or created again since. */
 export async function chooseSecret(
-  { ctx, target, location, use, notes }: Planning,
+  { ctx, target, location, use, notices }: Planning,
   own: string | undefined,
 ): Promise<string | undefined> {
   const chosen = use.secret;
   const secret = chosen ?? own ?? 'none';
   if (secret === 'none') {
-    if (ctx.stack !== undefined) notes.push('it has the passwords of the backup');
+    if (ctx.stack !== undefined)
+      notices.push({ code: 'PASSWORD_OF_BACKUP', message: 'it has the passwords of the backup' });
     return undefined;
   }
   const { inspectSecret } = await import('../../../../aws/secrets/secret-states.ts');
@@ -75,20 +80,26 @@ export async function chooseSecret(
       `${target.snapshot.component} cannot get its password from ${secret}: ${fault}`,
       'Restore that secret, name another with --use secret=ARN, or keep the password of the backup with --use secret=none.',
     );
-  notes.push(`its master user gets the password in ${secret}${typeof fault === 'string' ? `, but ${fault}` : ''}`);
+  notices.push({
+    code: 'PASSWORD_FROM_SECRET',
+    message: `its master user gets the password in ${secret}${typeof fault === 'string' ? `, but ${fault}` : ''}`,
+  });
   return secret;
 }
 
 /** Adds a note if the login for the database's positions will not work with the chosen secret. */
 export async function checkPositionsLogin(
-  { ctx, plan, config, notes }: Planning,
+  { ctx, plan, config, notices }: Planning,
   secret: string | undefined,
 ): Promise<void> {
   const login = selectLogin(config, { secret });
   const hasProbe = findSetNode(ctx, plan.network, plan.node)?.probe !== undefined;
   if (hasProbe) {
     if (login !== config.positions)
-      notes.push('the probe does not have that secret, so only a machine in the VPC can check its positions');
+      notices.push({
+        code: 'POSITIONS_NOT_CHECKED',
+        message: 'the probe does not have that secret, so only a machine in the VPC can check its positions',
+      });
     return;
   }
 
@@ -96,5 +107,6 @@ export async function checkPositionsLogin(
   if (!isInSecretsManager) return;
 
   const reason = await resolveLoginOrReason(ctx, login);
-  if (typeof reason === 'string') notes.push(`its positions will not be checked: ${reason}`);
+  if (typeof reason === 'string')
+    notices.push({ code: 'POSITIONS_NOT_CHECKED', message: `its positions will not be checked: ${reason}` });
 }

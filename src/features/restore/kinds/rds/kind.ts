@@ -1,6 +1,7 @@
 import { getKindOfArtifact } from '../../../../core/kinds/kinds.ts';
 import { listSnapshotReferences, RDS } from '../../../../core/kinds/rds.ts';
 import { ENDPOINT_LINE } from '../../../../core/restore/notes/databases.ts';
+import { toNotices } from '../../../../core/restore/plan-notices.ts';
 import { type Manifest } from '../../../../core/sets/manifest.ts';
 import { type SourceSettings } from '../../../../core/snapshots/snapshots.ts';
 import { type Vault } from '../../../../core/vault.ts';
@@ -57,8 +58,8 @@ async function chooseSnapshots({ configured, vault, set }: Planning): Promise<Pl
   const parts: PlannedPart[] = [];
   for (const { component, artifact } of set.proof.artifacts) {
     if (getKindOfArtifact(artifact) !== RDS) continue;
-    const { snapshot = await readSnapshotReference(vault, artifact), notes } = copies?.get(component) ?? {};
-    parts.push({ component, target: { snapshot }, notes });
+    const { snapshot = await readSnapshotReference(vault, artifact), notes = [] } = copies?.get(component) ?? {};
+    parts.push({ component, target: { snapshot }, notices: toNotices('SNAPSHOT_COPY', notes) });
   }
   return parts;
 }

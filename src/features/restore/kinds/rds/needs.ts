@@ -1,7 +1,13 @@
 import type { RdsSourceFacts } from '../../../../aws/snapshots/describe.ts';
 import type { PresentState } from '../../../../aws/snapshots/groups.ts';
 import { tryRead } from '../../../../core/errors.ts';
-import { addNotes, buildRestoredInstanceName, type RestorePlan } from '../../../../core/restore/plan.ts';
+import {
+  addNotices,
+  buildRestoredInstanceName,
+  type RestorePlan,
+  replaceLosses,
+} from '../../../../core/restore/plan.ts';
+import { type ComponentNotice, type Loss, toNotices } from '../../../../core/restore/plan-notices.ts';
 import { listRdsTargets, type RdsTarget } from '../../../../core/restore/rds.ts';
 import { chooseGroups, type RestoreNeeds } from '../../../../core/restore/rds-groups.ts';
 import { buildNewName } from '../../../../core/restore/rds-names.ts';
@@ -45,14 +51,14 @@ export async function planRdsNeeds(
   // A config with none of these keeps the settings of the backup.
   const hasNeeds = (ctx.config.aws ?? options.use) !== undefined || configured.some((each) => each.masterSecret);
 
-  // The look-ups run at once, and the rest in order, because the order of the notes is part of the plan.
+  // The look-ups run at once, and the rest in order, because the order of the notices is part of the plan.
   const databases = await mapConcurrent(
     Map.groupBy(listRdsTargets(plan), ([, each]) => each),
     async ([first, same]) => ({ first, same, tied: await lookUpTies(plan, first, findSource(ctx, plan, first).id) }),
   );
 
   let { components } = plan;
-  const loses = [...plan.loses];
+  const losses: Loss[] = [];
   for (const { first, same, tied } of databases) {
     // An earlier plan of the same backup may have left a database with other choices.
     const isChosen = (ctx.stack ?? options.use) !== undefined;
@@ -62,8 +68,8 @@ export async function planRdsNeeds(
       isChosen || mayBeOfApp ? buildNewName({ ...first.snapshot, source: first.beside }, plan, sha256) : first.beside;
     const target = { ...first, beside };
     const names = same.map(([component]) => component);
-    const notes: string[] = [];
-    const planning = startPlanning({ ctx, plan, backup, target, components: names, notes, loses }, options);
+    const notices: ComponentNotice[] = [];
+    const planning = startPlanning({ ctx, plan, backup, target, components: names, notices, losses }, options);
     const planned: PlannedDatabase = hasNeeds
       ? await planNeeds(planning, options, tied.ties)
       : { settings: target.snapshot.settings };
@@ -74,16 +80,16 @@ export async function planRdsNeeds(
       if (each.target.kind !== 'rds' || !names.includes(each.component)) return each;
 
       const snapshot = { ...each.target.snapshot, settings };
-      const part = addNotes({ ...each, target: { ...each.target, ...chosen, beside, snapshot } }, [
-        ...notes,
-        ...ties.notes,
+      const part = addNotices({ ...each, target: { ...each.target, ...chosen, beside, snapshot } }, [
+        ...notices,
+        ...ties.notices,
       ]);
       if (changesVersion === true) part.changesVersion = true;
       if (ties.tasks.length > 0) part.tasks = ties.tasks;
       return part;
     });
   }
-  return { ...plan, components, loses };
+  return replaceLosses({ ...plan, components }, [...plan.losses, ...losses]);
 }
 
 /**
@@ -136,9 +142,9 @@ async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly
   }
 
   const restored = await queryRestoredVersion(planning.target, options.at === 'latest');
-  if (restored.note !== undefined) planning.notes.push(restored.note);
+  if (restored.note !== undefined) planning.notices.push({ code: 'VERSION', message: restored.note });
   const offer = await queryVersionOffer(planning.target);
-  if (offer.state === 'replaced') planning.notes.push(offer.note);
+  if (offer.state === 'replaced') planning.notices.push({ code: 'VERSION_RETIRED', message: offer.note });
 
   // A database that takes the name of a stack's database also takes its settings, key and size.
   const { facts } = present;
@@ -146,7 +152,8 @@ async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly
   const { version } = restored;
   const changesVersion =
     inStack !== undefined && (version === undefined || !isSameMajorVersion(inStack.engineVersion, version));
-  if (changesVersion) planning.notes.push(describeVersionChange(version, inStack.engineVersion));
+  if (changesVersion)
+    planning.notices.push({ code: 'VERSION_CHANGE', message: describeVersionChange(version, inStack.engineVersion) });
 
   const adopted = adoptSettings(planning, inStack, changesVersion);
   const withGroups = await planGroups(planning, present, adopted, restored);
@@ -170,7 +177,7 @@ async function planNeeds(planning: Planning, options: RdsOptions, ties: readonly
 
 /** Undefined if RDS does not answer. If the answer is required, a second failure rejects instead. */
 async function queryPresentState(
-  { target, id, location, notes }: Planning,
+  { target, id, location, notices }: Planning,
   isAnswerRequired: boolean,
 ): Promise<PresentState | undefined> {
   const { openRestoreNeeds } = await import('../../../../aws/snapshots/open.ts');
@@ -180,13 +187,13 @@ async function queryPresentState(
   if (read.failure === undefined) return read.value;
   if (isAnswerRequired) return query();
 
-  notes.push(`its groups are not checked: ${read.failure.message}`);
+  notices.push({ code: 'GROUPS_NOT_CHECKED', message: `its groups are not checked: ${read.failure.message}` });
   return undefined;
 }
 
 /** The settings, with groups that exist and fit the restored version. Rejects like `chooseGroups`. */
 async function planGroups(
-  { ctx, plan, target, use, notes }: Planning,
+  { ctx, plan, target, use, notices }: Planning,
   present: RestoreNeeds,
   settings: SourceSettings,
   restored: RestoredVersion,
@@ -195,9 +202,11 @@ async function planGroups(
   const request = { restored, names: ctx.config.restore?.otherRegion, wanted: selectGroups(target, use) };
   const groups = await chooseGroups({ ...snapshot, settings }, present, request);
 
-  notes.push(...groups.notes, ...groups.warnings.map((text) => `it ${text}`));
-  for (const text of groups.warnings)
+  notices.push(...toNotices('GROUP_CHANGE', groups.notes));
+  for (const text of groups.warnings) {
+    notices.push({ code: 'GROUP_DEFAULT', message: `it ${text}` });
     ctx.report({ type: 'warning', message: `${plan.node}/${snapshot.component} ${text}` });
+  }
   return groups.settings;
 }
 
@@ -227,10 +236,10 @@ function findOwnKey({ target }: Planning, facts: RdsSourceFacts | undefined): st
   return source.kmsKey ?? undefined;
 }
 
-function applyInstanceClass({ use, notes }: Planning, settings: SourceSettings): SourceSettings {
+function applyInstanceClass({ use, notices }: Planning, settings: SourceSettings): SourceSettings {
   const instanceClass = use['instance-class'];
   if (instanceClass === undefined) return settings;
 
-  notes.push(`it gets the class ${instanceClass}`);
+  notices.push({ code: 'CLASS_CHANGE', message: `it gets the class ${instanceClass}` });
   return { ...settings, instanceClass };
 }

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { tryRead } from '../../../../core/errors.ts';
-import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { type RestorePlan, replaceNotices } from '../../../../core/restore/plan.ts';
+import { omitRepeats } from '../../../../core/restore/plan-notices.ts';
 import { buildRestoreTags, listRdsTargets, type RdsTarget, type SnapshotCopies } from '../../../../core/restore/rds.ts';
 import { RenameBlocked } from '../../../../core/restore/rds-names.ts';
-import { describeTask } from '../../../../core/restore/rds-ties.ts';
 import type { Context } from '../../../shared/context.ts';
 import { openRdsClientInPlanRegion } from './plan.ts';
 import { planTiesOfTarget, type QueriedTies, queryTies } from './ties.ts';
@@ -50,13 +50,12 @@ async function planRevision(
   }
 
   const tied = await queryTiesOfOld(plan, target, replaces);
-  const { tasks, notes } = planTiesOfTarget(tied, replaces.id, { ...target, replaces: undefined });
+  const { tasks, notices } = planTiesOfTarget(tied, replaces.id, { ...target, replaces: undefined });
 
   return (each) => {
     const { replaces: _, ...beside } = each.target as RdsTarget;
-    const outdated = new Set(each.tasks?.map(describeTask));
-    const otherNotes = (each.notes ?? []).filter((note) => !outdated.has(note));
-    return { ...each, target: beside, tasks, notes: [...new Set([...otherNotes, ...notes])] };
+    const others = (each.notices ?? []).filter(({ code }) => code !== 'TIE_TASK');
+    return replaceNotices({ ...each, target: beside, tasks }, omitRepeats([...others, ...notices]));
   };
 }
 

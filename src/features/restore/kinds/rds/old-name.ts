@@ -1,5 +1,6 @@
 import { deriveBackupRestrictions } from '../../../../core/restore/backup-guard.ts';
 import { describeNeighbors } from '../../../../core/restore/neighbors.ts';
+import { toLosses } from '../../../../core/restore/plan-notices.ts';
 import {
   isAuroraClusterTarget,
   isBusyOrReady,
@@ -22,7 +23,7 @@ import type { Planning } from './planning.ts';
 
 /** Whether the restored database takes the name of the one that it replaces. Only a stack's database can. */
 export async function chooseOldName(planning: Planning, options: RdsOptions, ties: readonly Tie[]): Promise<boolean> {
-  const { ctx, plan, backup, components, id, use, notes, loses } = planning;
+  const { ctx, plan, backup, components, id, use, notices, losses } = planning;
   const isDemanded = use.name !== undefined;
   if (isDemanded && ctx.stack === undefined)
     throw new UsageError('--use name=old is for the databases of a stack', 'Add --stack NAME, or leave it out.');
@@ -35,7 +36,7 @@ export async function chooseOldName(planning: Planning, options: RdsOptions, tie
   if (fixed !== undefined && isDemanded)
     throw new UsageError(`${id} cannot be renamed: ${fixed}`, 'Leave out --use name=old.');
   if (fixed !== undefined) {
-    notes.push(`it keeps its new name, because ${id} cannot be renamed: ${fixed}`);
+    notices.push({ code: 'NEW_NAME', message: `it keeps its new name, because ${id} cannot be renamed: ${fixed}` });
     return false;
   }
 
@@ -44,29 +45,33 @@ export async function chooseOldName(planning: Planning, options: RdsOptions, tie
   const node = findSetNode(ctx, plan.network, plan.node);
   const neighbors = await queryRdsNeighbors(ctx, { node, components, backup });
   if (isDemanded || neighbors.names.length === 0) {
-    loses.push(...listNeighborLosses(id, neighbors, true));
+    losses.push(...toLosses('OTHER_DATABASES', listNeighborLosses(id, neighbors, true)));
     return true;
   }
 
   const reason = `keeps its new name, because ${describeNeighbors(id, neighbors.names)}. Keep ${id}, and any RDS Proxy that leads to it. To take the whole server back instead, add --use name=old`;
-  notes.push(`it ${reason}`);
+  notices.push({ code: 'NEW_NAME', message: `it ${reason}` });
   ctx.report({ type: 'warning', message: `the restored server of ${plan.node} ${reason}` });
   return false;
 }
 
 /** A rename moves every component that has the name, so all of them must come from this one restore. */
-function mayTakeName({ ctx, plan, target, components, id, notes }: Planning): boolean {
+function mayTakeName({ ctx, plan, target, components, id, notices }: Planning): boolean {
   const fits = listRdsComponents(ctx.config).every(
     (each) =>
       (each.id === id && each.kind === target.snapshot.kind) ===
       (each.node === plan.node && components.includes(each.component)),
   );
-  if (!fits) notes.push(`it keeps its new name, because ${id} has other components or is another kind of database`);
+  if (!fits)
+    notices.push({
+      code: 'NEW_NAME',
+      message: `it keeps its new name, because ${id} has other components or is another kind of database`,
+    });
   return fits;
 }
 
 /** CloudFormation follows a database's name. Terraform follows its resource id, so it would go on managing the old one. */
-async function isOwnedByStack({ ctx, plan, target, id, notes }: Planning): Promise<boolean> {
+async function isOwnedByStack({ ctx, plan, target, id, notices }: Planning): Promise<boolean> {
   const found = await (await openRdsClientInPlanRegion(plan)).find({ ...target, beside: id });
   // A database that was deleted is not renamed, and its name is free.
   if (found === undefined || STACK_TAG in found.tags) return true;
@@ -75,9 +80,10 @@ async function isOwnedByStack({ ctx, plan, target, id, notes }: Planning): Promi
   const { moves } = deriveBackupRestrictions(await readRestoreLog(await openPlanVault(ctx, plan), plan.node));
   if (RESTORED_FROM_TAG in found.tags && moves.some(({ at, replaces }) => at === address && replaces.length === 0))
     return true;
-  notes.push(
-    `it keeps its new name, because ${id} has no tag of a CloudFormation stack. To swap the names anyway, add --use name=old`,
-  );
+  notices.push({
+    code: 'NEW_NAME',
+    message: `it keeps its new name, because ${id} has no tag of a CloudFormation stack. To swap the names anyway, add --use name=old`,
+  });
   return false;
 }
 

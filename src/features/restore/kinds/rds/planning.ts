@@ -1,6 +1,7 @@
 import type { ComponentConfig } from '../../../../config/nodes.ts';
 import type { RdsLocation } from '../../../../core/restore/other-region.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { type ComponentNotice, type Loss } from '../../../../core/restore/plan-notices.ts';
 import type { RdsTarget } from '../../../../core/restore/rds.ts';
 import type { Manifest } from '../../../../core/sets/manifest.ts';
 import type { Context } from '../../../shared/context.ts';
@@ -22,7 +23,7 @@ export interface Planning {
   readonly location: RdsLocation;
   readonly use: RdsChoices;
   /** Each step appends its remarks on this database. Their order is part of the plan. */
-  readonly notes: string[];
-  /** What the whole plan loses. */
-  readonly loses: string[];
+  readonly notices: ComponentNotice[];
+  /** What the plan loses through this database. */
+  readonly losses: Loss[];
 }

@@ -191,7 +191,7 @@ async function assertKeyUsable(
 
   const { snapshot, log, beside } = target;
   const present = log && (await queryNeeds(ctx, target)).facts;
-  await chooseKey({ target, notes: [] }, (present ?? snapshot).kmsKey ?? undefined, key);
+  await chooseKey({ target, notices: [] }, (present ?? snapshot).kmsKey ?? undefined, key);
   if (snapshot.kind === 'cluster' || key === snapshot.kmsKey) return;
 
   const copy = await (await openRdsClientInPlanRegion(plan)).snapshot({

@@ -50,7 +50,10 @@ export function planTiesOfTarget(
   { snapshot: { kind }, beside, replaces }: Pick<RdsTarget, 'snapshot' | 'beside' | 'replaces'>,
 ): PlannedTies {
   if (found.unasked !== undefined)
-    return { tasks: [], notes: [`not checked: what is tied to ${old} (${found.unasked})`] };
+    return {
+      tasks: [],
+      notices: [{ code: 'TIES_NOT_CHECKED', message: `not checked: what is tied to ${old} (${found.unasked})` }],
+    };
   return planTies(found, { kind, old, restored: replaces?.id ?? beside, keptAs: replaces?.keptAs });
 }
 

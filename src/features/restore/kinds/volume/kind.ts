@@ -2,6 +2,7 @@ import type { BackupKind } from '../../../../core/kinds/kind.ts';
 import { listData } from '../../../../core/kinds/kinds.ts';
 import { VOLUME } from '../../../../core/kinds/volume.ts';
 import type { RestorePlan } from '../../../../core/restore/plan.ts';
+import { type Loss, toLosses } from '../../../../core/restore/plan-notices.ts';
 import { listWholeServerParts } from '../../../../core/restore/targets.ts';
 import type { Reading } from '../../../../core/sets/positions.ts';
 import { parseConnection } from '../../../../io/postgres/connection.ts';
@@ -30,11 +31,11 @@ export const volumeKind: RestoreKind = {
 };
 
 /** Also for pgBackRest's backups, whose targets have the same form. */
-async function listLosses(plan: RestorePlan, { configured, node, set }: Planning): Promise<string[]> {
+async function listLosses(plan: RestorePlan, { configured, node, set }: Planning): Promise<Loss[]> {
   if (configured === undefined || node === undefined) return [];
 
   const owner = { prepared: node, backup: set.manifest.value };
-  return listHostedNeighborLosses(configured, [owner], listWholeServerParts(plan));
+  return toLosses('OTHER_DATABASES', await listHostedNeighborLosses(configured, [owner], listWholeServerParts(plan)));
 }
 
 async function buildSteps({ source: { ctx, vault, identity }, sets, nodes }: Recovering): Promise<KindSteps> {

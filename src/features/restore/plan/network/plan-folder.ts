@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { getErrorCode } from '../../../../core/errors.ts';
 import { goesBack, NetworkPlan } from '../../../../core/restore/network-plan.ts';
 import type { Notice } from '../../../../core/restore/notices.ts';
+import { type Loss, listMessages, omitRepeats, toLosses } from '../../../../core/restore/plan-notices.ts';
 import { findEarliestRestorePoint } from '../../../../core/restore/points.ts';
 import {
   buildRestoreStepsForAllServers,
@@ -84,6 +85,7 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
   const { now, vault, folder, parts, restores, servers, outside, cautions, checkOptions } = input;
   const plans = (restores ?? []).map(({ plan }) => plan);
   const file = join(folder, NETWORK_PLAN_FILE);
+  const losses = omitRepeats([...(await listServerLosses(ctx, input)), ...plans.flatMap((plan) => plan.losses)]);
   const network = NetworkPlan.parse({
     format: 'ledgerhold/network-restore-plan/1',
     createdAt: now.toISOString(),
@@ -101,7 +103,8 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
     start: [],
     check: ctx.formatCommand(['restore', 'check', quoteShellPath(file)], checkOptions),
     waits: listPostRollbackWaits(parts.filter(goesBack)),
-    loses: [...new Set([...(await listServerLosses(ctx, input)), ...plans.flatMap(({ loses }) => loses)])],
+    loses: listMessages(losses),
+    losses,
     after: [...new Set(plans.flatMap(({ after }) => after))],
     cautions,
   });
@@ -120,7 +123,7 @@ async function buildNetworkPlan(ctx: Context, input: NetworkPlanInput, isPlanned
   };
 }
 
-async function listServerLosses(ctx: Context, { vault, parts, servers = [] }: NetworkPlanInput): Promise<string[]> {
+async function listServerLosses(ctx: Context, { vault, parts, servers = [] }: NetworkPlanInput): Promise<Loss[]> {
   const ids = servers.flatMap((server) => server.parts);
   const nodes = new Set(parts.filter(({ id }) => ids.includes(id)).map(({ config }) => config));
   const owners = await mapConcurrent(nodes, async (node) => ({
@@ -129,13 +132,13 @@ async function listServerLosses(ctx: Context, { vault, parts, servers = [] }: Ne
 
   return [
     ...(await mapConcurrent(listStatesOfServers(parts, servers), (state) => listKnownFallLosses(vault, state))).flat(),
-    ...servers.map(describeServerDataLoss),
-    ...(await listHostedNeighborLosses(ctx, owners, ids)),
+    ...toLosses('SINCE_POINT', servers.map(describeServerDataLoss)),
+    ...toLosses('OTHER_DATABASES', await listHostedNeighborLosses(ctx, owners, ids)),
   ];
 }
 
 /** A log restores a server without the vault, which may have been lost with it. */
-async function listKnownFallLosses(vault: Vault, state: PlannedState): Promise<string[]> {
+async function listKnownFallLosses(vault: Vault, state: PlannedState): Promise<Loss[]> {
   const read = () => describeFallLosses(vault, state);
   return (await readUnlessVaultLost(() => vault, read)) ?? [];
 }

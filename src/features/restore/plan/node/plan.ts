@@ -1,6 +1,6 @@
 import { listPlannedChoices } from '../../../../core/restore/fitting-sets.ts';
 import { listPlannedPeerHelp } from '../../../../core/restore/peer-help.ts';
-import { addNotes, type RestorePlan, replaceAdvice } from '../../../../core/restore/plan.ts';
+import { addNotices, type RestorePlan, replaceAdvice } from '../../../../core/restore/plan.ts';
 import { getRecoveryPoint } from '../../../../core/sets/recovery-point.ts';
 import { resolveTrustedKeys } from '../../../../vault/logs/trust.ts';
 import { findNewestPassedDrill } from '../../../../vault/sets/drills.ts';
@@ -99,13 +99,13 @@ async function createNodePlan(
   };
 }
 
-/** Puts each caution into the notes of its sequencer. */
+/** Puts each caution into the notices of its sequencer. */
 function addCautions(plan: RestorePlan, cautions: readonly SynchronizerCaution[]): RestorePlan {
   const components = plan.components.map((part) => {
     const own = cautions.filter(({ about }) => about === `${plan.node}/${part.component}`);
-    return addNotes(
+    return addNotices(
       part,
-      own.map(({ text }) => text),
+      own.map(({ text }) => ({ code: 'SYNCHRONIZER', message: text })),
     );
   });
   return { ...plan, components };
