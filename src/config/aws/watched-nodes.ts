@@ -1,7 +1,7 @@
 import { type CaptureSources, listCaptureSecretArns } from '../../core/aws/capture-sources.ts';
 import { getIdentitiesSecretName } from '../../core/aws/deployed-names.ts';
 import type { WatchedNode } from '../../core/checks/watched-node.ts';
-import { IN_DUMP } from '../../core/sets/absent-identities.ts';
+import { areKeptInDump } from '../../core/sets/absent-identities.ts';
 import { getComponentSecretName } from '../../core/sets/identities-secret.ts';
 import type { BackupNode } from '../sets/backup-nodes.ts';
 
@@ -59,7 +59,9 @@ function findIdentitiesSecretName(
 }
 
 export const hasKeysInDump = (components: CaptureSources[string]): boolean =>
-  Object.values(components).some((each) => 'keptIdentities' in each && each.keptIdentities.keptElsewhere === IN_DUMP);
+  Object.values(components).some(
+    (each) => 'keptIdentities' in each && areKeptInDump(each.keptIdentities.keptElsewhere),
+  );
 
 /** Whether any component is captured as a snapshot. */
 export const hasRdsSnapshotSources = (captures: CaptureSources): boolean =>

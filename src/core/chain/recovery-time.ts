@@ -12,6 +12,12 @@ export const OPTIONS_STEP = 'choose the client’s options';
 export const CHECK_HEAD_STEP = 'check the head';
 export const getImportStepName = (first: number, last: number): string => `import blocks ${first} to ${last}`;
 
+/** A test's record has the blocks only in that name. Undefined for any other step. */
+function parseImportStepName(name: string): { first: number; last: number } | undefined {
+  const [, first, last] = /^import blocks (\d+) to (\d+)$/.exec(name) ?? [];
+  return last === undefined ? undefined : { first: Number(first), last: Number(last) };
+}
+
 /** How long it takes to bring an empty data directory to a chain's last block, on the machine of the last test. */
 export const RecoveryTime = z.strictObject({
   /** Null if no test has measured it. */
@@ -27,9 +33,9 @@ export type RecoveryTime = z.infer<typeof RecoveryTime>;
 export function sumImportSteps(steps: Readonly<DrillRecord['steps']>): { blocks: number; milliseconds: number } {
   const total = { blocks: 0, milliseconds: 0 };
   for (const { name, milliseconds } of steps) {
-    const [, first, last] = /^import blocks (\d+) to (\d+)$/.exec(name) ?? [];
-    if (last === undefined) continue;
-    total.blocks += Number(last) - Number(first) + 1;
+    const range = parseImportStepName(name);
+    if (range === undefined) continue;
+    total.blocks += range.last - range.first + 1;
     total.milliseconds += milliseconds;
   }
   return total;
@@ -52,7 +58,7 @@ export function estimateRecoveryTime(
       blocksToImport,
     };
   // A test that began with stored state says nothing about a recovery without it.
-  if (passed?.steps.some(({ name }) => name.startsWith('import blocks 0 ')) !== true)
+  if (passed?.steps.some(({ name }) => parseImportStepName(name)?.first === 0) !== true)
     return { seconds: null, blocksToImport };
   const { blocks, milliseconds } = sumImportSteps(passed.steps);
   const seconds = toSeconds(passed.rtoMilliseconds - milliseconds, milliseconds / blocks);

@@ -1,11 +1,27 @@
 import { describeHistoryReason, type HistoryReason, isHistoryReason } from '../history/reasons.ts';
 import { getKindOfId } from '../kinds/kinds.ts';
-import { GIVEN_UP_PREFIX, type Reason } from '../sets/manifest.ts';
+import { GIVEN_UP_PREFIX, type Reason, type Tombstone } from '../sets/manifest.ts';
 import { describePolicyReason, type PolicyReason } from '../sets/retention-policy.ts';
 
-/** A tombstone has only the texts of its reasons, so its readers know these two. */
+/** A tombstone has only the texts of its reasons, so these two must never change. */
 export const FORGOTTEN_TEXT = 'removed with `prune --forget`';
-export const UNCOPIED_TEXT = 'it could wait no longer for its copy in the second vault';
+const UNCOPIED_TEXT = 'it could wait no longer for its copy in the second vault';
+
+export interface ExpiryCauses {
+  /** `prune --damaged` has given the backup up. */
+  readonly isGivenUp: boolean;
+  /** `prune --forget` has removed it. */
+  readonly isForgotten: boolean;
+  /** It left before the second vault had its copy. */
+  readonly isUncopied: boolean;
+}
+
+/** The one reader of a tombstone's reasons. */
+export const parseExpiryCauses = ({ reasons }: Pick<Tombstone, 'reasons'>): ExpiryCauses => ({
+  isGivenUp: reasons.some((stored) => stored.startsWith(GIVEN_UP_PREFIX)),
+  isForgotten: reasons.includes(FORGOTTEN_TEXT),
+  isUncopied: reasons.includes(UNCOPIED_TEXT),
+});
 
 /** The text of each reason, by its code. A function's parameter has the reason's fields. */
 const TEXTS = {

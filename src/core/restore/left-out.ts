@@ -14,10 +14,20 @@ export const LeftOut = z.strictObject({
 });
 export type LeftOut = z.infer<typeof LeftOut>;
 
-/** Kinds of object whose absence silently lets a table accept invalid rows, or removes a permission. */
-const REQUIRED_OBJECT_KINDS =
-  /^(?:INDEX|(?:FK |CHECK )?CONSTRAINT|INDEX ATTACH|TRIGGER|RULE|DEFAULT(?! ACL)|POLICY|ROW SECURITY|ACL) /;
+/** The kinds of object that a decision depends on, as pg_dump names them. */
+const OBJECT_KIND =
+  /^(EXTENSION|INDEX|(?:FK |CHECK )?CONSTRAINT|TRIGGER|RULE|DEFAULT(?! ACL)|POLICY|ROW SECURITY|ACL) /;
 
-/** Whether an omitted object must be created manually before the node may start. */
+/** The one reader of `what`, which is all that the mark of a restored database has about an object's kind. */
+const parseObjectKind = ({ what }: LeftOut): string | undefined => OBJECT_KIND.exec(what)?.[1];
+
+export const isExtension = (object: LeftOut): boolean => parseObjectKind(object) === 'EXTENSION';
+
+export const isPermission = (object: LeftOut): boolean => parseObjectKind(object) === 'ACL';
+
+/**
+ * Whether an omitted object must be created manually before the node may start. Without one of those kinds, other than an
+ * extension, a table silently accepts invalid rows, or a permission is gone.
+ */
 export const isMissingRequiredObject = (leftOut: readonly LeftOut[]): boolean =>
-  leftOut.some(({ what, required }) => required === true || REQUIRED_OBJECT_KINDS.test(what));
+  leftOut.some((each) => each.required === true || (parseObjectKind(each) !== undefined && !isExtension(each)));

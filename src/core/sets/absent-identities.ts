@@ -75,13 +75,16 @@ export function findIdentitiesAbsence({ components, facts }: ManifestFacts): Abs
     const entries = Object.keys(Reason.shape).map((name) => [name, facts[`${component}.${name}`]]);
     const absence = Reason.safeParse(Object.fromEntries(entries.filter(([, value]) => value !== undefined)));
     if (absence.success)
-      return absence.data.why === IN_DUMP ? checkKeysInDump({ components, facts }, absence.data) : absence.data;
+      return areKeptInDump(absence.data.why) ? checkKeysInDump({ components, facts }, absence.data) : absence.data;
   }
   return undefined;
 }
 
 /** The place of the identities with `fromDump`. Stored backups have these words, so they never change. */
 export const IN_DUMP = 'in the participant’s dump, for `ledgerhold splice derive-identities`';
+
+/** The one reader of that place, which backups store as they do any place that the config names. */
+export const areKeptInDump = (place: string | undefined): boolean => place === IN_DUMP;
 
 /** The ids of the keys were read in the dump's own snapshot. */
 function checkKeysInDump({ components, facts }: ManifestFacts, absence: Absence): Absence {
@@ -130,7 +133,7 @@ export const describeAbsentIdentities = ({ absent, why }: Absence): string =>
 
 /** Describes what is lost by restoring a set without identities. */
 export function describeRestoreLossWithoutIdentities({ absent, why, lastIn }: Absence): string {
-  if (why === IN_DUMP) return `a file with the identities; they are ${why}`;
+  if (areKeptInDump(why)) return `a file with the identities; they are ${why}`;
   const cannot = 'onboarding the participant again from its identities, which are not in this backup';
   if (absent === 'kept-elsewhere') return `${cannot}, but kept elsewhere: ${why}`;
   return `${cannot}; ${lastIn === undefined ? 'no earlier backup has them' : `${lastIn} has them`}`;

@@ -3,9 +3,10 @@
  * search them. Everything else reads fields.
  */
 
-/** Why a part of a ledger has no copy, from the note of a backup before 0.11.0. */
-export function parseReleasedCopyCause(text: string): 'postgres' | 'peers-not-asked' | undefined {
+/** Why a part of a ledger has no copy, from a backup that has noted no cause. */
+export function parseReleasedCopyCause(text: string): 'postgres' | 'not-replicated' | 'peers-not-asked' | undefined {
   if (text.includes('its database is on PostgreSQL')) return 'postgres';
+  if (/^its database is not replicated(?!, and it has no channel)/.test(text)) return 'not-replicated';
   return text.includes('backups on AWS cannot ask its peers') ? 'peers-not-asked' : undefined;
 }
 

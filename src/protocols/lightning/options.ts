@@ -98,5 +98,5 @@ export async function readChannelsCopy(rpc: LightningRpc): Promise<LedgerCopy> {
   const why = options.some(({ value = '' }) => PLUGIN_FILE.test(value))
     ? 'the config has the plugin, but lightningd runs without it'
     : 'if its disk fails, every channel must be closed';
-  return toChannelsCopy('missing', `its database is not replicated: ${why}`);
+  return { ...toChannelsCopy('missing', `its database is not replicated: ${why}`), cause: 'not-replicated' };
 }

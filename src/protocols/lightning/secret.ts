@@ -14,6 +14,11 @@ const MNEMONIC_PATTERN = /^[a-z]{3,8}(?: [a-z]{3,8}){11,23}$/;
 
 export type SecretFormat = 'raw' | 'encrypted' | 'words' | 'words and passphrase';
 
+const LOCKED_FORMATS: readonly string[] = ['encrypted', 'words and passphrase'] satisfies SecretFormat[];
+
+/** `format`: as a backup has noted it. */
+export const needsPassphrase = (format = ''): boolean => LOCKED_FORMATS.includes(format);
+
 /** Returns the format of an `hsm_secret`, or undefined if lightningd could not use it. */
 export function detectSecretFormat(bytes: Uint8Array): SecretFormat | undefined {
   if (bytes.length === RAW_BYTES) return isZero(bytes) ? undefined : 'raw';

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { IN_DUMP } from '../../core/sets/absent-identities.ts';
+import { areKeptInDump } from '../../core/sets/absent-identities.ts';
 import { MutedCounterparties } from '../canton/counterparties.ts';
 import { IgnoredDatabases } from '../canton/other-databases.ts';
 import { CantonNode } from '../canton/quiesce.ts';
@@ -13,7 +13,7 @@ const { quiesce } = CantonNode.shape;
 export const SvNode = defineSetNodeSchema('splice-sv', {
   participant,
   identities: identities
-    .refine(({ keptElsewhere }) => keptElsewhere !== IN_DUMP, {
+    .refine(({ keptElsewhere }) => !areKeptInDump(keptElsewhere), {
       error: 'remove fromDump: a participant’s dump lacks the keys of the other nodes',
     })
     .describe(

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { FORGOTTEN_TEXT } from '../../core/decision/keep-reasons.ts';
+import { parseExpiryCauses } from '../../core/decision/keep-reasons.ts';
 import { coversSeq, type Gap } from '../../core/sets/gap.ts';
 import { Tombstone } from '../../core/sets/manifest.ts';
 import { ColdObject } from '../../core/vault.ts';
@@ -83,7 +83,8 @@ export async function copySetBackups(
     postponed = undefined;
   }
   // No newer backup will come for a node whose backups a person has removed.
-  if (postponed?.value.reasons.includes(FORGOTTEN_TEXT) === true) await copySignedDocument(pass, postponed, false);
+  if (postponed !== undefined && parseExpiryCauses(postponed.value).isForgotten)
+    await copySignedDocument(pass, postponed, false);
   if (context.damaged.size + context.damagedCopies.size > 0) await omitAcceptedLosses(context, node);
 
   return whole;

@@ -1,4 +1,4 @@
-import { UNCOPIED_TEXT } from '../../core/decision/keep-reasons.ts';
+import { parseExpiryCauses } from '../../core/decision/keep-reasons.ts';
 import { listData } from '../../core/kinds/kinds.ts';
 import { formatSetId, parseSetSeq } from '../../core/names.ts';
 import { buildControl, type Control, type RowParts } from '../../core/reports/report.ts';
@@ -65,7 +65,7 @@ async function listExpiredUncopied({ vault, policy }: ReportFacts, second: Vault
 
   return filterConcurrent(expired, async ({ seq, set }) => {
     const tombstone = await tryReadTombstone(vault, node.node, seq);
-    if (set === undefined || tombstone?.reasons.includes(UNCOPIED_TEXT) !== true) return false;
+    if (set === undefined || tombstone === undefined || !parseExpiryCauses(tombstone).isUncopied) return false;
 
     // The copy may have arrived, although it could not be recorded.
     const [first] = listArtifacts(set.manifest);

@@ -1,4 +1,5 @@
-import { GIVEN_UP_PREFIX, type Tombstone } from '../../core/sets/manifest.ts';
+import { parseExpiryCauses } from '../../core/decision/keep-reasons.ts';
+import type { Tombstone } from '../../core/sets/manifest.ts';
 import type { Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getTombstonesPrefix, parseKeyNumber } from '../layout/layout.ts';
@@ -7,9 +8,7 @@ import { readTombstone } from '../logs/manifests.ts';
 import { readOrAddFinding } from '../logs/verify-log.ts';
 
 /** Whether `prune --damaged` gave the backup up. */
-export const isGivenUp = ({ reasons }: Tombstone): boolean =>
-  // oxlint-disable-next-line ledgerhold/no-message-search -- the prefix is part of the stored format
-  reasons.some((reason) => reason.startsWith(GIVEN_UP_PREFIX));
+export const isGivenUp = (tombstone: Tombstone): boolean => parseExpiryCauses(tombstone).isGivenUp;
 
 /** Undefined if it is missing or cannot be read. Verifies no signature. */
 export const tryReadTombstone = async (vault: Vault, node: string, seq: number): Promise<Tombstone | undefined> =>

@@ -6,6 +6,7 @@ import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
 import type { RestoredDatabase, UndoneDatabase } from '../../../features/restore/shared/outcomes.ts';
+import { parseSettingName } from '../../../io/postgres/dumps/entry-sql.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
@@ -74,7 +75,7 @@ export function renderRestoredDatabases(
       `  ${component}: restored into database ${database}${keptAs === null ? '' : `; the old one is kept as ${keptAs}`}`,
       ...formatComparison(compared),
       ...lost
-        .filter((setting) => !leftOut.some(({ what }) => what.endsWith(` setting ${setting}`)))
+        .filter((setting) => !leftOut.some(({ make }) => setsForDatabase(make, setting)))
         .map((setting) => `    not copied: its setting ${setting}; only a superuser can make it`),
       ...formatProblemsWithFixSql('left out', leftOut),
     ]),
@@ -182,3 +183,6 @@ export function renderUndoneDatabases(
     ),
   ];
 }
+
+const setsForDatabase = (sql: string, setting: string): boolean =>
+  sql.startsWith('ALTER DATABASE ') && parseSettingName(sql) === setting;

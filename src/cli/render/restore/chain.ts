@@ -4,7 +4,7 @@ import type { ChainPlanResult } from '../../../features/restore/ledgers/chain/pl
 import { describePlannedTime } from '../../../features/restore/ledgers/chain/recovery-time.ts';
 import { LATE_NODE } from '../../../features/restore/ledgers/chain/steps.ts';
 import { formatTable, formatTimeAgo } from '../../../features/shared/format.ts';
-import { CLIENT_COMMANDS } from '../../../protocols/ethereum/restore/client-commands.ts';
+import { CLIENT_COMMANDS, omitStandardHazards } from '../../../protocols/ethereum/restore/client-commands.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatSurvivors } from './apply-chain.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny, formatRecoverySteps } from './steps.ts';
@@ -19,7 +19,7 @@ export function formatChainRestorePlan(result: ChainPlanResult, isVerbose: boole
   const bytes = files.reduce((sum, each) => sum + each.file.size, 0);
   const version = plan.clientVersion === undefined ? '' : ` ${plan.clientVersion}`;
   const more = steps.length - MAX_STEPS;
-  const hazards = plan.hazards.filter((each) => isVerbose || !CLIENT_COMMANDS[plan.client].hazards.includes(each));
+  const hazards = isVerbose ? plan.hazards : omitStandardHazards(plan.client, plan.hazards);
   // The last direction for a lost network is about a node that turns up later.
   const afterwards = (plan.start?.network ?? []).slice(-1);
   return [

@@ -61,3 +61,6 @@ export class SuspendedChecks {
 }
 
 export const CORRECT_ROWS = '-- first correct the rows that break it';
+
+/** The mark of a restored database has this fact only as that first line of the SQL. */
+export const hasBrokenRows = ({ make }: LeftOut): boolean => make.startsWith(CORRECT_ROWS);

@@ -1,4 +1,4 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { isExtension, type LeftOut } from '../../../core/restore/left-out.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import type { TocEntry } from '../dumps/archive-toc.ts';
 import {
@@ -128,7 +128,7 @@ export class DatabaseFiller {
       }
       if (this.context.facts.superuser) await this.assignOwner(entry);
     }
-    if (this.leftOut.some(({ what }) => what.startsWith('EXTENSION '))) await this.omitRowsOfMissingExtensions();
+    if (this.leftOut.some(isExtension)) await this.omitRowsOfMissingExtensions();
   }
 
   /** A dump has the rows of an extension's tables, but does not say which extension creates them. */

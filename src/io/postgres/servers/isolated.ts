@@ -1,6 +1,6 @@
 import type { PGlite } from '@electric-sql/pglite';
 import { LedgerholdError } from '../../../core/errors.ts';
-import { isMissingRequiredObject, type LeftOut } from '../../../core/restore/left-out.ts';
+import { isExtension, isMissingRequiredObject, isPermission, type LeftOut } from '../../../core/restore/left-out.ts';
 import type { FactQuery, Facts } from '../../../core/sets/facts.ts';
 import { type PostgresSource, parseConnection } from '../connection.ts';
 import { parseCopyLine } from '../dumps/copy-text.ts';
@@ -9,7 +9,7 @@ import { importPglite, PLAIN_DUMP } from '../dumps/pglite-dump.ts';
 import { ObjectRefused, RestoreIncomplete, RestoreUntested, UnsupportedDump } from '../errors.ts';
 import { quoteIdentifier } from '../quote.ts';
 import { type OpenedDump, openDumpForRestore, queryDatabaseFacts, type RestoreOptions } from '../restore.ts';
-import { CORRECT_ROWS } from '../restores/checks.ts';
+import { hasBrokenRows } from '../restores/checks.ts';
 import { beginReadOnlySnapshotTransaction, createFactsQuerier } from '../sessions/query-facts.ts';
 import { openSession, quoteLiteral } from '../sessions/session.ts';
 import type { Session } from '../sessions/session-port.ts';
@@ -108,7 +108,7 @@ export async function startIsolatedPostgres(options: ThrowawayOptions & ToolOpti
 
 /** What makes `restore apply` call a restore incomplete. Permissions do not count: they depend on the server's roles. */
 const listMissing = (leftOut: readonly LeftOut[]): LeftOut[] =>
-  leftOut.filter((each) => isMissingRequiredObject([each]) && !each.what.startsWith('ACL '));
+  leftOut.filter((each) => isMissingRequiredObject([each]) && !isPermission(each));
 
 function describeMissing([first, ...others]: readonly LeftOut[]): string {
   return `${first?.what} (${first?.why})${others.length === 0 ? '' : ` and ${others.length} more`}`;
@@ -117,10 +117,10 @@ function describeMissing([first, ...others]: readonly LeftOut[]): string {
 function assertNothingMissing(leftOut: readonly LeftOut[]): void {
   const missing = listMissing(leftOut);
   if (missing.length === 0) return;
-  const extensions = leftOut.filter(({ what }) => what.startsWith('EXTENSION '));
+  const extensions = leftOut.filter(isExtension);
   // Without an extension, anything may be refused, except for broken rows.
-  const refused = missing.filter(({ make, required, sqlState = '' }) =>
-    extensions.length > 0 ? make.startsWith(CORRECT_ROWS) : required && !isEnvironmentState(sqlState),
+  const refused = missing.filter((each) =>
+    extensions.length > 0 ? hasBrokenRows(each) : each.required && !isEnvironmentState(each.sqlState ?? ''),
   );
   if (refused.length > 0) throw new RestoreIncomplete(describeMissing(refused));
   throw new RestoreUntested(describeMissing([...new Set([...extensions, ...missing])]));

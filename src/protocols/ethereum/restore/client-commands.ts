@@ -259,3 +259,7 @@ const besu: ClientCommands = {
 };
 
 export const CLIENT_COMMANDS: Readonly<Record<Client, ClientCommands>> = { geth, quorum, besu };
+
+/** Leaves out the hazards that every plan for this client has. A stored plan has only their texts. */
+export const omitStandardHazards = (client: keyof typeof CLIENT_COMMANDS, hazards: readonly string[]): string[] =>
+  hazards.filter((each) => !CLIENT_COMMANDS[client].hazards.includes(each));

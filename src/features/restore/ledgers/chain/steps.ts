@@ -2,7 +2,7 @@ import { dirname, join } from 'node:path';
 import { CHAIN_HAZARDS, type ChainRestorePlan } from '../../../../core/restore/chain-plan.ts';
 import type { Command } from '../../../../core/restore/plan.ts';
 import { byHand, DONE } from '../../../../core/restore/steps.ts';
-import { CLIENT_COMMANDS } from '../../../../protocols/ethereum/restore/client-commands.ts';
+import { CLIENT_COMMANDS, omitStandardHazards } from '../../../../protocols/ethereum/restore/client-commands.ts';
 import {
   CONSENSUS_CLIENT_FILES,
   detectProofOfStake,
@@ -30,7 +30,7 @@ export async function buildChainRecovery(source: StepSource, plan: ChainRestoreP
   if (job.paths.datadir === NO_DATADIR && source.checksOnly !== true)
     throw new UsageError('the node’s data directory is not known', NAME_DATADIR);
   const { node, set, head, saved, clientVersion } = plan;
-  const { title, hazards } = CLIENT_COMMANDS[job.plan.client];
+  const { title } = CLIENT_COMMANDS[job.plan.client];
   return {
     nodes: [node],
     summary: [
@@ -39,7 +39,7 @@ export async function buildChainRecovery(source: StepSource, plan: ChainRestoreP
     facts: [
       ...describePlannedTime(plan),
       ...(clientVersion === undefined ? [] : [`The network ran ${title} ${clientVersion}.`]),
-      ...plan.hazards.filter((each) => !hazards.includes(each)),
+      ...omitStandardHazards(job.plan.client, plan.hazards),
     ],
     loses: [`blocks after ${(saved?.last ?? head).number}, unless another node has them`],
     steps: listChainSteps(job),

@@ -12,6 +12,7 @@ import {
   WALLET_FIRST_BLOCK,
 } from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
+import { type LedgerCopy, parseCopyNotes } from '../../../../core/sets/ledger-copies.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { getDatabasePath, getLastOptionValue } from '../../../../protocols/lightning/lightningd-config.ts';
 import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
@@ -195,7 +196,7 @@ export async function checkReplica(run: RunState, target: LightningTarget): Prom
     if (status.newerVersion !== undefined && status.maySpool !== true && !status.connected) return DONE;
 
     const doubts = unread.map((why) => `${why}. Go on only if the replica was neither replaced nor rolled back`);
-    if (facts['settings.copy.channels']?.startsWith('missing: its database') === true)
+    if (parseCopyNotes(facts).copies.some(ranWithoutPlugin))
       doubts.push('at the backup, the node ran without the plugin. Go on only if it has sent a snapshot since');
     // The connection of a machine that lost its power can stay open.
     if (status.connected)
@@ -331,3 +332,6 @@ export async function forgetReplica({ folder }: LightningTarget): Promise<void> 
   const settings = join(folder, SETTINGS_FILE);
   if (existsSync(settings)) await rename(settings, `${settings}.old`);
 }
+
+const ranWithoutPlugin = ({ state, cause }: LedgerCopy): boolean =>
+  state === 'missing' && (cause === 'not-replicated' || cause === 'postgres');

@@ -4,6 +4,7 @@ import type { Command } from '../../../../core/restore/plan.ts';
 import { byHand, cannotTell, DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import type { LightningRpc } from '../../../../protocols/lightning/rpc.ts';
+import { needsPassphrase } from '../../../../protocols/lightning/secret.ts';
 import { getSetLedger } from '../../../../protocols/registry.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
 import { formatLightningdArgsSuffix, listFolderArgs } from '../../../lightning/use-cases/local-node.ts';
@@ -121,7 +122,7 @@ function describeStart({ folder, isClosing, manifest: { facts } }: LightningTarg
     facts['settings.args'] === undefined
       ? [['lightningd', ...listFolderArgs(folder, [])], 'add its usual options, such as --conf and --wallet']
       : [['sh', `${folder}/${START_SCRIPT}`], '`restore run` writes this file, with the old node’s command line'];
-  const passphrase = /encrypted|passphrase/.test(facts['hsm-secret.form'] ?? '') ? ' It needs its passphrase.' : '';
+  const passphrase = needsPassphrase(facts['hsm-secret.form']) ? ' It needs its passphrase.' : '';
   const unit = isClosing ? 'remove `lightning check` from its unit' : '`ledgerhold lightning setup` prints its lines';
   return { run: words.map(quoteShellArg).join(' '), why: `${what}.${passphrase} For systemd, ${unit}` };
 }

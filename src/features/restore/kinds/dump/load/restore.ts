@@ -1,5 +1,6 @@
 import { LedgerholdError } from '../../../../../core/errors.ts';
 import type { ByteFilter, Clock } from '../../../../../core/ports.ts';
+import { isExtension } from '../../../../../core/restore/left-out.ts';
 import type { RestorePlan } from '../../../../../core/restore/plan.ts';
 import type { LoadProgress } from '../../../../../core/restore/progress.ts';
 import type { Comparison, RowCounts } from '../../../../../core/sets/comparison.ts';
@@ -296,7 +297,7 @@ async function retryRefusedExtensions(
   const { component, target, source, server } = destination;
   const mark = await readMark(destination, marked);
   const before = mark?.leftOut ?? [];
-  if (!before.some(({ what, required }) => required === true && what.startsWith('EXTENSION '))) return;
+  if (!before.some((each) => each.required === true && isExtension(each))) return;
   try {
     const dump = await openDumpForRestore(component.artifact.content, openDump());
     try {
