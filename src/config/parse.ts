@@ -56,7 +56,10 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
   if (!parsed.success) {
     const problems = toProblems(parsed.error, sourceMap);
     const onAws = isObject(withDefaults) && 'aws' in withDefaults;
-    throw new ConfigInvalid(file, onAws ? problems.map(addCdkOutputsHintIfMissing) : problems);
+    throw new ConfigInvalid(
+      file,
+      onAws ? problems.map((each) => addCdkOutputsHintIfMissing(each, withDefaults)) : problems,
+    );
   }
   const assertNone = (found: Iterable<PathProblem>): void => {
     const problems = Array.from(found, ([path, message, options]) => createProblem(path, message, sourceMap, options));
@@ -73,8 +76,8 @@ export function parseConfig(file: string, text: string, { defaults, validate }: 
 }
 
 /** `cdk deploy` creates the vault and its keys, so the message for these missing sections points to its outputs. */
-const addCdkOutputsHintIfMissing = (problem: ConfigProblem): ConfigProblem =>
-  ['vault', 'signing', 'encryption'].includes(problem.path) && problem.message === MISSING
+const addCdkOutputsHintIfMissing = (problem: ConfigProblem, config: object): ConfigProblem =>
+  ['vault', 'signing', 'encryption'].includes(problem.path) && !(problem.path in config)
     ? { ...problem, message: `${MISSING}: after \`cdk deploy\`, \`ledgerhold init --outputs FILE\` writes it` }
     : problem;
 

@@ -2,6 +2,7 @@ import { getErrorMessage } from '../../core/errors.ts';
 import { RecoveryRunJson } from '../../features/restore/run/json.ts';
 import { runRestorePlan } from '../commands/restore/plan.ts';
 import { runRestore } from '../commands/restore/run.ts';
+import { isLineOfCompletedStep } from '../render/restore/run.ts';
 import { VALIDATOR_NODE } from './network/config.ts';
 import { PARTICIPANT_DATABASE, type PostgresEngine } from './network/engines.ts';
 import { formatDroppedTablesNotice, formatOffsetsAfterRestart, formatRestoreSkipped } from './render.ts';
@@ -30,10 +31,14 @@ export async function runRestoreDemo(
   for (const line of formatDroppedTablesNotice(damage)) cli.note(line);
   const file = `${DEMO_FOLDER}/restore.json`;
   const { identity } = DEMO_FILES;
-  const plan = await runStep('restore plan: choose the backup', 0, () => runRestorePlan(cli, { identity, out: file }));
+  const plan = await runStep('restore plan: choose the backup', 0, async () => {
+    const result = await runRestorePlan(cli, { identity, out: file });
+    // `restore run` repeats the steps of its plan.
+    return { ...result, text: result.text.slice(0, result.text.indexOf('')) };
+  });
   const steps: string[] = [];
   const note = (line: string) => {
-    if (line.includes('✓') && !line.includes('done earlier')) steps.push(line);
+    if (isLineOfCompletedStep(line)) steps.push(line);
     cli.note(line);
   };
   // Without a terminal, the run stops at the start of the toy, which lives in this process.

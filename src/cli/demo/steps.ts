@@ -17,15 +17,11 @@ export const silenceProgress = (cli: CliContext): CliContext => ({
 });
 
 export function createPrintingStepRunner(cli: CliContext): RunDemoStep {
-  /** `restore run` repeats the steps of its plan. */
-  const shorten = (title: string, text: readonly string[]) =>
-    // oxlint-disable-next-line ledgerhold/no-message-search -- the title is a command
-    title.startsWith('restore plan') ? text.slice(0, text.indexOf('')) : text;
   return async (title, exit, command) => {
     cli.note('');
     cli.note(`— ${title}`);
     const result = await command();
-    for (const line of shorten(title, result.text)) cli.note(`  ${line}`);
+    for (const line of result.text) cli.note(`  ${line}`);
     return assertExitCode(title, exit, result);
   };
 }

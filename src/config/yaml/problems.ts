@@ -123,9 +123,12 @@ function toFindingsOfClosestUnionVariant(
   // A list of valid words would hide the other forms, which the union's own advice names.
   const { candidates, word = '' } = findings[0] ?? {};
   const isFarFromWords = candidates !== undefined && findNearestWord(word, candidates) === undefined;
-  const hasOwnAdvice = issue.message.startsWith('write ');
+  const hasOwnAdvice = issue.message !== ZOD_UNION_MESSAGE;
   return ofType.length === 0 && isFarFromWords && hasOwnAdvice ? [{ path, message: issue.message }] : findings;
 }
+
+/** What zod says about a union that has no message of its own. */
+const ZOD_UNION_MESSAGE = 'Invalid input';
 
 const isWrongTypeAtRoot = (issue: Issue): boolean =>
   issue.path.length === 0 && (issue.code === 'invalid_type' || issue.code === 'invalid_value');

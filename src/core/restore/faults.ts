@@ -8,6 +8,8 @@ import { describeAgeAndLimit } from './set-age.ts';
 export interface NotChecked {
   /** A sentence that says what was not checked, and why. */
   readonly notChecked: string;
+  /** Another machine checks it, and this one never can. */
+  readonly isCheckedElsewhere?: true;
 }
 
 /** What is not checked gives no fault, and is no good news either: `listUnchecked` names it. */
@@ -15,6 +17,9 @@ export type Fact<T> = T | NotChecked;
 
 export const explainUnchecked = (fact: unknown): string | undefined =>
   (fact as Partial<NotChecked> | undefined)?.notChecked;
+
+export const isCheckedElsewhere = (fact: unknown): boolean =>
+  (fact as Partial<NotChecked> | undefined)?.isCheckedElsewhere === true;
 
 export const getIfChecked = <T>(fact: Fact<T>): T | undefined =>
   explainUnchecked(fact) === undefined ? (fact as T) : undefined;

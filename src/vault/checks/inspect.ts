@@ -9,6 +9,7 @@ import { getAgeSeconds } from '../../core/time/age.ts';
 import { getLossLimitSeconds } from '../../core/time/loss-limit.ts';
 import { DAY_SECONDS, toSlot } from '../../core/time/schedule.ts';
 import type { Vault } from '../../core/vault.ts';
+import { createUnknownFinding, type Finding } from '../../core/verify/proof.ts';
 import { memoize, memoizeFirstCall } from '../../io/async/memoize.ts';
 import { mapNodes } from '../access/concurrency.ts';
 import { readNewestStoredSettings } from '../chain/settings.ts';
@@ -16,6 +17,7 @@ import { readCopyDrillsNewestFirst } from '../copies/copy-drills.ts';
 import { listKeyFingerprints, resolveTrustedKeys } from '../logs/trust.ts';
 import { type ReadCoverage, readCoverage } from '../read-back/coverage.ts';
 import { readEvidence, type StoredEvidence } from '../records/evidence.ts';
+import { CHECKED_ELSEWHERE } from '../sets/catalogue.ts';
 import { readDecidingDrill, type StoredDrill } from '../sets/drills.ts';
 import { findNewestAttemptSinceSlot, type NewestAttempt } from '../sets/newest-attempt.ts';
 import { omitOlderFailures } from '../sets/older-tests.ts';
@@ -74,7 +76,12 @@ export interface VaultCheck extends CheckInfo {
 export const NO_PUBLIC_KEY = 'its signature cannot be verified without a public key: give one with --public-key';
 
 /** Raises no alarm: the machine that takes such backups looks for them, and its retention records a loss. */
-export const NOT_SEEN_FROM_AWS = 'the watchdog cannot look for volume snapshots and pgBackRest backups';
+export const createNotSeenFromAwsFinding = (about: string): Finding =>
+  createUnknownFinding(
+    CHECKED_ELSEWHERE,
+    about,
+    'the watchdog cannot look for volume snapshots and pgBackRest backups',
+  );
 
 /** `nodes`: all nodes that the caller knows, because a node's backup must fit those of its sources. */
 export function createInspector(nodes: readonly CheckedNode[], given: VaultCheckPorts): Inspector {
@@ -147,10 +154,10 @@ export function createInspector(nodes: readonly CheckedNode[], given: VaultCheck
           (set) => readRelated(node, set),
           ports,
         ));
-    if ((await readGivenTrust()).size === 0) return { ...backups, doubt: NO_PUBLIC_KEY };
+    if ((await readGivenTrust()).size === 0) return { ...backups, doubt: NO_PUBLIC_KEY, isCheckedElsewhere: false };
 
     const [doubt] = doubts.toSorted();
-    return doubt === undefined ? backups : { ...backups, doubt };
+    return doubt === undefined ? backups : { ...backups, doubt, isCheckedElsewhere: false };
   });
   const inspector: Inspector = {
     ...ports,
@@ -243,7 +250,7 @@ async function chooseSets(
   let sources: SourceSet[] | undefined;
   let compare: ((candidate: JudgedSet) => Rejection | undefined) | undefined;
   for await (const candidate of sets) {
-    const { id, status, doubt } = candidate;
+    const { id, status, doubt, isCheckedElsewhere } = candidate;
     found = { newest: { id, sealedAt: status.sealedAt, findings: status.findings, set: status }, ...found };
     if (sources === undefined && candidate.rejection === undefined && status.manifest !== undefined) {
       const invariants = listReaderInvariants(status.manifest, ports);
@@ -256,7 +263,8 @@ async function chooseSets(
     if (rejection?.cause === 'too-old') break;
     if (rejection !== undefined && rejection.cause !== 'not-fitting') continue;
     const backup = await toUsableBackup(candidate, sets, ports.now, await readRelated(status));
-    if (found.usable === undefined) found = { ...found, usable: backup, ...(doubt !== undefined && { doubt }) };
+    if (found.usable === undefined)
+      found = { ...found, usable: backup, ...(doubt !== undefined && { doubt, isCheckedElsewhere }) };
     else if (rejection === undefined)
       found = { ...found, fitting: { ...backup, sourceNodes: (sources ?? []).map((source) => source.node) } };
     if (rejection === undefined) break;

@@ -27,7 +27,7 @@ import { commitmentsCheck } from './commitments.ts';
 import { confirmationsCheck, damageCheck, keyCheck, restoreTestCheck, tasksCheck } from './evidence.ts';
 import { adviseOnRefusedGenesis, toGenesisFindings } from './genesis.ts';
 import { identitiesCheck } from './identities.ts';
-import { getLossSeconds, type Inspector, NOT_SEEN_FROM_AWS, type VaultCheck } from './inspect.ts';
+import { getLossSeconds, type Inspector, type VaultCheck } from './inspect.ts';
 import { keySecretsCheck } from './key-secrets.ts';
 import { toCopyFindings } from './ledger-copies.ts';
 import { readLossClock } from './loss-clock.ts';
@@ -130,7 +130,9 @@ export const restorableCheck: VaultCheck = {
       ...(rejection?.cause === 'discarded' ? [toWarnFinding('BACKUP_DISCARDED', rejection.text, remedy)] : []),
       ...(doubt === undefined
         ? []
-        : [toDoubtFinding(`${usable.id}: ${doubt}`, schedule?.enabled === true && doubt !== NOT_SEEN_FROM_AWS)]),
+        : [
+            toDoubtFinding(`${usable.id}: ${doubt}`, schedule?.enabled === true && backups.isCheckedElsewhere !== true),
+          ]),
       ...(isOverdue ? [] : await checkLossWithSources(node, inspector)),
       ...(unfit === undefined
         ? []

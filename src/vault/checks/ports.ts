@@ -146,6 +146,8 @@ export interface NodeBackups {
   readonly rejections: readonly Rejection[];
   /** Why it is not certain that the usable backup can be restored. */
   readonly doubt?: string;
+  /** Another machine settles that doubt, so it raises no alarm. */
+  readonly isCheckedElsewhere?: boolean;
   /** The newest run of a chain found no new block, although it should have. */
   readonly standstill?: Standstill | undefined;
   /** How a chain's genesis fits its headers, if a backup has compared them. */

@@ -1,4 +1,4 @@
-import { explainUnchecked, getIfChecked, listFaults } from '../../core/restore/faults.ts';
+import { explainUnchecked, getIfChecked, isCheckedElsewhere, listFaults } from '../../core/restore/faults.ts';
 import type { RestoreEntry } from '../../core/restore/restore-log.ts';
 import { listNotStarted } from '../../core/sets/generations.ts';
 import { getStateTime } from '../../core/sets/ledger-time.ts';
@@ -23,6 +23,8 @@ export interface JudgedSet {
   readonly rejection: Rejection | undefined;
   /** Why it is not known whether its data exists, or is that of its source. */
   readonly doubt: string | undefined;
+  /** Another machine settles that doubt. */
+  readonly isCheckedElsewhere: boolean;
 }
 
 /** A node's kept sets, newest first. Each is checked when it is first asked for, and only once. */
@@ -96,6 +98,7 @@ function judgeSet({ ageLimit }: CheckedNode, backup: Backup, { now, lookupProtoc
       text: `${id}${fault.cause === 'other-source' ? ' was not taken from the sources in the config' : ''}: ${fault.text}`,
     },
     doubt: explainUnchecked(gone) ?? explainUnchecked(replaced),
+    isCheckedElsewhere: isCheckedElsewhere(gone),
   };
 }
 

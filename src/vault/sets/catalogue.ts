@@ -57,6 +57,12 @@ const UNVERIFIED: NotChecked = { notChecked: 'its documents and files were not v
 const UNSEEN: NotChecked = { notChecked: 'its data outside the vault was not looked for' };
 export const NO_HISTORY: NotChecked = { notChecked: 'the node’s history was not read' };
 
+/** The code of a finding about data that only the machine which has stored it can look for. */
+export const CHECKED_ELSEWHERE = 'CHECKED_ELSEWHERE';
+
+const toNotChecked = ({ code, text }: Finding): NotChecked =>
+  code === CHECKED_ELSEWHERE ? { notChecked: text, isCheckedElsewhere: true } : { notChecked: text };
+
 const UNREADABLE = createUnknownFinding('MANIFEST_UNREAD', '', 'its manifest cannot be read');
 
 /** What a manifest and the evidence show, without any request. All else is not checked. */
@@ -123,7 +129,7 @@ export function openCatalogue(node: string, ports: CataloguePorts): Catalogue {
       const uncopied = (await ports.listUncopied?.(manifest)) ?? [];
       if (verifySnapshots === undefined || uncopied.length > 0) return { gone: UNSEEN, uncopied };
       const { violation, unknown } = Object.groupBy(await verifySnapshots(manifest), ({ level }) => level);
-      return { gone: violation ?? (unknown?.[0] ? { notChecked: unknown[0].text } : []), uncopied };
+      return { gone: violation ?? (unknown?.[0] ? toNotChecked(unknown[0]) : []), uncopied };
     },
   };
 }

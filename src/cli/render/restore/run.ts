@@ -38,6 +38,9 @@ export const formatRecoveryPreview = (
 
 const OUTCOMES = { ran: '', seen: '', earlier: 'done earlier', confirmed: 'confirmed', skipped: 'skipped' };
 
+/** For the demo, whose summary quotes the lines of the steps that a run has just completed. */
+export const isLineOfCompletedStep = (line: string): boolean => line.includes('✓') && !line.includes(OUTCOMES.earlier);
+
 /** Before the directions of a conditional step, which would otherwise read as if they were always needed. */
 const CONDITION =
   '  If none were added or removed, there is nothing to do. Otherwise, do the following before the usual start:';

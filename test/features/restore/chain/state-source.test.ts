@@ -3,7 +3,7 @@ import type { StoredState } from '../../../../src/core/chain/stored-state.ts';
 import {
   explainPassingOver,
   findFittingBlock,
-  OTHER_BRANCH,
+  findStateObstacle,
 } from '../../../../src/features/restore/ledgers/chain/state-source.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { createHistoryRunner } from '../../../support/chain/toy-history.ts';
@@ -25,7 +25,9 @@ test('a stored state is used only if its newest block is the one that the backup
   // A record names the hashes of its first and last block. Those between are read from the file.
   for (const number of [2, 5]) {
     expect(await explainPassingOver(buildState(number, hashes[number]), history, NEEDS)).toBeUndefined();
-    expect(await explainPassingOver(buildState(number, otherHash), history, NEEDS)).toBe(OTHER_BRANCH);
+    expect(await findStateObstacle(buildState(number, otherHash), history, NEEDS)).toMatchObject({
+      isOfOtherBranch: true,
+    });
   }
   const found = [buildState(5, otherHash), buildState(3, hashes[3])].map((state) => ({ vault, key: 'any', state }));
   expect(await findFittingBlock(found, history, NEEDS)).toBe(3);

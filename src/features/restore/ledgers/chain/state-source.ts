@@ -56,18 +56,28 @@ export async function findStates(ctx: VaultContext, vault: Vault, node: string):
   );
 }
 
-export const OTHER_BRANCH = 'it is of another branch';
+/** Why a stored state cannot be used. */
+export interface StateObstacle {
+  readonly why: string;
+  /** Its head is not in the history, so no client can use it. */
+  readonly isOfOtherBranch: boolean;
+}
 
 /** Like `explainStateUnfit`, and also compares the state's head with the verified history. */
-export async function explainPassingOver(
+export async function findStateObstacle(
   state: StoredState,
   { vault, records }: { readonly vault: Vault; readonly records: readonly BlockFile[] },
   needs: Omit<StateNeeds, 'lastBlock'>,
-): Promise<string | undefined> {
+): Promise<StateObstacle | undefined> {
   const why = explainStateUnfit(state, { ...needs, lastBlock: records.at(-1)?.end.number ?? 0 });
-  if (why !== undefined) return why;
-  return (await findStoredBlockHash(vault, records, state.head.number)) === state.head.hash ? undefined : OTHER_BRANCH;
+  if (why !== undefined) return { why, isOfOtherBranch: false };
+
+  const isInHistory = (await findStoredBlockHash(vault, records, state.head.number)) === state.head.hash;
+  return isInHistory ? undefined : { why: 'it is of another branch', isOfOtherBranch: true };
 }
+
+export const explainPassingOver = async (...args: Parameters<typeof findStateObstacle>): Promise<string | undefined> =>
+  (await findStateObstacle(...args))?.why;
 
 /** The block of the highest state that is not passed over. */
 export async function findFittingBlock(

@@ -20,7 +20,7 @@ import { ClientFailed } from './errors.ts';
 import { applyGenesis, type ChainRestore, type PreparedImport } from './import-job.ts';
 import { assertTesseraFitsDatadir, isTesseraConnected } from './private-state.ts';
 import { createUnpackProgress } from './progress.ts';
-import { explainPassingOver, type FoundState, OTHER_BRANCH } from './state-source.ts';
+import { type FoundState, findStateObstacle } from './state-source.ts';
 
 /** Folders in the work folder: a state is unpacked and checked in the first, and then renamed to the second. */
 const UNCHECKED = 'unchecked-state';
@@ -65,10 +65,10 @@ async function tryUnpackState(job: PreparedImport, found: FoundState): Promise<s
   const database = describeDatabaseFormat(job.client, job.places.args);
   try {
     const needs = { database, version: job.version, needsPrivateState: isTesseraConnected(job) };
-    const why = await explainPassingOver(found.state, job, needs);
-    if (why === OTHER_BRANCH) job.states?.onTried?.(found, 'unusable');
-    if (why === undefined) await unpackCheckedState(job, found);
-    return why;
+    const obstacle = await findStateObstacle(found.state, job, needs);
+    if (obstacle?.isOfOtherBranch === true) job.states?.onTried?.(found, 'unusable');
+    if (obstacle === undefined) await unpackCheckedState(job, found);
+    return obstacle?.why;
   } catch (error) {
     job.signal?.throwIfAborted();
     // `tar` takes a run of zeros for the end, and exits before the digest is compared.
