@@ -32,9 +32,9 @@ export async function runRestoreDemo(
   const file = `${DEMO_FOLDER}/restore.json`;
   const { identity } = DEMO_FILES;
   const plan = await runStep('restore plan: choose the backup', 0, async () => {
-    const result = await runRestorePlan(cli, { identity, out: file });
+    const { text: lines, ...result } = await runRestorePlan(cli, { identity, out: file });
     // `restore run` repeats the steps of its plan.
-    return { ...result, text: result.text.slice(0, result.text.indexOf('')) };
+    return { ...result, text: lines.slice(0, lines.indexOf('')) };
   });
   const steps: string[] = [];
   const note = (line: string) => {

@@ -14,16 +14,19 @@ export const LeftOut = z.strictObject({
 });
 export type LeftOut = z.infer<typeof LeftOut>;
 
+// The mark of a restored database identifies an object only by `what`, and only this file reads that.
+
 /** The kinds of object that a decision depends on, as pg_dump names them. */
 const OBJECT_KIND =
   /^(EXTENSION|INDEX|(?:FK |CHECK )?CONSTRAINT|TRIGGER|RULE|DEFAULT(?! ACL)|POLICY|ROW SECURITY|ACL) /;
 
-/** The one reader of `what`, which is all that the mark of a restored database has about an object's kind. */
 const parseObjectKind = ({ what }: LeftOut): string | undefined => OBJECT_KIND.exec(what)?.[1];
 
 export const isExtension = (object: LeftOut): boolean => parseObjectKind(object) === 'EXTENSION';
 
 export const isPermission = (object: LeftOut): boolean => parseObjectKind(object) === 'ACL';
+
+export const isDatabaseSetting = ({ what }: LeftOut, name: string): boolean => what.endsWith(` setting ${name}`);
 
 /**
  * Whether an omitted object must be created manually before the node may start. Without one of those kinds, other than an

@@ -1,4 +1,4 @@
-import type { LeftOut } from '../../../core/restore/left-out.ts';
+import { isDatabaseSetting, type LeftOut } from '../../../core/restore/left-out.ts';
 import type { Command, RestorePlan } from '../../../core/restore/plan.ts';
 import type { TargetState } from '../../../core/restore/state.ts';
 import { type Comparison, describeComparison } from '../../../core/sets/comparison.ts';
@@ -6,7 +6,6 @@ import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { formatCount } from '../../../core/text/format-count.ts';
 import type { ApplyResult, DatabasesPreviewed, UndoPreviewed } from '../../../features/restore/contracts/results.ts';
 import type { RestoredDatabase, UndoneDatabase } from '../../../features/restore/shared/outcomes.ts';
-import { parseSettingName } from '../../../io/postgres/dumps/entry-sql.ts';
 import type { RenderAdvice } from '../../command.ts';
 import { formatBulletSectionIfAny, formatCommandSectionIfAny } from './steps.ts';
 
@@ -75,7 +74,7 @@ export function renderRestoredDatabases(
       `  ${component}: restored into database ${database}${keptAs === null ? '' : `; the old one is kept as ${keptAs}`}`,
       ...formatComparison(compared),
       ...lost
-        .filter((setting) => !leftOut.some(({ make }) => setsForDatabase(make, setting)))
+        .filter((setting) => !leftOut.some((each) => isDatabaseSetting(each, setting)))
         .map((setting) => `    not copied: its setting ${setting}; only a superuser can make it`),
       ...formatProblemsWithFixSql('left out', leftOut),
     ]),
@@ -183,6 +182,3 @@ export function renderUndoneDatabases(
     ),
   ];
 }
-
-const setsForDatabase = (sql: string, setting: string): boolean =>
-  sql.startsWith('ALTER DATABASE ') && parseSettingName(sql) === setting;
