@@ -27,6 +27,8 @@ export interface RestorePlanRequest extends ClientOverrides, PointOptions, RdsOp
   readonly newerBackups?: readonly string[];
   /** The vault that the user has named. The context opens it. */
   readonly vault?: string;
+  /** That vault is a copy of the config's, so the config's transaction logs continue its backups. */
+  readonly isOwnVault?: boolean;
   /** The age identity file, or `kms`. */
   readonly identity?: string;
   /** The new file for the plan, or the new folder for a network's plans. */
@@ -65,7 +67,8 @@ export function assertSupportedRequest(
   request: RestorePlanRequest,
   kind: keyof typeof UNSUPPORTED,
 ): void {
-  const fields = Object.entries({ ...request, ...access }).filter(([key]) => UNSUPPORTED[kind].includes(key));
+  const unsupported = UNSUPPORTED[kind].filter((key) => key !== 'vault' || request.isOwnVault !== true);
+  const fields = Object.entries({ ...request, ...access }).filter(([key]) => unsupported.includes(key));
   const other =
     kind === 'network' ? '--lost, which chooses the backups of all nodes' : '--at, which restores by transaction logs';
   refuseOptions(Object.fromEntries(fields), `cannot be used with ${other}`, 'Leave one of them out.');

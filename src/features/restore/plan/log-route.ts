@@ -14,6 +14,7 @@ import { applyDefaultNode, resolveSurveyOptions, surveyWholeNode } from '../surv
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { canCatchUpFromPeers } from '../survey/sequencers.ts';
 import { chooseRecovery } from './choose.ts';
+import { markOwnVault } from './own-vault.ts';
 import { getRestoreSettings } from './set-warnings.ts';
 
 /** A plan that a second person must approve stays as it is. */
@@ -26,17 +27,25 @@ export function listChosenParts(ctx: Context, { lost, node, set }: RestorePlanRe
   );
 }
 
-const namesRoute = ({ access }: VaultContext, { set, to, at, only }: RestorePlanRequest): boolean =>
-  [set, to, at, only, access.vault].some((each) => each !== undefined);
+function namesRoute({ access }: VaultContext, { set, to, at, only, isOwnVault }: RestorePlanRequest): boolean {
+  const otherVault = isOwnVault === true ? undefined : access.vault;
+  return [set, to, at, only, otherVault].some((each) => each !== undefined);
+}
 
 /** The route of a run, for a plan that is saved. */
 export async function chooseSavedRoute(base: VaultContext, given: RestorePlanRequest): Promise<RestorePlanRequest> {
-  const ctx = namesRoute(base, given) ? undefined : findConfiguredContext(base);
+  const { vault } = base.access;
+  const mayUseLogs = vault === undefined ? !namesRoute(base, given) : (given.set ?? given.to) === undefined;
+  const ctx = mayUseLogs ? findConfiguredContext(base) : undefined;
   if (ctx === undefined) return given;
 
-  const request = await applyDefaultNode(ctx, given);
+  const named = await applyDefaultNode(ctx, vault === undefined ? given : { ...given, vault });
+  const parts = listChosenParts(ctx, named);
+  const request = await markOwnVault(ctx, named, parts);
+  if (namesRoute(ctx, request)) return request;
+
   // No run reviews the points of a saved plan after the stop.
-  const { stage: _, ...route } = await chooseRoute(ctx, request, listChosenParts(ctx, request));
+  const { stage: _, ...route } = await chooseRoute(ctx, request, parts);
   return route;
 }
 

@@ -1,15 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { defineError } from '../../../core/errors.ts';
-import { isSameVault } from '../../../core/vault.ts';
 import type { Context } from '../../shared/context.ts';
-import { openVault } from '../../shared/vaults.ts';
 import type { RestorePlanRequest } from '../contracts/request.ts';
 import { findLog } from '../kinds/kinds.ts';
 import { mapPartIdsToWalArchiveServers } from '../kinds/points.ts';
 import { suggestArchives } from '../plan/archive-advice.ts';
 import { chooseRoute, listChosenParts } from '../plan/log-route.ts';
 import { getDefaultPlanFolder, NETWORK_PLAN_FILE } from '../plan/network/plan-folder.ts';
+import { markOwnVault } from '../plan/own-vault.ts';
 import type { RestorePlanResult } from '../plan/plan.ts';
 import { planRestore } from '../plan/plan.ts';
 import { formatPartId } from '../shared/wording.ts';
@@ -20,31 +19,15 @@ export async function planBestRoute(ctx: Context, choice: RestorePlanRequest): P
   // Downloading every dump twice would double the outage. A folder is read fast.
   const isLocal = ctx.filledView === undefined && (await ctx.openVault()).url.startsWith('file:');
   const readsOnce = choice.full !== true && !isLocal;
-  const withLogs = await treatSecondVaultAsOwn(ctx, choice);
   const plan = async ({ vault: _, ...request }: RestorePlanRequest) => {
     const isFolder =
       request.lost !== undefined || (request.at !== undefined && mapPartIdsToWalArchiveServers(parts).size > 0);
     const out =
       choice.out ??
       `${getDefaultPlanFolder(ctx, ctx.clock.now())}-${randomUUID().slice(0, 4)}${isFolder ? '' : '.json'}`;
-    return requirePlanFile(
-      ctx,
-      request,
-      await planRestore(request.at === undefined ? ctx : withLogs, { ...request, out, readsOnce }),
-    );
+    return requirePlanFile(ctx, request, await planRestore(ctx, { ...request, out, readsOnce }));
   };
-  return plan(await chooseRoute(withLogs, choice, parts));
-}
-
-/** A vault that is read by its address rules out the config's logs. Its second vault must not: that would lose commits. */
-async function treatSecondVaultAsOwn(ctx: Context, choice: RestorePlanRequest): Promise<Context> {
-  const { vault: address, ...access } = ctx.access;
-  // A run that goes on in the second vault has it in the place of the first.
-  const second = ctx.config.secondVault ?? (choice.vault === undefined ? ctx.config.vault : undefined);
-  if (address === undefined || second === undefined || ctx.config.aws !== undefined) return ctx;
-  if (!isSameVault(await ctx.openVault(), await openVault(second, ctx))) return ctx;
-  // What `--full` finds there is no evidence about the first vault.
-  return { ...ctx, access: { ...access, ...(choice.full === true && { record: false }) } };
+  return plan(await chooseRoute(ctx, await markOwnVault(ctx, choice, parts), parts));
 }
 
 /** A new server needs its stanza before a plan can read its repository. */

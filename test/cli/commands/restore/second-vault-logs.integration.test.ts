@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { NetworkPlan } from '../../../../src/core/restore/network-plan.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
 import { type RdsNetwork, startRdsNetwork } from '../../../support/restore/rds-network.ts';
+import { generateKeys } from '../../../support/sets/toy-sets.ts';
 
 const HOUR = 3_600_000;
 
@@ -15,12 +16,16 @@ describe('a run from the second vault, with an archived log', () => {
     network = await startRdsNetwork();
     await network.backup('bank', network.clock.now - 2 * HOUR);
     await cp(join(network.folder, 'vault'), join(network.folder, 'second'), { recursive: true });
+    await cp(join(network.folder, 'vault'), join(network.folder, 'copy'), { recursive: true });
     process.env['PATH'] = `${join(network.folder, 'bin')}:${process.env['PATH']}`;
   });
   afterAll(async () => network[Symbol.asyncDispose]());
 
   /** No server listens, so only the plan counts. */
-  const planRun = async (args: readonly string[], { first = 'lost', hasLog = true }) => {
+  const planRun = async (
+    args: readonly string[],
+    { first = 'lost', hasLog = true, command = ['run', '--dry-run'], changes = {} },
+  ) => {
     const { folder, clock } = network;
     await writeFakeBackrest(join(folder, 'bin'), {
       backups: hasLog ? [{ segment: '1:1', stop: clock.now - 24 * HOUR }] : [],
@@ -35,10 +40,11 @@ describe('a run from the second vault, with an archived log', () => {
       encryption: 'none',
       signing: { keyFile: './signing-key.pem' },
       nodes: [{ name: 'bank', protocol: 'canton', components: { participant: { postgres } } }],
+      ...changes,
     };
     await writeFile(join(folder, 'ledgerhold.yaml'), JSON.stringify(config));
     const out = join(folder, randomUUID());
-    const result = await network.cli(['restore', 'run', '--dry-run', '--out', out, ...args]);
+    const result = await network.cli(['restore', ...command, '--out', out, ...args]);
     return { out, ...result };
   };
 
@@ -52,6 +58,30 @@ describe('a run from the second vault, with an archived log', () => {
     expect(stderr).not.toContain('cannot be used with');
     const plan = NetworkPlan.parse(JSON.parse(await readFile(join(out, 'network.json'), 'utf8')));
     expect(plan.parts).toMatchObject([{ choice: { kind: 'time' } }]);
+  });
+
+  test.each([
+    ['a run', ['run', '--dry-run'], 'copy'],
+    ['a saved plan', ['plan'], 'copy'],
+    ['a saved plan', ['plan'], 'second'],
+    ['a saved plan with a time', ['plan', '--at', 'latest'], 'copy'],
+  ])('%s restores by the log with %j and the vault %s', async (_, command, vault) => {
+    const { out } = await planRun(['--vault', vault], { command });
+
+    const plan = NetworkPlan.parse(JSON.parse(await readFile(join(out, 'network.json'), 'utf8')));
+    expect(plan.parts).toMatchObject([{ choice: { kind: 'time' } }]);
+    expect(plan.check).toContain(`--vault ${vault}`);
+  });
+
+  test.each([
+    ['network', { network: 'other' }],
+    ['signing key', { signing: { keyFile: './other-key.pem' } }],
+  ])('the log of a config with another %s does not continue a named vault', async (_, changes) => {
+    await writeFile(join(network.folder, 'other-key.pem'), generateKeys().privateKey, { mode: 0o600 });
+
+    const { exit, stderr } = await planRun(['--vault', 'copy'], { command: ['plan', '--at', 'latest'], changes });
+
+    expect({ exit, stderr }).toMatchObject({ exit: 2, stderr: expect.stringContaining('--vault cannot be used with') });
   });
 
   test('turns to the backup of a named vault if the log is lost too', async () => {

@@ -33,8 +33,9 @@ export async function planNetworkRestore(
     complete: async (plan) => ({ ...plan, partOf: NETWORK_PLAN_FILE }),
   });
 
-  // A restore by archived logs needs no vault and no public key.
-  const access: CommandOptions = survey.isOfLogsOnly === true ? {} : ctx.access;
+  // A restore by archived logs needs no public key, but a named vault is where its run keeps its records.
+  const needsAccess = survey.isOfLogsOnly !== true || ctx.access.vault !== undefined;
+  const access: CommandOptions = needsAccess ? ctx.access : {};
   return writeNetworkPlan(ctx, {
     now,
     vault,
