@@ -13,7 +13,7 @@ import { mapConcurrent } from '../../src/io/async/map-concurrent.ts';
 import { memoizeFirstCall } from '../../src/io/async/memoize.ts';
 import type { NodeLog } from '../../src/vault/audit/backups.ts';
 import { listExistingNodes } from '../../src/vault/audit/nodes.ts';
-import { createInspector, type Inspector, NOT_SEEN_FROM_AWS } from '../../src/vault/checks/inspect.ts';
+import { createInspector, createNotSeenFromAwsFinding, type Inspector } from '../../src/vault/checks/inspect.ts';
 import { checkKmsKeys, KEYS_CHECK } from '../../src/vault/checks/keys.ts';
 import { findCurrentLosses, LOSS_CHECK, toLossFindings } from '../../src/vault/checks/loss.ts';
 import { createVaultCheckJobs, VAULT_CHECKS } from '../../src/vault/checks/node-checks.ts';
@@ -75,9 +75,7 @@ async function watch(input: InputOf<typeof watchdog>, given: WatchdogPorts): Pro
     readTrust,
     verifySnapshots: async (manifest) => [
       ...(await rds.verify(manifest)),
-      ...listData(manifest, 'janitor').map(
-        ({ id: about }) => ({ level: 'unknown', code: 'SNAPSHOT_UNSEEN', about, text: NOT_SEEN_FROM_AWS }) as const,
-      ),
+      ...listData(manifest, 'janitor').map(({ id }) => createNotSeenFromAwsFinding(id)),
     ],
     inspectSecret: ports.secretState,
   });
