@@ -20,6 +20,7 @@ import {
 } from '../logs/verify-log.ts';
 import { readLease } from '../records/leases.ts';
 import { listOpenSeqs } from './kept.ts';
+import type { TwinFinder } from './repeated-slots.ts';
 import { EXPIRED_PER_SUMMARY } from './summary.ts';
 
 /**
@@ -53,15 +54,27 @@ export async function listLogSeqs(
   return [...new Set([...listed, ...successors])].sort((a, b) => a - b);
 }
 
-/** Verifies some entries of a node's manifest log, given in ascending order, with their links to the others. */
-export async function verifyLogPart(context: VerifyContext, seqs: readonly number[]): Promise<VerifiedLog> {
+/**
+ * Verifies some entries of a node's manifest log, given in ascending order, with their links to the others. Give
+ * `findTwins` if they are not all that the summary leaves open.
+ */
+export async function verifyLogPart(
+  context: VerifyContext,
+  seqs: readonly number[],
+  findTwins?: TwinFinder,
+): Promise<VerifiedLog> {
   const unlinked = await mapConcurrent(seqs, (seq) => verifyLogEntry(context, seq));
-  return withoutAcceptedGaps(context, { entries: await addLinkFindings(context, unlinked), findings: [] });
+  const entries = await addLinkFindings(context, unlinked, await findTwins?.(unlinked));
+  return withoutAcceptedGaps(context, { entries, findings: [] });
 }
 
 type ManifestReader = (seq: number) => Promise<StoredManifest | undefined>;
 
-async function addLinkFindings(context: VerifyContext, entries: readonly LogEntry[]): Promise<LogEntry[]> {
+async function addLinkFindings(
+  context: VerifyContext,
+  entries: readonly LogEntry[],
+  knownTwins: ReadonlyMap<number, number> = new Map(),
+): Promise<LogEntry[]> {
   const { vault, node } = context;
   const given = new Map(entries.map(({ seq, manifest }) => [seq, manifest]));
   const read: ManifestReader = memoize(async (seq) =>
@@ -81,7 +94,8 @@ async function addLinkFindings(context: VerifyContext, entries: readonly LogEntr
     const { seq, manifest } = entry;
     if (manifest !== undefined && hasLink(entry)) {
       const { slot } = manifest.value;
-      const twin = slots.get(slot) ?? (await findEarlierSeal(context, seq, manifest.value, read, twins));
+      const known = slots.get(slot) ?? knownTwins.get(seq);
+      const twin = known ?? (await findEarlierSeal(context, seq, manifest.value, read, twins));
       if (twin !== undefined) {
         slots.set(slot, twin);
         twins.add(seq);

@@ -27,6 +27,7 @@ import {
 import { type FileListing, listOwnFiles, mayHaveUnreadTombstone, openFileListing } from './files.ts';
 import { listLogSeqs, verifyLogPart } from './open-log.ts';
 import { describeTombstone } from './presence.ts';
+import { createTwinFinder } from './repeated-slots.ts';
 import { findLastSealedUntil } from './sealed-until.ts';
 import { readRetentionSummary } from './summary.ts';
 import { type SetVerification, verifyBackupContents, verifyReceiptContents } from './verify-set.ts';
@@ -98,6 +99,7 @@ export async function openStoredSets(
   const seqs = isReadable ? await listLogSeqs(vault, node, summary) : [];
 
   const context = { vault, node, network, trust };
+  const findTwins = createTwinFinder(vault, node, seqs);
   const listed = new Set(seqs);
   const isInLog = (seq: number) => listed.has(seq) || (seq > 0 && seq <= (summary?.seq ?? 0));
   return {
@@ -106,7 +108,7 @@ export async function openStoredSets(
     summary,
     async verify(wanted) {
       const ascending = [...new Set(wanted)].filter(isInLog).sort((a, b) => a - b);
-      const { entries } = await verifyLogPart(context, ascending);
+      const { entries } = await verifyLogPart(context, ascending, findTwins);
       const listing = await openFileListing(vault, node, entries, seqs.at(-1) ?? 0);
       return mapConcurrent(entries, (entry) => verifyEntry(vault, entry, lookupProtocol, listing));
     },

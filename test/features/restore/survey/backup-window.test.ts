@@ -25,6 +25,7 @@ const BEGIN = Date.parse('2026-11-01T00:00:00Z');
 const HOUR_MS = 3_600_000;
 const keys = generateKeys();
 const toTime = (hour: number) => new Date(BEGIN + hour * HOUR_MS);
+const listHours = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, n) => from + n);
 
 function buildReading(role: 'sequencer' | 'participant', hour: number, scope = 'sync'): KnownReading {
   const name = role === 'sequencer' ? 'position' : 'sequenced-ts';
@@ -140,23 +141,46 @@ describe('a plan in a vault with many backups', () => {
     expect((await plan(vault, { to: toTime(17).toISOString() })).set).toBe('bank/17');
   });
 
-  test('refuses two old backups that were sealed again as the newest, in their order', async () => {
+  async function sealAgain(seqs: readonly number[]): Promise<CountingVault> {
     const vault = large.copy();
-    for (const [index, seq] of [100, 150].entries()) {
+    for (const [index, seq] of seqs.entries()) {
       const [old, newest] = await Promise.all([seq, HOURS + index].map((each) => readManifest(vault, 'bank', each)));
       const twin = { ...old?.value, seq: HOURS + index + 1, previous: newest?.sha256 };
       await putSigned(vault, keys.signer, getManifestKey('bank', twin.seq), twin);
     }
-    expect((await plan(vault, {})).set).toBe(`bank/${HOURS}`);
+    return vault;
+  }
+
+  test.each([
+    ['two old backups', [100, 150]],
+    ['six old backups', [100, 110, 120, 130, 140, 150]],
+    ['the last 40 backups', listHours(HOURS - 39, HOURS)],
+    ['all backups', listHours(1, HOURS)],
+  ])('refuses %s that were sealed again as the newest, in their order', async (_, seqs) => {
+    expect((await plan(await sealAgain(seqs), {})).set).toBe(`bank/${HOURS}`);
+  });
+
+  test('refuses any row of backups that were sealed again, also if one of them is named', async () => {
+    const rows = fc.subarray(listHours(1, HOURS), { minLength: 2, maxLength: 40 });
+    const check = fc.asyncProperty(rows, fc.nat(), async (seqs, pick) => {
+      const set = `bank/${HOURS + 1 + (pick % seqs.length)}`;
+      await expect(plan(await sealAgain(seqs), { set, accept: ['old'] })).rejects.toThrow('was stored twice');
+    });
+    await fc.assert(check, { numRuns: 20 });
+  });
+
+  test('does not read all backups because some slots were sealed out of order', async () => {
+    const vault = large.copy();
+    for (const hour of [HOURS + 1, HOURS - 20.5, HOURS + 1.5])
+      await backUp(vault, 'bank', hour, buildReading('participant', HOURS - 0.25));
+
+    const { set, requests } = await plan(vault, {});
+    expect(set).toBe(`bank/${HOURS + 3}`);
+    expect(requests).toBeLessThanOrEqual(250);
   });
 
   test('refuses an old backup that was sealed again as the newest', async () => {
-    const vault = large.copy();
-    const [old, newest] = await Promise.all([150, HOURS].map((seq) => readManifest(vault, 'bank', seq)));
-    const twin = { ...old?.value, seq: HOURS + 1, previous: newest?.sha256 };
-    await putSigned(vault, keys.signer, getManifestKey('bank', HOURS + 1), twin);
-
-    expect(await plan(vault, {})).toMatchObject({
+    expect(await plan(await sealAgain([150]), {})).toMatchObject({
       set: `bank/${HOURS}`,
       passedOver: [{ why: [expect.stringContaining('was stored twice, as 150 and as 201')] }],
     });
@@ -177,7 +201,6 @@ describe('reading only some backups gives the same decisions as reading all', ()
     readonly getBankScope?: (hour: number) => string;
   }
   const NOW = 100;
-  const listHours = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, n) => from + n);
 
   async function decideBothWays({ sync, bank, damaged, survivesAt, scope, getBankScope }: History) {
     const vault = new CountingVault();
