@@ -1,7 +1,8 @@
 import { ChainAgreement, type ChainManifest, ChainRecord, HistoryDamaged } from '../../core/chain/chain.ts';
-import type { Vault } from '../../core/vault.ts';
+import type { StoredObject, Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { type Attempt, getAgreementKey, getChainManifestKey } from '../layout/layout.ts';
+import { createCachedView } from '../access/cached-view.ts';
+import { type Attempt, getAgreementKey, getChainManifestKey, parseKeyNumber } from '../layout/layout.ts';
 import { type Document, readDocument } from '../logs/documents.ts';
 import { HISTORY, readSealedManifest } from '../logs/manifest-log.ts';
 
@@ -37,13 +38,14 @@ export async function readHistory(
   lastSeq = Number.POSITIVE_INFINITY,
   omitted: ReadonlySet<string> = new Set(),
 ): Promise<History> {
+  const listed = await withListedSignatures(vault, node, lastSeq);
   const manifests: Document<ChainManifest>[] = [];
   for (let first = 1; ; first += READ_CONCURRENCY) {
     const seqs = Array.from({ length: READ_CONCURRENCY }, (_, n) => first + n).filter(
       (seq) => !omitted.has(getChainManifestKey(node, seq)),
     );
     const page = await Promise.all(
-      seqs.map(async (seq) => (seq > lastSeq ? undefined : readSealedManifest(vault, HISTORY, node, seq))),
+      seqs.map(async (seq) => (seq > lastSeq ? undefined : readSealedManifest(listed, HISTORY, node, seq))),
     );
     const end = page.indexOf(undefined);
     for (const each of end === -1 ? page : page.slice(0, end)) if (each !== undefined) manifests.push(each);
@@ -63,6 +65,16 @@ export async function readHistory(
   );
   const reorganisations = manifests.map(({ value }) => value).filter(({ orphaned }) => orphaned.length > 0);
   return { entries, manifests, head: manifests.at(-1), reorganisations };
+}
+
+/** Wraps a vault so that one listing shows which signatures exist. It asks for any other, which may be newer. */
+async function withListedSignatures(vault: Vault, node: string, lastSeq: number): Promise<Vault> {
+  const listed = new Map<string, StoredObject>();
+  for await (const object of vault.list(HISTORY.getPrefix(node))) {
+    if ((parseKeyNumber(object.key) ?? 0) >= lastSeq) break;
+    listed.set(object.key, object);
+  }
+  return createCachedView(vault, { stat: async (key) => listed.get(key) ?? vault.stat(key) });
 }
 
 /** The records whose blocks are part of the chain, from genesis on. */

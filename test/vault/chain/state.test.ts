@@ -4,6 +4,7 @@ import { HistoryDamaged } from '../../../src/core/chain/chain.ts';
 import { ChainDamaged } from '../../../src/core/sets/manifest.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
+import { readHistory } from '../../../src/vault/chain/history.ts';
 import { putChainSummary, readChainState } from '../../../src/vault/chain/state.ts';
 import { isVaultKey } from '../../../src/vault/files/uncited.ts';
 import { putSigned } from '../../../src/vault/logs/documents.ts';
@@ -67,6 +68,15 @@ test('a chain backup’s number of storage requests barely grows from 40 earlier
   const many = await count(large, 400);
   expect(many.backup).toBeLessThanOrEqual(1.5 * few.backup);
   expect(many.state).toBeLessThanOrEqual(1.5 * few.state);
+});
+
+test('reading a history takes two requests for each run, and still needs each signature', async () => {
+  const vault = large.copy();
+  expect(await vault.count(() => readHistory(vault, node))).toBeLessThan(2.1 * 400);
+  expect(await vault.count(() => readHistory(vault, node, 10))).toBeLessThan(25);
+
+  await vault.remove(findKey(vault, /manifests\/00000200-.*\.sig$/));
+  await expect(readHistory(vault, node)).rejects.toThrow(ChainDamaged);
 });
 
 test.each([
