@@ -1,4 +1,4 @@
-import { toInstant } from '../../core/names.ts';
+import { Instant, toInstant } from '../../core/names.ts';
 import { createTimeFormatter, type Period } from '../../core/reports/period.ts';
 import {
   buildControl,
@@ -11,6 +11,7 @@ import {
 import { assertStoreOfNetwork } from '../../core/storage/foreign-vault.ts';
 import { memoize } from '../../io/async/memoize.ts';
 import { createHistoryReader } from '../history/read.ts';
+import { parseKey } from '../layout/parse-key.ts';
 import { resolveTrustedKeys, toFingerprint } from '../logs/trust.ts';
 import { takeInventory } from '../sets/inventory.ts';
 import type { OutsideListings } from '../sets/outside.ts';
@@ -46,8 +47,7 @@ const PRESENT_CONTROLS: readonly Control['id'][] = ['integrity', 'retention', 'h
 
 /** Verifies the vault without reading backed-up data, and assesses the period. Rejects if the vault is unreachable. */
 export async function buildVaultReport(given: ReportOptions): Promise<Report> {
-  // Verification, the inventory and the controls each read the manifests. Receipts would take too much memory.
-  const options = { ...given, vault: withReadCache(given.vault, (key) => key.includes('/manifests/')) };
+  const options = { ...given, vault: withReadCache(given.vault, (key) => isReadAgain(key, given.period)) };
   const { vault, publicKeys, lookupProtocol, signal, policy, now } = options;
   const verified = await verifyVault({ vault, publicKeys, lookupProtocol, signal, depth: 'structure' });
   const remedy = 'Name another vault, or the config of that network.';
@@ -111,6 +111,21 @@ export async function buildVaultReport(given: ReportOptions): Promise<Report> {
     access: listKeyAccess(facts),
     limits: [...limits, ...listAccessLimits(facts), ...listLimits(verified, policy)],
   };
+}
+
+/**
+ * After verification, the inventory and the controls read all manifests again, and the end receipts and agreements of
+ * the period. Those of all years would take too much memory.
+ */
+function isReadAgain(key: string, { from, to }: Period): boolean {
+  const parsed = parseKey(key);
+  if (parsed.kind === 'manifest') return true;
+  if (parsed.kind !== 'receipt' && parsed.kind !== 'chain run') return false;
+  if (key.endsWith('.start.json')) return false;
+
+  // A slot with a name instead of a time may be in the period.
+  const { slot } = parsed.attempt;
+  return !Instant.safeParse(slot).success || (Date.parse(slot) >= from && Date.parse(slot) < to);
 }
 
 function skipEmptyStart(period: Period, nodes: readonly ReportedNode[]): Period {

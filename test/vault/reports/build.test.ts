@@ -1,4 +1,4 @@
-import { describe, expect, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { toCanonicalBytes } from '../../../src/core/canonical.ts';
 import { Report } from '../../../src/core/reports/report.ts';
 import type { Artifact, Captured } from '../../../src/core/sets/receipts.ts';
@@ -90,6 +90,16 @@ describe('a report as a whole', () => {
       expect([key, report.result, listResults(report)['integrity']]).toEqual([key, 'not-met', 'not-met']);
       objects.set(key, bytes);
     }
+  });
+
+  test('a report fetches each manifest, receipt and agreement of the period once', async () => {
+    const fixture = await createCompliantDay();
+    const get = jest.spyOn(fixture.vault, 'get');
+    await fixture.report({ policy: WITH_CHAIN, second: undefined });
+
+    const keys = get.mock.calls.map(([key]) => key).filter((key) => /^(sets|chain)\/.*\/(manifests|runs)\//.test(key));
+    expect(keys).toEqual(expect.arrayContaining([/\.end\.json$/, /agreement\.json$/].map(expect.stringMatching)));
+    expect(keys.filter((key, index) => keys.indexOf(key) !== index)).toEqual([]);
   });
 
   test('an accepted gap in the manifests stays visible in the report', async () => {
