@@ -6,6 +6,7 @@ import { decompressBzip2 } from '../../compression/bzip2.ts';
 import { decompressStream, detectCompression } from '../../compression/decompress.ts';
 import { decompressLz4 } from '../../compression/lz4.ts';
 import { runProgram } from '../../process/program.ts';
+import { freeChunksAfterUse } from '../../streams/chunks.ts';
 import { CompressionDamaged } from '../../system/file-errors.ts';
 import { collectV8NewSpace } from '../../system/new-space.ts';
 import { type ArchiveListing, createListingParser, type ListingParser } from './archive-listing.ts';
@@ -133,11 +134,22 @@ export function createPgBackRestClient({ stanza, via }: Stanza, environment: Nod
   };
 }
 
+const USUAL_SEGMENT_BYTES = 16 * 2 ** 20;
+
 async function decompress(path: string, stored: Buffer): Promise<Buffer> {
   if (path.endsWith('.lz4')) return decompressLz4(stored);
   const source = Readable.from([stored]);
   const chunks = path.endsWith('.bz2') ? decompressBzip2(source) : decompressStream(source, detectCompression(stored));
-  const segment = Buffer.concat(await Array.fromAsync(chunks));
+
+  // Collecting the chunks first would need the segment's memory twice.
+  let segment = Buffer.alloc(USUAL_SEGMENT_BYTES);
+  let size = 0;
+  for await (const chunk of freeChunksAfterUse(chunks)) {
+    if (size + chunk.length > segment.length) segment = Buffer.concat([segment], 2 * (size + chunk.length));
+    segment.set(chunk, size);
+    size += chunk.length;
+  }
+  // Frees the segments that were read before.
   collectV8NewSpace();
-  return segment;
+  return segment.subarray(0, size);
 }
