@@ -65,6 +65,8 @@ export function createAwsClient<Client extends { readonly middlewareStack: objec
   // All clients have these two, each with types of its own.
   const { config, middlewareStack } = client as unknown as S3Client;
 
+  // It copies each request and response for a log that nobody reads.
+  middlewareStack.remove('loggerMiddleware');
   middlewareStack.add(
     (next, context) => (args) =>
       next(args).catch((error: unknown) => {
