@@ -8,6 +8,7 @@ import { describeRow, ROWS, type Row } from './support/features/rows.ts';
 import { openSite, type Site } from './support/features/site.ts';
 import { describeVault, listSizes, type VaultKind } from './support/features/vaults.ts';
 import { CannotRun } from './support/requirements.ts';
+import { chooseSize } from './support/size.ts';
 
 const MAX_PLAN_REQUESTS = 250;
 
@@ -47,14 +48,25 @@ interface Result {
   readonly large: Cost;
 }
 
+const compiled = new Set<string | undefined>(['function']);
+
 async function measureRows(kind: VaultKind, rows: readonly Row[], smallSite: Site, largeSite: Site): Promise<Result[]> {
   const results: Result[] = [];
   for (const row of rows) {
+    // The first use of a command compiles its code, which later ones find in the cache.
+    const program = row.through === 'command' ? row.line.split(' ')[0] : row.through;
+    const warmUps = compiled.has(program) ? 0 : chooseSize(1, 0);
+    for (let n = 0; n < warmUps; n += 1) await measureRow(smallSite, row);
+    compiled.add(program);
+
     const small = await measureRow(smallSite, row);
     const large = await measureRow(largeSite, row);
     results.push({ row, small, large });
 
-    const format = (key: keyof Cost, digits: number) => `${small[key].toFixed(digits)} → ${large[key].toFixed(digits)}`;
+    const format = (key: keyof Cost, digits: number) => {
+      const precision = { minimumFractionDigits: digits, maximumFractionDigits: digits };
+      return [small, large].map((cost) => cost[key].toLocaleString('en', precision)).join(' → ');
+    };
     const figures = [format('requests', 0), format('cpuSeconds', 1), format('peakMegabytes', 0)];
     const vault = row === rows[0] ? describeVault(kind) : '';
     console.log(`| ${[vault, row.through, `\`${describeRow(row)}\``, ...figures].join(' | ')} |`);

@@ -35,7 +35,6 @@ export async function measureRow(site: Site, row: Row): Promise<Cost> {
   const cwd = site.reset();
   // An installed program has its compiled code in a cache, which all rows share.
   const env = { ...site.env, HOME: root, XDG_CACHE_HOME: root, XDG_STATE_HOME: cwd };
-  await warmUpCodeCache(root);
   const start = await prepareRow(site, row, cwd, env);
 
   const warmUps = row.through === 'command' ? (row.warmUps ?? 0) : 0;
@@ -44,8 +43,6 @@ export async function measureRow(site: Site, row: Row): Promise<Cost> {
   const { cpuSeconds, peakMegabytes } = await measureProcess(cwd, start);
   return { requests: s3.counter.requests - before, cpuSeconds, peakMegabytes };
 }
-
-const warmUpCodeCache = memoize((home: string) => runCli(home, ['--help']));
 
 async function prepareRow(site: Site, row: Row, cwd: string, env: Record<string, string>): Promise<Start> {
   if (row.through === 'console')
@@ -76,7 +73,9 @@ async function readRoute(route: string, cwd: string, env: Record<string, string>
   const code = (await program.takeLink()).split('#code=')[1];
   const signIn = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ code }) };
   const { token } = z.object({ token: z.string() }).parse(await request('session', signIn));
-  await request(route, { headers: { authorization: `Bearer ${token}` } });
+  // A console reads its Overview when it starts, so each row waits for all of that work.
+  for (const path of new Set(['views/overview', route]))
+    await request(path, { headers: { authorization: `Bearer ${token}` } });
 }
 
 /** A deployed function is a bundle too, so it spends no time on TypeScript. */

@@ -4,6 +4,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { delimiter, join } from 'node:path';
 import type { BucketAddress } from '../../../src/aws/open.ts';
+import type { StoredObject } from '../../../src/core/vault.ts';
 import { startThrowawayPostgres } from '../../../src/io/postgres/servers/server.ts';
 import { startFakeEthereumNode } from '../../../test/fakes/chain/ethereum-node.ts';
 import { CountingVault } from '../../../test/fakes/counting-vault.ts';
@@ -25,6 +26,15 @@ export interface Site extends AsyncDisposable {
   readonly env: Readonly<Record<string, string>>;
   /** Undoes all changes of the vault, and returns a new folder with its config. */
   reset(): string;
+}
+
+/** A lease is written at the time of its slot. The console counts each day's runs by that date. */
+class VaultWithDatedLeases extends CountingVault {
+  override async stat(key: string): Promise<StoredObject | undefined> {
+    const object = await super.stat(key);
+    const [, slot] = /^leases\/[^/]+\/(\d{4}-[^/]+Z)\/\d+\.json$/.exec(key) ?? [];
+    return object === undefined || slot === undefined ? object : { ...object, modifiedAt: new Date(slot) };
+  }
 }
 
 export async function openSite(bench: Bench, kind: VaultKind, size: number): Promise<Site> {
@@ -58,7 +68,7 @@ export async function openSite(bench: Bench, kind: VaultKind, size: number): Pro
     nodes.push(describeChainNode(servers.use(await startFakeEthereumNode({ blocks, finalized: size })).url));
 
   const retention = kind === 'pruned' ? { keepLast: KEPT } : undefined;
-  const vault = new CountingVault();
+  const vault = new VaultWithDatedLeases();
   s3.buckets.set(bucket, vault);
   const running = servers.move();
   return {
