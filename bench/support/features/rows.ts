@@ -42,10 +42,7 @@ const IDLE_TICK: Call = { through: 'command', line: 'serve --once', warmUps: 1 }
 const REPORT: Call = { through: 'command', line: 'report', shows: /Wrote and signed/ };
 
 export const ROWS: readonly Row[] = [
-  ...inVault('years', [
-    ...commands('restore plan', 'restore plan --set 5 --accept old'),
-    ...views('overview'),
-  ]),
+  ...inVault('years', [...commands('restore plan', 'restore plan --set 5 --accept old'), ...views('overview')]),
   ...inVault('log', [
     { through: 'command', line: 'restore plan --at latest', shows: /by its log/ },
     ...commands('status'),
