@@ -4,6 +4,7 @@ import type { PgBackRestNeeds } from '../../../core/sets/pgbackrest-needs.ts';
 import { quoteShellArg as quote } from '../../../core/text/shell-quote.ts';
 import { followConfigFiles } from './needs.ts';
 import type { ServerShell } from './server-shell.ts';
+import { encodeServerText } from './server-text.ts';
 
 /** Overrides each setting by which a copy could reach the live server's files, memory, archive or peers. */
 export const listIsolatingSettings = (major: number): Record<string, string> => ({
@@ -95,5 +96,5 @@ export async function writeBlankConfig(data: string): Promise<void> {
 /** Follows no link. */
 async function replaceFile(path: string, text: string): Promise<void> {
   await rm(path, { force: true });
-  await writeFile(path, text, { flag: 'wx' });
+  await writeFile(path, encodeServerText(text), { flag: 'wx' });
 }

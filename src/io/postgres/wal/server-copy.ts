@@ -20,6 +20,7 @@ import { completeSettings, listTablespaceOids, readSettings } from './needs.ts';
 import { readLoggedLimits } from './recovery-limits.ts';
 import { LONG_TIMEOUT_SECONDS, type RepositoryOptions } from './repository.ts';
 import { openServerShell, ServerCommandFailed, type ServerShell } from './server-shell.ts';
+import { encodeServerText } from './server-text.ts';
 import { openStoredLog } from './stored-log.ts';
 
 export const TablespaceNotMoved = defineError(
@@ -78,7 +79,7 @@ export function openServerCopy(backup: PgBackRestReference, given: CopyOptions):
     tablespaces = stored?.tablespaces ?? [];
     const settings = await listCopySettings(backup, stored, { root, data }, given);
     await mkdir(root, { mode: 0o700 });
-    await writeFile(file, formatSettings(backup.stanza, settings), { mode: 0o600 });
+    await writeFile(file, encodeServerText(formatSettings(backup.stanza, settings)), { mode: 0o600 });
     const own = stored && moveConfigBelow(root, stored);
     state.hasOwnConfig = own !== undefined;
     const { args = [], files = [], folders = [] } = own ?? {};

@@ -2,6 +2,7 @@ import { defineCaptureFailure } from '../../../core/sets/receipts.ts';
 import { runProgram } from '../../process/program.ts';
 import type { Stanza } from './backrest.ts';
 import type { RepositoryOptions } from './repository.ts';
+import { decodeServerText, encodeServerText } from './server-text.ts';
 
 export const ServerCommandFailed = defineCaptureFailure(
   'ServerCommandFailed',
@@ -21,9 +22,9 @@ export const openServerShell =
   async (script, timeoutSeconds = 120, endsWithProcess = false) => {
     const input = `{ cd /\n${script}\nprintf .; } </dev/null\n`;
     const argv = [...via, 'sh', ...(endsWithProcess ? ['-ec', input] : ['-es'])];
-    const options = { input, signal, timeoutSeconds, endsWithProcess };
+    const options = { input: encodeServerText(input), signal, timeoutSeconds, endsWithProcess };
     const { status, stdout, stderr } = await runProgram({ argv, environment }, options);
-    if (status === 0 && stdout.length > 0) return stdout.toString().slice(0, -1);
+    if (status === 0 && stdout.length > 0) return decodeServerText(stdout).slice(0, -1);
     const why = status === 0 ? '`via` does not pass on its standard input' : `it exited with ${status}`;
     throw new ServerCommandFailed(stanza, stderr.trim() || why);
   };
