@@ -35,15 +35,33 @@ function toEbsVolumeOrThrowIfDetached({ Attachments = [], ...volume }: Volume, r
   });
 }
 
-/** The volumes of an instance, and which one it boots from. */
+/** The volumes of an instance, which one it boots from, and its VPC. */
 export async function listInstanceVolumes(
   instanceId: string,
   { ec2 }: Pick<Ec2Deps, 'ec2'>,
-): Promise<{ readonly boot: string | undefined; readonly data: readonly string[] }> {
+): Promise<{ readonly boot: string | undefined; readonly data: readonly string[]; readonly vpc: string | undefined }> {
   const command = new DescribeInstancesCommand({ InstanceIds: [instanceId] });
   const { Reservations = [] } = await callEc2(`to describe ${instanceId}`, () => ec2.send(command));
-  const { RootDeviceName, BlockDeviceMappings = [] } = Reservations[0]?.Instances?.[0] ?? {};
+  const { RootDeviceName, BlockDeviceMappings = [], VpcId: vpc } = Reservations[0]?.Instances?.[0] ?? {};
   const boot = BlockDeviceMappings.find(({ DeviceName }) => DeviceName === RootDeviceName)?.Ebs?.VolumeId;
   const all = BlockDeviceMappings.flatMap(({ Ebs }) => Ebs?.VolumeId ?? []);
-  return { boot, data: all.filter((id) => id !== boot) };
+  return { boot, data: all.filter((id) => id !== boot), vpc };
+}
+
+/** The instance that has this private IPv4 address in a VPC, with its volumes. Undefined if none has it. */
+export async function findInstanceByAddress(
+  vpc: string,
+  address: string,
+  { ec2 }: Pick<Ec2Deps, 'ec2'>,
+): Promise<{ readonly id: string; readonly volumes: readonly string[] } | undefined> {
+  const Filters = [
+    { Name: 'vpc-id', Values: [vpc] },
+    { Name: 'network-interface.addresses.private-ip-address', Values: [address] },
+  ];
+  const command = new DescribeInstancesCommand({ Filters });
+  const { Reservations = [] } = await callEc2(`to find the instance at ${address}`, () => ec2.send(command));
+
+  const { InstanceId: id, BlockDeviceMappings = [] } = Reservations[0]?.Instances?.[0] ?? {};
+  if (id === undefined) return undefined;
+  return { id, volumes: BlockDeviceMappings.flatMap(({ Ebs }) => Ebs?.VolumeId ?? []) };
 }

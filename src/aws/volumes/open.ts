@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net';
 import { CreateSnapshotCommand } from '@aws-sdk/client-ec2';
 import type {
   ManagedVolumeSnapshot,
@@ -6,9 +7,10 @@ import type {
   VolumeSnapshotContext,
 } from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
+import { CannotSnapshot } from '../../io/volumes/errors.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
 import { createEc2Deps, type Ec2Deps } from './deps.ts';
-import { fetchAttachedVolumes, listInstanceVolumes } from './describe.ts';
+import { fetchAttachedVolumes, findInstanceByAddress, listInstanceVolumes } from './describe.ts';
 import { BootVolume, buildEc2Rules } from './errors.ts';
 import { createEbsJanitor } from './janitor.ts';
 import { type ConfiguredVolume, startEbsSnapshots } from './snapshots.ts';
@@ -22,13 +24,12 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
   return {
     /**
      * Checks that a volume can be snapshotted. Rejects with `Ec2Refused` if it does not exist or permission is missing,
-     * with `VolumeDetached` if it is not attached, and with `BootVolume` if its instance boots from it.
+     * with `VolumeDetached` if it is not attached, and like `assertFitsServer`. `serverAddress`: as its database sees it.
      */
-    look: async ({ ebs, region }: RegionalVolume): Promise<void> => {
+    look: async ({ ebs, region }: RegionalVolume, serverAddress?: string): Promise<void> => {
       const deps = createDeps(region);
       const instance = (await fetchAttachedVolumes([ebs], deps)).get(ebs)?.instance;
-      if (instance !== undefined && (await listInstanceVolumes(instance, deps)).boot === ebs)
-        throw new BootVolume(ebs, instance);
+      if (instance !== undefined) await assertFitsServer(ebs, instance, serverAddress, deps);
       // The dry run includes a tag, because tagging needs a separate permission.
       const TagSpecifications = [{ ResourceType: 'snapshot' as const, Tags: [{ Key: TAG.slot, Value: 'none' }] }];
       const command = new CreateSnapshotCommand({ VolumeId: ebs, TagSpecifications, DryRun: true });
@@ -60,4 +61,25 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
     janitor: (network: string, region: string): VolumeJanitor<ManagedVolumeSnapshot[]> =>
       createEbsJanitor(network, createDeps(region)),
   };
+}
+
+/** Rejects with `BootVolume` if `instance` boots from the volume, and with `CannotSnapshot` if the server is elsewhere. */
+async function assertFitsServer(
+  ebs: string,
+  instance: string,
+  serverAddress: string | undefined,
+  deps: Ec2Deps,
+): Promise<void> {
+  const { boot, vpc } = await listInstanceVolumes(instance, deps);
+  if (boot === ebs) throw new BootVolume(ebs, instance);
+  if (vpc === undefined || serverAddress === undefined || !isIPv4(serverAddress)) return;
+
+  // An address that no instance has says nothing, because the server may be in a container.
+  const server = await findInstanceByAddress(vpc, serverAddress, deps);
+  if (server === undefined || server.id === instance || server.volumes.includes(ebs)) return;
+  throw new CannotSnapshot(
+    ebs,
+    `the database answers from the instance ${server.id}, but the volume is attached to ${instance}`,
+    `Set \`ebs\` to the volume of ${server.id} that has the data folder. A failover changes it.`,
+  );
 }

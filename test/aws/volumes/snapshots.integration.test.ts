@@ -180,12 +180,36 @@ describe('cleanup of EBS snapshots', () => {
 });
 
 describe('checking an EC2 volume before the writers stop', () => {
-  const look = (ec2: ReturnType<typeof createFakeEc2>, ebs: string) =>
-    createEbsSnapshotOperations((region) => createEc2Deps(region, ec2.config)).look({
-      ebs,
-      region: 'eu-central-1',
-      readyWithin: 60,
+  const look = (ec2: ReturnType<typeof createFakeEc2>, ebs: string, serverAddress?: string) =>
+    createEbsSnapshotOperations((region) => createEc2Deps(region, ec2.config)).look(
+      { ebs, region: 'eu-central-1', readyWithin: 60 },
+      serverAddress,
+    );
+
+  function createInstances() {
+    const { ec2 } = fixture();
+    ec2.instances.set('i-00000001', { vpc: 'vpc-1', address: '10.0.0.1' });
+    ec2.instances.set('i-00000002', { vpc: 'vpc-1', address: '10.0.0.2' });
+    ec2.instances.set('i-00000003', { vpc: 'vpc-2', address: '172.17.0.2' });
+    return ec2;
+  }
+
+  test('an EBS volume is refused if its database answers from another instance', async () => {
+    await expect(look(createInstances(), PARTICIPANT, '10.0.0.2')).rejects.toMatchObject({
+      name: 'CannotSnapshot',
+      message: `no snapshot of ${PARTICIPANT} was taken: the database answers from the instance i-00000002, but the volume is attached to i-00000001`,
     });
+  });
+
+  test.each([
+    ['its own instance', '10.0.0.1'],
+    ['a container whose address an instance in another VPC has too', '172.17.0.2'],
+    ['the loopback address', '127.0.0.1'],
+    ['an IPv6 address', '::1'],
+    ['a socket', 'socket'],
+  ])('an EBS volume is accepted if its database answers from %s', async (_, address) => {
+    await expect(look(createInstances(), PARTICIPANT, address)).resolves.toBeUndefined();
+  });
 
   test('checking that an attached EBS volume can be backed up takes no snapshot', async () => {
     const { ec2 } = fixture();

@@ -17,6 +17,11 @@ interface SnapshotStatus {
   readonly statusMessage?: string;
 }
 
+interface FakeInstance {
+  readonly vpc: string;
+  readonly address: string;
+}
+
 export interface FakeSnapshot {
   readonly volume: string;
   readonly tags: Readonly<Record<string, string>>;
@@ -33,6 +38,8 @@ export function createFakeEc2() {
   const fixture = {
     volumes,
     snapshots,
+    /** The instances whose place in the network is known. */
+    instances: new Map<string, FakeInstance>(),
     /** The actions that were called. */
     log,
     /** The volume from which every instance boots. */
@@ -51,18 +58,30 @@ export function createFakeEc2() {
     snapshots.set(snapshotId, { volume, tags, course: [...fixture.course] });
     return { snapshotId, volumeId: volume, status: 'pending', state: 'pending', progress: '' };
   };
+  const describeInstance = (instanceId: string) => {
+    const there = [...volumes].filter(([, { instance }]) => instance === instanceId);
+    const mapped = [[fixture.boot, { device: '/dev/xvda' }] as const, ...there].map(([volumeId, { device }]) => {
+      return { deviceName: device, ebs: { volumeId } };
+    });
+    const vpcId = fixture.instances.get(instanceId)?.vpc ?? 'vpc-00000000';
+    return { instanceId, vpcId, rootDeviceName: '/dev/xvda', blockDeviceMapping: mapped };
+  };
   const calls: Readonly<Record<string, (params: Params) => object>> = {
     DescribeVolumes: ({ VolumeId = [] }) => ({
       volumeSet: (VolumeId as string[]).map((id) => describeVolume(id, volumes)),
     }),
-    DescribeInstances: ({ InstanceId = [] }) => {
-      const [instanceId = ''] = InstanceId as string[];
-      const there = [...volumes].filter(([, { instance }]) => instance === instanceId);
-      const mapped = [[fixture.boot, { device: '/dev/xvda' }] as const, ...there].map(([volumeId, { device }]) => {
-        return { deviceName: device, ebs: { volumeId } };
-      });
-      const instance = { instanceId, rootDeviceName: '/dev/xvda', blockDeviceMapping: mapped };
-      return { reservationSet: [{ instancesSet: [instance] }] };
+    DescribeInstances: ({ InstanceId, Filter = [] }) => {
+      const filters = Filter as { Name: string; Value: string[] }[];
+      const isWanted = ({ vpc, address }: FakeInstance) => {
+        const fields: Record<string, string> = {
+          'vpc-id': vpc,
+          'network-interface.addresses.private-ip-address': address,
+        };
+        return filters.every(({ Name, Value }) => Value.includes(fields[Name] ?? ''));
+      };
+      const wanted = [...fixture.instances].filter(([, instance]) => isWanted(instance)).map(([id]) => id);
+      const ids = (InstanceId as string[] | undefined) ?? wanted;
+      return { reservationSet: ids.map((id) => ({ instancesSet: [describeInstance(id)] })) };
     },
     CreateSnapshot: ({ VolumeId, TagSpecification, DryRun }) => {
       if (DryRun === 'true') throw new Refusal('DryRunOperation', 'Request would have succeeded', 412);

@@ -24,7 +24,7 @@ export async function assertVolumeCanBeSnapshotted(
 ): Promise<CheckFinding[]> {
   if (!('ebs' in volume))
     return assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal), server);
-  await (await openEbs()).look(volume);
+  await (await openEbs()).look(volume, server?.address);
   return [];
 }
 
