@@ -12,6 +12,7 @@ import {
 } from '../../../core/restore/notes/databases.ts';
 import type { Note } from '../../../core/restore/notes/define.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
+import { UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import type { PointChoice } from '../../../core/restore/point-choice.ts';
 import { byHand, DONE, notDone, type StepCheck } from '../../../core/restore/steps.ts';
 import { type Context, findConfiguredContext } from '../../shared/context.ts';
@@ -94,13 +95,11 @@ export function buildPointSteps(
   );
   const wait: Step = {
     id: 'last-commits',
-    title: inRds.some(isInCluster)
-      ? 'Wait until the logs in RDS have the last ledger events (a cluster’s later commits are not checked)'
-      : 'Wait until the logs in RDS have the last commits',
+    title: 'Wait until the logs in RDS have the last commits',
     action: 'wait',
     directions: [byHand('RDS takes about five minutes', 'skip this step only to give up what is not logged yet')],
     // A write after the choice must not move the marks with which the run notices it.
-    check: async (run) => (hasSameDatabases(run, POINTS_CHOSEN) ? DONE : checkLastEventsLogged(run, inRds)),
+    check: async (run) => (hasSameDatabases(run, POINTS_CHOSEN) ? DONE : checkLastCommitsLogged(run, inRds)),
     isSkippable: true,
   };
   const hasSurvivors = plan.recoveries.length > 0 && review.parts.length > review.lost.size;
@@ -167,11 +166,14 @@ async function listChanges(
 const isInCluster = ({ config, component }: ConfiguredPart): boolean =>
   config.components[component]?.rdsCluster !== undefined;
 
+/** Twice the five minutes that RDS usually takes to log a commit. */
+const IDLE_CLUSTER_WAIT_MS = 600_000;
+
 /**
  * A log must pass the node's stop, because not every commit is a ledger event. The log of an idle cluster may not
- * grow, so it must only pass the last event, if that can be read.
+ * grow, so after a wait it must only pass the last event, and the result lists the later commits as unchecked.
  */
-async function checkLastEventsLogged(run: RunState, parts: readonly ConfiguredPart[]): Promise<StepCheck> {
+async function checkLastCommitsLogged(run: RunState, parts: readonly ConfiguredPart[]): Promise<StepCheck> {
   const { ctx, notes } = run;
   const behind: string[] = [];
   for (const part of parts) {
@@ -190,9 +192,20 @@ async function checkLastEventsLogged(run: RunState, parts: readonly ConfiguredPa
     }
     const stoppedAt = notes.getOrSet(STOPPED_AT_MS, part.node, window.now);
     const lastEvent = mark?.eventAt;
-    const needed = isInCluster(part) ? (lastEvent ?? stoppedAt) : Math.max(lastEvent ?? 0, stoppedAt);
+    const needed = Math.max(lastEvent ?? 0, stoppedAt);
     // RDS restores only to whole seconds before the end.
-    if (window.to > needed + 1000) continue;
+    const isLogged = (time: number): boolean => window.to > time + 1000;
+    const checkId = `last-commits-${part.id}`;
+    notes.delete(UNMADE_CHECK, checkId);
+    if (isLogged(needed)) continue;
+
+    const isIdle = isInCluster(part) && window.now - stoppedAt >= IDLE_CLUSTER_WAIT_MS;
+    if (isIdle && lastEvent !== undefined && isLogged(lastEvent)) {
+      const end = formatIsoSeconds(window.to);
+      notes.set(UNMADE_CHECK, checkId, `Make sure that ${part.id} had no commit after ${end}, where its log ends`);
+      continue;
+    }
+
     const what = needed === lastEvent ? 'has an event of' : 'may have commits until';
     behind.push(`${part.id} ${what} ${formatIsoSeconds(needed)}, and its log ends at ${formatIsoSeconds(window.to)}`);
   }

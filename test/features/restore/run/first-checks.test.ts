@@ -2,6 +2,7 @@ import { cpSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { NodeName, toInstant } from '../../../../src/core/names.ts';
 import { createNotes, openNotes } from '../../../../src/core/restore/notes/notes.ts';
+import { UNMADE_CHECK } from '../../../../src/core/restore/notes/run.ts';
 import { buildRestorePlan } from '../../../../src/core/restore/plan.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
 import type { Context } from '../../../../src/features/shared/context.ts';
@@ -41,8 +42,9 @@ let host = HOST;
 let chosen = { points: new Map<string, object>(), staying: new Set<string>() };
 const LOG_END = 60_000;
 let lastEvent = 0;
+let timeInRds = LOG_END;
 mockSource('aws/snapshots/open', {
-  fetchRdsRestoreWindow: async () => ({ from: 0, to: LOG_END, now: LOG_END }),
+  fetchRdsRestoreWindow: async () => ({ from: 0, to: LOG_END, now: timeInRds }),
   openSnapshotRestorer: () => ({ find: async () => ({ status: 'available' }) }),
 });
 // Each module comes after those that it imports.
@@ -324,6 +326,7 @@ describe('a server that pgBackRest restores', () => {
 
 describe('the points of a sequencer in RDS, whose participant survives,', () => {
   async function buildSteps(isBegun = false, kind = 'rds') {
+    timeInRds = LOG_END;
     ctx = await folder.load([NODE, `{ name: sync, protocol: canton, components: { sequencer: { ${kind}: db } } }`]);
     const parts = [{ node: 'sync', component: 'sequencer', choice: { kind: 'time', at: toInstant(new Date(0)) } }];
     const source = { ctx, options: { points: { at: 'latest' } } };
@@ -356,8 +359,9 @@ describe('the points of a sequencer in RDS, whose participant survives,', () => 
     ['rds', 1000, 1001, 0, 'not-done'],
     ['rds', 1001, 1000, 0, 'not-done'],
     ['rds', 1001, 1001, 1, 'not-done'],
-    ['rdsCluster', 1001, 0, 0, 'done'],
-    ['rdsCluster', 1000, 0, 0, 'not-done'],
+    ['rdsCluster', 1001, 1001, 0, 'done'],
+    ['rdsCluster', 1001, 1000, 0, 'not-done'],
+    ['rdsCluster', 1000, 1001, 0, 'not-done'],
   ])(
     'wait for a log (%s) that is %i ms past the event and %i ms past the stop, with %i later writes: %s',
     async (kind, event, stop, writes, state) => {
@@ -366,6 +370,25 @@ describe('the points of a sequencer in RDS, whose participant survives,', () => 
       const mark = JSON.stringify({ position: '1', rows: 1 - writes, eventAt: lastEvent });
       const notes = openNotes({ notes: { 'stopped sync': String(LOG_END - stop), 'writes sync/sequencer': mark } });
       expect(await readGuard(steps, 'last-commits', { ctx, identity: undefined, notes })).toMatchObject({ state });
+      expect(notes.listSubjects(UNMADE_CHECK)).toEqual([]);
+    },
+  );
+
+  test.each([
+    ['rdsCluster', 599_999, 1001, 'not-done', []],
+    ['rdsCluster', 600_000, 1001, 'done', ['last-commits-sync/sequencer']],
+    ['rdsCluster', 600_000, 1000, 'not-done', []],
+    ['rds', 600_000, 1001, 'not-done', []],
+  ])(
+    'wait for a log (%s) that ends at the stop, %i ms later, if it is %i ms past the event: %s',
+    async (kind, waited, event, state, unchecked) => {
+      const steps = await buildSteps(false, kind);
+      lastEvent = LOG_END - event;
+      timeInRds = LOG_END + waited;
+      const mark = JSON.stringify({ position: '1', rows: 1, eventAt: lastEvent });
+      const notes = openNotes({ notes: { 'stopped sync': String(LOG_END), 'writes sync/sequencer': mark } });
+      expect(await readGuard(steps, 'last-commits', { ctx, identity: undefined, notes })).toMatchObject({ state });
+      expect(notes.listSubjects(UNMADE_CHECK)).toEqual(unchecked);
     },
   );
 });
