@@ -10,6 +10,8 @@ import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 export const ScheduledNode = z.strictObject({
   run: Run.omit({ slot: true, reason: true, extra: true }).required({ schedule: true }),
   captures: z.record(z.string(), CaptureSource),
+  /** Whether a probe reads its databases in RDS. */
+  isProbed: z.boolean().optional(),
 });
 export type ScheduledNode = z.infer<typeof ScheduledNode>;
 

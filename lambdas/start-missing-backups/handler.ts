@@ -1,4 +1,5 @@
 import { createLambdaExecutionsClient, fetchMachineCreationDate } from '../../src/aws/deployment/executions.ts';
+import { openProbe } from '../../src/aws/deployment/probe.ts';
 import { createLambdaSigner } from '../../src/aws/kms/kms-signer.ts';
 import { createRdsClient } from '../../src/aws/snapshots/client.ts';
 import { fetchHighestSnapshotQuotaPercent } from '../../src/aws/snapshots/quotas.ts';
@@ -8,6 +9,9 @@ import { serve } from '../serve.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { startMissingBackups } from './contract.ts';
 import { run } from './run.ts';
+
+/** Enough for a cold start and the 10 s after which the probe reports an unreachable database. */
+const PROBE_TIMEOUT_SECONDS = 20;
 
 export const handler = serve(startMissingBackups, run, (env, journal) => {
   const rds = createRdsClient();
@@ -20,6 +24,10 @@ export const handler = serve(startMissingBackups, run, (env, journal) => {
     fetchDeployedAt: () => fetchMachineCreationDate(env.BACKUP_MACHINE),
     inspectSource: (kind, id) => requireSourceUsableInTurn(kind, id, { rds }),
     fetchQuotaPercent: () => fetchHighestSnapshotQuotaPercent(rds),
+    queryInventory: ({ network, node }, component, identifier) =>
+      openProbe({ network, node, timeoutSeconds: PROBE_TIMEOUT_SECONDS })
+        .openDatabase(component, identifier)
+        .readInventory(),
     answers: (url) =>
       createGuardedHttp({ origins: [], hosts: [new URL(url).hostname] })(url).then(
         ({ status }) => status < 500,

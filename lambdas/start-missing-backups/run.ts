@@ -3,10 +3,17 @@ import { isUnderWay, type Maintenance } from '../../src/core/alarms/maintenance.
 import { listCaptureAddresses, listRdsSources } from '../../src/core/aws/capture-sources.ts';
 import { buildExecutionName, type Executions } from '../../src/core/aws/executions.ts';
 import { findLatestDueSlot } from '../../src/core/chain/settings.ts';
-import { LedgerholdError } from '../../src/core/errors.ts';
+import { LedgerholdError, tryRead } from '../../src/core/errors.ts';
 import { RDS } from '../../src/core/kinds/rds.ts';
+import type { NodeName } from '../../src/core/names.ts';
 import type { Journal } from '../../src/core/ports.ts';
 import { getSourceIds } from '../../src/core/restore/source-ids.ts';
+import {
+  type CantonInventory,
+  describeChangesSinceBackup,
+  getBackupInventory,
+  isKnown,
+} from '../../src/core/rotation/inventory.ts';
 import { getIdentitiesState } from '../../src/core/sets/absent-identities.ts';
 import {
   type BackupAttempts,
@@ -28,7 +35,7 @@ import { readStoredOrDefaultSettings } from '../../src/vault/chain/settings.ts';
 import { getSlotRunsPrefix } from '../../src/vault/layout/layout.ts';
 import type { LeasePorts } from '../../src/vault/records/leases.ts';
 import { readMaintenanceIfAny } from '../../src/vault/records/maintenance.ts';
-import { compareBackup, readBackupAttempts } from '../../src/vault/sets/extra-backup.ts';
+import { compareBackup, mayHideLoss, readBackupAttempts } from '../../src/vault/sets/extra-backup.ts';
 import { findNewestManifest } from '../../src/vault/sets/newest.ts';
 import type { ScheduledChain, ScheduledNode, startMissingBackups } from './contract.ts';
 
@@ -43,6 +50,12 @@ export interface StartMissingBackupsPorts extends LeasePorts {
   readonly fetchQuotaPercent: () => Promise<number>;
   /** Whether a public server answers at all. Sends no credentials. */
   readonly answers: (url: string) => Promise<boolean>;
+  /** Asks a node's probe for the keys and packages of a database. Needed only for nodes with `isProbed`. */
+  readonly queryInventory?: (
+    run: ScheduledNode['run'],
+    component: string,
+    identifier: string,
+  ) => Promise<CantonInventory>;
 }
 
 /** With a call every 4 minutes, the backup of a node that answers again starts within 13. */
@@ -59,14 +72,9 @@ export async function run(
   ports: StartMissingBackupsPorts,
 ): Promise<OutputOf<typeof startMissingBackups>> {
   const maintenance = await readMaintenanceIfAny(ports.vault, ports.readKeys, ports.clock.now());
-  const visit = async (scheduled: ScheduledNode | ScheduledChain) => {
-    const { node } = scheduled.run;
-    const own = maintenance.find((each) => each.node === node);
+  const visit = async (node: NodeName, start: (own: Maintenance | undefined) => Promise<boolean>) => {
     try {
-      const hasStarted =
-        'tick' in scheduled
-          ? await startChainIfMissed(scheduled, own, ports)
-          : await startIfNeeded(scheduled, own, isRetained, ports);
+      const hasStarted = await start(maintenance.find((each) => each.node === node));
       return hasStarted ? [node] : [];
     } catch (error) {
       // Such as a database that is stopped. The watchdog reports the missing backup, and the next call looks again.
@@ -75,7 +83,53 @@ export async function run(
       return [];
     }
   };
-  return { started: (await mapConcurrent(nodes, visit, NODE_CONCURRENCY)).flat() };
+
+  const visitForVault = (scheduled: ScheduledNode | ScheduledChain) =>
+    visit(scheduled.run.node, (own) =>
+      'tick' in scheduled
+        ? startChainIfMissed(scheduled, own, ports)
+        : startIfNeeded(scheduled, own, isRetained, ports),
+    );
+  const started = (await mapConcurrent(nodes, visitForVault, NODE_CONCURRENCY)).flat();
+
+  // The probes come last, so that a silent one delays no missed backup.
+  const probed = nodes.filter(hasProbe).filter((each) => !started.includes(each.run.node));
+  const visitForProbe = (scheduled: ScheduledNode) =>
+    visit(scheduled.run.node, async (own) => {
+      const changes = await listLiveChanges(scheduled, own, ports);
+      return changes.length > 0 && startIfNeeded(scheduled, own, isRetained, ports, changes);
+    });
+  const changed = (await mapConcurrent(probed, visitForProbe, NODE_CONCURRENCY)).flat();
+
+  return { started: [...started, ...changed] };
+}
+
+const hasProbe = (scheduled: ScheduledNode | ScheduledChain): scheduled is ScheduledNode =>
+  'isProbed' in scheduled && scheduled.isProbed === true;
+
+/** The keys and packages that the newest backup lacks. It does not log in during maintenance or a recovery. */
+async function listLiveChanges(
+  { run: request, captures }: ScheduledNode,
+  maintenance: Maintenance | undefined,
+  { vault, clock, journal, queryInventory }: StartMissingBackupsPorts,
+): Promise<string[]> {
+  const { node } = request;
+  if (queryInventory === undefined || (maintenance !== undefined && isUnderWay(maintenance, clock.now()))) return [];
+  const newest = await findNewestManifest(vault, node);
+  if (newest === undefined || (await mayHideLoss(vault, node, listCaptureAddresses(captures)))) return [];
+
+  const inventories = new Map<string, CantonInventory>();
+  // One at a time, because a new account may run only 10 functions at once.
+  for (const [component, source] of Object.entries(captures)) {
+    if (!('rds' in source) || !isKnown(getBackupInventory(newest.facts, component))) continue;
+
+    const read = await tryRead(() => queryInventory(request, component, toRdsRef(source.rds).id));
+    // If the probe keeps failing, the backups raise SET_UNPROVEN.
+    if (read.failure !== undefined)
+      journal.failure('keys and packages not compared', { node, component }, read.failure);
+    else inventories.set(component, read.value);
+  }
+  return describeChangesSinceBackup(newest, inventories);
 }
 
 async function startIfNeeded(
@@ -83,6 +137,7 @@ async function startIfNeeded(
   maintenance: Maintenance | undefined,
   isRetained: boolean,
   ports: StartMissingBackupsPorts,
+  changes: readonly string[] = [],
 ): Promise<boolean> {
   const { vault, clock, journal } = ports;
   const { node, schedule } = request;
@@ -91,7 +146,8 @@ async function startIfNeeded(
   const components = request.components.map(({ component }) => component);
   const sources = { components, addresses: listCaptureAddresses(captures) };
   const newest = await findNewestManifest(vault, node);
-  const needs = listBackupNeeds(newest && (await compareBackup(vault, newest, sources)), maintenance, due, now);
+  const compared = newest && { ...(await compareBackup(vault, newest, sources)), changes };
+  const needs = listBackupNeeds(compared, maintenance, due, now);
   const isAway =
     needs.some(({ cause }) => cause === 'identities') && !(await mayGiveIdentities(newest, captures, ports));
   const ready = needs.filter(({ cause }) => cause !== 'identities' || !isAway);

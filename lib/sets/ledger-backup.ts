@@ -201,7 +201,7 @@ export class LedgerBackup extends Construct {
     });
     if (runner !== undefined && watched.length > 0) {
       const starts = { stateMachine: runner.workflow.stateMachine, scheduleRole: runner.schedules.role };
-      new StartMissingBackups(this, { ...starts, storage: this.storage, nodes, captures, timeZone });
+      new StartMissingBackups(this, { ...starts, storage: this.storage, nodes, captures, probes, timeZone });
     }
     const { namedRegion } = this.storage;
     if (first)

@@ -12,12 +12,15 @@ import { allowReadingPublicKey, type Storage } from '../storage/storage.ts';
 import { DOCUMENTS } from '../storage/vault-documents.ts';
 import { MAINTENANCE_REASON } from './backup-steps.ts';
 import { allowPreflight } from './preflight.ts';
+import type { DatabaseProbe } from './probe.ts';
 import type { SchedulesProps } from './schedules.ts';
 
 export interface StartMissingBackupsProps extends SchedulesProps {
   readonly storage: Storage;
   readonly nodes: readonly BackupNode[];
   readonly captures: CaptureSources;
+  /** The probes that it asks for new keys and packages. Default: none. */
+  readonly probes?: readonly DatabaseProbe[] | undefined;
   /** Set if the state machine is that of a chain. */
   readonly chain?: ScheduledChain;
   /** The role of the nodes' schedules. It is shared, because a stack is limited to 500 resources. */
@@ -27,7 +30,7 @@ export interface StartMissingBackupsProps extends SchedulesProps {
 /** The Lambda that starts first, missed and extra backups. Its schedule calls it once it is deployed, then every 4 minutes. */
 export class StartMissingBackups extends StepLambda<typeof startMissingBackups> {
   constructor(scope: Construct, props: StartMissingBackupsProps) {
-    const { storage, stateMachine, captures, timeZone, scheduleRole } = props;
+    const { storage, stateMachine, captures, timeZone, scheduleRole, probes = [] } = props;
     super(scope, 'StartMissing', {
       step: startMissingBackups,
       // Shorter than the 4 minutes until the next call.
@@ -46,14 +49,18 @@ export class StartMissingBackups extends StepLambda<typeof startMissingBackups> 
           actions: ['states:StartExecution', 'states:DescribeStateMachine'],
           resources: [stateMachine.stateMachineArn],
         });
+        const probeArns = probes.map(({ lambda }) => lambda.functionArn);
+        allowInvoking(role, probeArns, 'It asks a node’s probe for keys and packages that the newest backup lacks.');
       },
     });
     allowInvoking(scheduleRole, [this.lambda.functionArn], 'It calls the step that starts missing backups.');
+    const probed: string[] = probes.map(({ deployment }) => deployment.probed.node);
     const nodes = props.nodes
       .filter(({ enabled }) => enabled)
       .map(({ run, everySeconds, at, enabled }) => ({
         run: { ...run, schedule: toRecordedSchedule({ enabled, everySeconds, timeZone }), at },
         captures: captures[run.node] ?? {},
+        isProbed: probed.includes(run.node) ? true : undefined,
       }));
     const schedule = new CfnSchedule(this, 'Schedule', {
       description: 'Ledgerhold: starts first, missed and extra runs',

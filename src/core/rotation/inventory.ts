@@ -69,6 +69,17 @@ export const describeChanges = ({ keys, packages, keyChanges }: Changes): string
   ...(keyChanges === 0 ? [] : [formatCount(keyChanges, 'key change')]),
 ];
 
+/** What the `later` inventories, by component, have and a backup lacks. */
+export const describeChangesSinceBackup = (
+  { node, facts }: { readonly node: string; readonly facts: Readonly<Record<string, string>> },
+  later: ReadonlyMap<string, CantonInventory>,
+): string[] =>
+  [...later].flatMap(([component, inventory]) =>
+    describeChanges(findChanges(getBackupInventory(facts, component), inventory)).map(
+      (change) => `${change} of ${node}/${component}`,
+    ),
+  );
+
 /** Names the DARs, because that is what an operator uploads. Their dependencies come with them. */
 export function describePackages(packages: readonly string[]): string {
   const dars = packages.flatMap((entry) => (entry.includes('=') ? entry.replace(/^(.*?)=(.*)/, '$2 with id $1') : []));

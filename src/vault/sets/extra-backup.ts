@@ -89,7 +89,12 @@ async function readUnsealedLeases(vault: Vault, node: string, now: Date): Promis
     .filter(({ state, at }) => state !== 'sealed' && !isInFuture(new Date(at), now));
 }
 
-async function mayHideLoss(vault: Vault, node: string, addresses: ConfiguredSources['addresses']): Promise<boolean> {
+/** Whether the node is being recovered, has gone back, or may be empty. */
+export async function mayHideLoss(
+  vault: Vault,
+  node: string,
+  addresses: ConfiguredSources['addresses'],
+): Promise<boolean> {
   const log = await readRestoreLog(vault, node);
   const guard = await buildBackupGuardFromRestoreLog(vault, node, log);
   const recovery = log.findLast(({ run }) => run !== undefined)?.run;

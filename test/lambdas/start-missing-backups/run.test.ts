@@ -2,7 +2,9 @@ import { expect, test } from '@jest/globals';
 import { run as claimSlot } from '../../../lambdas/claim-slot/run.ts';
 import { ScheduledChain, ScheduledNode } from '../../../lambdas/start-missing-backups/contract.ts';
 import { run, type StartMissingBackupsPorts } from '../../../lambdas/start-missing-backups/run.ts';
+import { ProbeUnavailable } from '../../../src/core/aws/probe.ts';
 import { NetworkName, NodeName, toInstant } from '../../../src/core/names.ts';
+import { buildInventoryNotes, type CantonInventory } from '../../../src/core/rotation/inventory.ts';
 import type { Reading } from '../../../src/core/sets/positions.ts';
 import { Run } from '../../../src/core/sets/run.ts';
 import { SourceUnusable } from '../../../src/core/snapshots/rds.ts';
@@ -25,6 +27,7 @@ const keys = generateKeys();
 const node = NodeName.parse('toy-1');
 const schedule = toRecordedSchedule({ enabled: true, everySeconds: 4 * 3600, timeZone: 'UTC' });
 const at = (time: string) => new Date(`2026-11-02T${time}:00Z`);
+const captures = { ledger: { rds: { instance: 'ledger' } } };
 const behind = { app: buildReading('app', 'seen', 1), ledger: buildReading('ledger', 'end', 2) };
 
 /** A stack whose state machine runs the real steps over toy captures. */
@@ -39,6 +42,11 @@ function deploy(start: string) {
     deployedAt: at(start),
     resourceId: 'db-1',
     quotaPercent: 0,
+    isProbed: false,
+    /** Undefined while the probe fails. */
+    inventory: {} as CantonInventory | undefined,
+    /** The calls to the probe and the starts of backups, in their order. */
+    calls: [] as string[],
   };
   const vault = new MemoryVault();
   const clock = { now: () => world.now };
@@ -46,7 +54,8 @@ function deploy(start: string) {
   const execute = async (input: Run) => {
     const steps = createToySteps({ vault, keys, now: clock.now }, input, world.readings);
     const { finish } = steps.ports.captures;
-    const notes = { resourceId: world.resourceId };
+    const { keys: own, ...rest } = world.inventory ?? {};
+    const notes = { resourceId: world.resourceId, ...buildInventoryNotes(rest), ...(own && { keyIds: own.join(' ') }) };
     Object.assign(steps.ports.captures, { finish: async (handle: string) => ({ ...(await finish(handle)), notes }) });
     const { outcome, fence } = await claimSlot({ run: input, holder: toInstant(world.now) }, ports);
     if (outcome !== 'taken') return outcome;
@@ -65,6 +74,10 @@ function deploy(start: string) {
     fetchDeployedAt: async () => world.deployedAt,
     fetchQuotaPercent: async () => world.quotaPercent,
     answers: async () => true,
+    queryInventory: async (_run, component, identifier) => {
+      world.calls.push(`probe ${component} ${identifier}`);
+      return world.inventory ?? Promise.reject(new ProbeUnavailable('no answer', ''));
+    },
     inspectSource: async () => (world.isStopped ? Promise.reject(new SourceUnusable('stopped', '')) : world),
     machine: {
       start: async (name, input) => {
@@ -93,7 +106,7 @@ function deploy(start: string) {
     passUntil: async (time: string) => {
       for (; world.now < at(time); world.now = new Date(world.now.getTime() + 300_000)) {
         const { slot: _, reason: __, ...request } = world.request;
-        const nodes = [ScheduledNode.parse({ run: request, captures: { ledger: { rds: { instance: 'ledger' } } } })];
+        const nodes = [ScheduledNode.parse({ run: request, captures, isProbed: world.isProbed })];
         await run({ nodes, isRetained: world.isRetained }, ports);
       }
       return started.splice(0);
@@ -295,4 +308,55 @@ test.each([
   }
   expect([...sealed]).toEqual(expected);
   expect((await findNewestManifest(vault, node))?.schedule).toEqual(recorded);
+});
+
+const INVENTORY: CantonInventory = { keys: ['1220aa'], packages: ['0a0a0a0a0a0a'], keySerial: 1 };
+
+async function deployWithProbe() {
+  const stack = deploy('04:00');
+  Object.assign(stack.world, { isProbed: true, inventory: INVENTORY });
+  await stack.fireSchedule();
+  expect(await stack.passUntil('05:00')).toEqual([]);
+  expect(new Set(stack.world.calls.splice(0))).toEqual(new Set(['probe ledger ledger']));
+  return stack;
+}
+
+test.each([
+  ['key', { keys: ['1220aa', '1220bb'] }],
+  ['DAR', { packages: ['0a0a0a0a0a0a', '0b0b0b0b0b0b=loans-1.0.0'] }],
+  ['key change', { keySerial: 2 }],
+])('a new %s that the probe sees starts one extra backup', async (_, added) => {
+  const { world, passUntil } = await deployWithProbe();
+  world.inventory = { ...INVENTORY, ...added };
+  expect(await passUntil('07:00')).toEqual(['05:00 changes toy-1/2']);
+});
+
+test('the probe is not asked during maintenance, after a rollback, or if the node has none', async () => {
+  const maintained = await deployWithProbe();
+  await maintained.announce('06:00');
+  await maintained.passUntil('06:00');
+
+  const rolledBack = await deployWithProbe();
+  rolledBack.world.resourceId = 'db-2';
+  await rolledBack.fireSchedule();
+  await rolledBack.passUntil('06:00');
+
+  const unprobed = await deployWithProbe();
+  unprobed.world.isProbed = false;
+  await unprobed.passUntil('06:00');
+
+  expect([maintained, rolledBack, unprobed].flatMap(({ world }) => world.calls)).toEqual([]);
+});
+
+test('a probe that fails is logged, and is asked only after the missed backups of all nodes have started', async () => {
+  const { world, ports } = await deployWithProbe();
+  world.inventory = undefined;
+  const { slot: _, reason: __, ...request } = world.request;
+  const names = ['toy-1', 'toy-2'];
+  const nodes = names.map((name) => ScheduledNode.parse({ run: { ...request, node: name }, captures, isProbed: true }));
+  const machine = { start: async (name: string) => String(world.calls.push(`start ${name.slice(0, 5)}`)) };
+  const journal = { note: () => {}, failure: (what: string) => void world.calls.push(what) };
+
+  expect(await run({ nodes, isRetained: false }, { ...ports, machine, journal })).toEqual({ started: ['toy-2'] });
+  expect(world.calls).toEqual(['start toy-2', 'probe ledger ledger', 'keys and packages not compared']);
 });

@@ -1,12 +1,6 @@
 import type { SetNode } from '../../../config/nodes.ts';
 import { isUnderWay, type Maintenance } from '../../../core/alarms/maintenance.ts';
-import {
-  type CantonInventory,
-  describeChanges,
-  findChanges,
-  getBackupInventory,
-  isKnown,
-} from '../../../core/rotation/inventory.ts';
+import { describeChangesSinceBackup, getBackupInventory, isKnown } from '../../../core/rotation/inventory.ts';
 import { type BackupNeed, chooseBackupNeed, isExtraBackup, listBackupNeeds } from '../../../core/sets/extra-backup.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { isUnanswered } from '../../../core/sets/unanswered.ts';
@@ -151,7 +145,7 @@ async function listOwnChanges(ctx: ServeContext, node: SetNode, newest: Manifest
   if (![...mapInventories(newest).values()].some(isKnown)) return [];
   const prepared = await prepareSetNode(ctx, node);
   const { inventories } = await queryLiveInventories(ctx, newest, prepared, { findsStrangers: false });
-  return listChanges(newest, inventories);
+  return describeChangesSinceBackup(newest, inventories);
 }
 
 /** What the readers' backups have gained since a time in milliseconds, or else since their first one. */
@@ -165,7 +159,7 @@ async function listReaderChanges({ vault, clock }: ServeContext, readers: readon
     const sealedAt = new Date(newest?.sealedAt ?? 0);
     if (newest === undefined || sealedAt.getTime() <= since || sealedAt > clock.now()) continue;
     const fitting = await findSealedBy(since);
-    const gained = fitting === undefined ? [] : listChanges(fitting, mapInventories(newest));
+    const gained = fitting === undefined ? [] : describeChangesSinceBackup(fitting, mapInventories(newest));
     changes.push(...(gained.length === 0 && isExtraBackup(newest) ? [`the extra backup of ${reader}`] : gained));
   }
   return changes;
@@ -173,10 +167,3 @@ async function listReaderChanges({ vault, clock }: ServeContext, readers: readon
 
 const mapInventories = ({ components, facts }: Manifest) =>
   new Map(components.map(({ component }) => [component, getBackupInventory(facts, component)]));
-
-const listChanges = ({ node, facts }: Manifest, later: ReadonlyMap<string, CantonInventory>): string[] =>
-  [...later].flatMap(([component, inventory]) =>
-    describeChanges(findChanges(getBackupInventory(facts, component), inventory)).map(
-      (change) => `${change} of ${node}/${component}`,
-    ),
-  );
