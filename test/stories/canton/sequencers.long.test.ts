@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
+import { Assessment, type HealthFinding } from '../../../src/core/checks/findings.ts';
 import { NetworkPlan } from '../../../src/core/restore/network-plan.ts';
 import { checkPositionInvariants } from '../../../src/features/checks/databases/positions.ts';
 import { canton } from '../../../src/protocols/canton/canton.ts';
@@ -24,6 +25,9 @@ async function loseAt(height: number, lost: readonly string[], nodes = ['bank', 
   await site.lose(lost);
   return site;
 }
+
+const findFork = (status: Readonly<Record<string, unknown>>): HealthFinding | undefined =>
+  Assessment.parse(status['assessment']).findings.find(({ problem }) => problem === 'SEQUENCERS_FORKED');
 
 let plans = 0;
 
@@ -99,7 +103,7 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
     );
   });
 
-  test('`status` warns of sequencers whose blocks differ, but not of one that is behind', async () => {
+  test('`status` pages if the blocks of sequencers differ, but not if one is behind', async () => {
     await using site = await loseAt(20, []);
     await site.advance(3000, ['s1', 's2', 's3']);
     const readStatus = async () => (await site.run(['status', '--json'])).json();
@@ -110,10 +114,27 @@ describeWithPostgres('a synchronizer with four sequencers', () => {
     await site.sql('s2', `${changeTimes} 2990`);
     const forked = await readStatus();
     expect(JSON.stringify(forked)).toMatch(/block 2990 has one time in s1\S+ s3\S+ and another in s2/);
-    expect(forked['ok']).toBe(healthy['ok']);
+    expect(findFork(forked)).toMatchObject({ severity: 'fail', alarm: 'CHECK_FAILED', level: 'page' });
+    const checked = await site.run(['status', '--check', '--json']);
+    expect([checked.exit, findFork(checked.json())?.severity]).toEqual([1, 'fail']);
 
     await site.sql('s4', `${changeTimes} 15`);
     expect(JSON.stringify(await readStatus())).toMatch(/block 15 has one time in .* and another in s4/);
+  });
+
+  test('`status` only warns of different blocks in a sequencer that has left, and that hides no fork', async () => {
+    await using site = await loseAt(40, []);
+    const readFork = async () => findFork((await site.run(['status', '--json'])).json());
+    const changeTimes = 'UPDATE ord_metadata_output_blocks SET bft_ts = bft_ts + 1 WHERE block_number >=';
+    await site.changeTopology(SEQUENCERS, 11, SEQUENCERS);
+    await site.sql('s4', `${changeTimes} 25`);
+    expect(await readFork()).toMatchObject({ severity: 'fail' });
+
+    await site.changeTopology(['s1', 's2', 's3'], 12, ['s1', 's2', 's3']);
+    expect(await readFork()).toMatchObject({ severity: 'warn', level: 'show' });
+
+    await site.sql('s2', `${changeTimes} 35`);
+    expect(await readFork()).toMatchObject({ severity: 'fail', message: expect.stringMatching(/block 35 /) });
   });
 
   test('`status` saves the connection for that comparison if a sequencer has no peer', async () => {

@@ -1,5 +1,11 @@
-import { type CheckFinding, toOkFinding, toSkippedFinding, toWarnFinding } from '../../../core/checks/results.ts';
-import { tryRead } from '../../../core/errors.ts';
+import {
+  type CheckFinding,
+  toFailFinding,
+  toOkFinding,
+  toSkippedFinding,
+  toWarnFinding,
+} from '../../../core/checks/results.ts';
+import { readOrElse, tryRead } from '../../../core/errors.ts';
 import { findOwnGeneration } from '../../../core/sets/generations.ts';
 import { getReadingIfKnown } from '../../../core/sets/positions.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
@@ -7,15 +13,18 @@ import { withTimeLimit } from '../../../io/async/time-limit.ts';
 import { parseConnection } from '../../../io/postgres/connection.ts';
 import { openSession } from '../../../io/postgres/sessions/session.ts';
 import { type BlockTimes, findBlockDifference, queryBlockTimes } from '../../../protocols/canton/orderer/blocks.ts';
+import { findActiveIdentities } from '../../../protocols/canton/orderer/groups.ts';
 import { listOrdererPairs } from '../../../protocols/canton/orderer/pairs.ts';
 import {
   describeFork,
   SEVERAL_SEQUENCERS_GUIDE,
   STOP_FORKED,
 } from '../../../protocols/canton/orderer/quorum-messages.ts';
+import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
 import type { LivePosition } from '../../../vault/checks/ports.ts';
 import { listComponentsByNode } from '../../restore/survey/node-components.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../../restore/survey/parts.ts';
+import { openLiveDatabases } from '../../shared/databases/database-readers.ts';
 import type { CheckContext } from '../check.ts';
 
 /** Over an hour of an idle synchronizer, and three minutes of one that orders five blocks a second. */
@@ -28,14 +37,13 @@ interface LiveSequencer {
   readonly id: string;
   readonly node: string;
   readonly synchronizer: string;
+  readonly identity: string;
   readonly height: number;
+  readonly database: ConfiguredPart;
   readonly orderer: ConfiguredPart;
 }
 
-/**
- * Compares the newest blocks of the sequencers of each synchronizer. It connects only if the config has several, and
- * raises no alarm: a sequencer that has left its synchronizer may keep blocks that the others have since given up.
- */
+/** Compares the newest blocks of the sequencers of each synchronizer. It connects only if the config has several. */
 export async function checkSequencerBlocks(
   ctx: CheckContext,
   live: ReadonlyMap<string, LivePosition>,
@@ -65,7 +73,8 @@ function listLiveSequencers(ctx: CheckContext, live: ReadonlyMap<string, LivePos
 
     const isComparable = reading?.peers !== undefined && live.has(orderer.part.id);
     if (!isComparable || synchronizer === undefined || height === undefined) return [];
-    return { id, node, synchronizer, height: Number(height.value), orderer: orderer.part };
+    const databases = { database: sequencer.part, orderer: orderer.part };
+    return { id, node, synchronizer, identity: reading.identity ?? '', height: Number(height.value), ...databases };
   });
 }
 
@@ -85,7 +94,15 @@ async function compareBlocks(ctx: CheckContext, group: readonly LiveSequencer[])
   );
 
   const difference = findBlockDifference(histories);
-  if (difference !== undefined) return [toWarnFinding('SEQUENCERS_FORKED', describeFork(difference), FORK_REMEDY)];
+  if (difference !== undefined) {
+    const removed = await listRemovedSequencers(ctx, group);
+    const fork = findBlockDifference(new Map([...histories].filter(([id]) => !removed.includes(id))));
+    if (fork !== undefined) return [toFailFinding('SEQUENCERS_FORKED', describeFork(fork), FORK_REMEDY)];
+
+    // A sequencer that has left its synchronizer may keep blocks that the others have since given up.
+    const remedy = `The synchronizer has removed ${removed.join(', ')}. Take that out of the config, and do not start it again.`;
+    return [toWarnFinding('SEQUENCERS_FORKED', describeFork(difference), remedy)];
+  }
 
   const unread = answers.flatMap(({ id, read }) =>
     read.failure === undefined ? [] : `${id} (${read.failure.message})`,
@@ -96,6 +113,21 @@ async function compareBlocks(ctx: CheckContext, group: readonly LiveSequencer[])
     return [{ ...toSkippedFinding('SEQUENCER_BLOCKS_UNREAD', text, 'Run this again.'), failure }];
   }
   return histories.size < 2 ? [] : [toOkFinding(`${[...histories.keys()].join(', ')} have the same newest blocks`)];
+}
+
+/** The ids of those that the newest topology lacks. Empty if no topology can be read, so that a fork still pages. */
+async function listRemovedSequencers(ctx: CheckContext, group: readonly LiveSequencer[]): Promise<string[]> {
+  const states = await mapConcurrent(group, async ({ database: { config, component } }) => {
+    const reader = openLiveDatabases(ctx, await ctx.prepareNode(config)).get(component);
+    const read = () => withTimeLimit(TIMEOUT_SECONDS, ctx.signal, async () => reader?.readNotes());
+    // oxlint-disable-next-line ledgerhold/no-dropped-failure -- the difference is reported either way, and without a topology it pages
+    const notes = await readOrElse(read, () => undefined);
+    return { state: parseRestartNotes(notes ?? {}) };
+  });
+
+  const active = findActiveIdentities(states);
+  if (active === undefined) return [];
+  return group.filter(({ identity }) => !active.includes(identity)).map(({ id }) => id);
 }
 
 const FORK_REMEDY = `${STOP_FORKED}. Recover what you have stopped from backups before that block: ${SEVERAL_SEQUENCERS_GUIDE}.`;

@@ -62,7 +62,9 @@ function toGroup<T extends KnownSequencer>(candidates: readonly T[], isBft: bool
 }
 
 /** By the newest topology that any of them has. A removed sequencer may never have seen its own removal. */
-function findActiveIdentities(candidates: readonly KnownSequencer[]): readonly string[] | undefined {
+export function findActiveIdentities(
+  candidates: readonly Pick<KnownSequencer, 'state'>[],
+): readonly string[] | undefined {
   const topologies = candidates.flatMap(({ state }) => state.activeSequencers ?? []);
   return topologies.toSorted((a, b) => b.serial - a.serial)[0]?.identities;
 }
