@@ -96,6 +96,6 @@ export const deliveryOf = (file: string): Pick<DeliveryProps, 'accounts' | 'off'
 export const memberApiOf = (file: string): Omit<MemberApiProps, 'storage'> | undefined =>
   withConfigFile(file, buildMemberApiProps);
 
-/** The props for scheduled reports. Undefined without `aws.reports`. Add `storage`. Throws like `backupsOf`. */
+/** The props for scheduled reports. Undefined without `aws.reports`. Add `storage` and `watch`. Throws like `backupsOf`. */
 export const reportsOf = (file: string): Omit<ReportsProps, 'storage'> | undefined =>
   withConfigFile(file, buildReportsProps);

@@ -6,6 +6,8 @@ import { getReportPolicy } from '../../src/config/reports/report-policy.ts';
 import type { Config } from '../../src/config/schema.ts';
 import { getReportRoleName } from '../../src/core/aws/deployed-names.ts';
 import type { PeriodUnit } from '../../src/core/reports/period.ts';
+import { Alarms } from '../alarms/alarms.ts';
+import type { Watch } from '../alarms/watch.ts';
 import { type AwsTarget, applyAwsTarget, getAwsTarget } from '../app/aws-target.ts';
 import { markPartAdded } from '../app/own-app.ts';
 import { allowReadingSecondVault, REPORT_READER } from '../copies/readers.ts';
@@ -21,6 +23,8 @@ import { allowReadingDeletedHolds } from '../storage/version-grants.ts';
 
 export interface ReportsProps extends ReportSettings {
   readonly storage: Storage;
+  /** That of the first backup. Without it, no alarm reports a failure. */
+  readonly watch?: Watch | undefined;
   readonly every: PeriodUnit;
   /** Account, Region and tags of the config. Default: those of the stack. */
   readonly aws?: AwsTarget | undefined;
@@ -38,7 +42,7 @@ const SCHEDULES: Readonly<Record<PeriodUnit, string>> = {
 export class Reports extends Construct {
   readonly step: StepLambda<typeof writeReport>;
 
-  constructor(scope: Construct, id: string, { storage, every, policy, second, aws }: ReportsProps) {
+  constructor(scope: Construct, id: string, { storage, watch, every, policy, second, aws }: ReportsProps) {
     super(scope, id);
     createSchedulesLast(this);
     applyAwsTarget(this, aws);
@@ -86,6 +90,13 @@ export class Reports extends Construct {
         retryPolicy: { maximumRetryAttempts: 3, maximumEventAgeInSeconds: 3600 },
       },
     });
+    if (watch !== undefined)
+      new Alarms(this, 'Alarms', {
+        network: storage.network,
+        topics: watch.topics,
+        nodes: [],
+        writeReport: this.step.lambda,
+      });
   }
 }
 

@@ -51,6 +51,7 @@ export function countDeployedResources(config: Config): Deployed {
     ...(members ? [{ nodes: [], has: new Set(['members'] as const) }] : []),
     ...(toLockPolicy(config.aws?.objectLock, 'deployed').renew === true ? [LOCKS, ...(hasSecond ? [LOCKS] : [])] : []),
     ...listTestStacks(config),
+    ...(config.aws?.reports === undefined ? [] : [REPORTS]),
     ...(hasSecond && config.secondVault?.retention ? [{ nodes: [], has: new Set(['RETENTION_FAILED'] as const) }] : []),
   ];
   const alarms = sum(stacks, (stack) => sum(awsAlarms, (name) => countAlarms(name, stack)));
@@ -101,6 +102,7 @@ const summarizeEnabledNodes = ({ nodes, captures }: NodeGroup): MonitoredStack['
     });
 
 const LOCKS: MonitoredStack = { nodes: [], has: new Set(['locks'] as const) };
+const REPORTS: MonitoredStack = { nodes: [], has: new Set(['reports'] as const) };
 const PER_WORKFLOW = ['workflow', 'SCHEDULE_UNDELIVERED'] as const;
 const CHAIN: MonitoredStack = {
   nodes: [{ components: 1, checksIdentities: false, secrets: false }],

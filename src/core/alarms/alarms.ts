@@ -12,6 +12,7 @@ export interface AwsRule {
     | 'history'
     | 'config'
     | 'locks'
+    | 'reports'
     | 'second vault'
     | 'members'
     | 'replicated node'
@@ -240,6 +241,19 @@ export const ALARMS = {
       periodSeconds: 3600,
       periods: 2,
       each: 'config',
+    },
+  },
+  REPORT_FAILED: {
+    level: 'notify',
+    means: 'the scheduled report could not be written; backups continue',
+    serve: false,
+    aws: {
+      ...eventCountRule,
+      metric: lambdaErrors,
+      // Lambda tries three times. With 15 minutes for each attempt and pauses of 1 and 2, the last ends after 48.
+      threshold: 2,
+      periodSeconds: 3600,
+      each: 'reports',
     },
   },
   SECOND_VAULT_BEHIND: {

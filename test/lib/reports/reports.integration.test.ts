@@ -93,3 +93,22 @@ test('the report Lambda may only write reports and read backup metadata', async 
   }
   expect(secondPolicies).toContain(':role/ledgerhold-acme_Report');
 });
+
+test('an alarm notifies when all three attempts at a report have failed', () => {
+  const { stack } = createStacks({ every: 'month' });
+  if (stack === undefined) throw new Error('there is no stack');
+  const template = Template.fromStack(stack);
+
+  template.hasResourceProperties('AWS::CloudWatch::Alarm', {
+    AlarmName: 'ledgerhold-acme_REPORT_FAILED',
+    Namespace: 'AWS/Lambda',
+    MetricName: 'Errors',
+    Dimensions: [{ Name: 'FunctionName', Value: { Ref: Match.stringLikeRegexp('WriteReport') } }],
+    Statistic: 'Sum',
+    Threshold: 2,
+    ComparisonOperator: 'GreaterThanThreshold',
+    AlarmActions: [Match.anyValue()],
+  });
+  // The threshold relies on Lambda's default of two retries.
+  expect(JSON.stringify(template.findResources('AWS::Lambda::EventInvokeConfig'))).not.toContain('WriteReport');
+});

@@ -33,6 +33,7 @@ export const OTHER_STACK_SCOPES: readonly string[] = [
   'drills',
   'history',
   'locks',
+  'reports',
 ];
 
 /** Extracts an alarm's kind, such as `RPO_EXCEEDED`: the upper-case part of its name. */
