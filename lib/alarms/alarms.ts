@@ -45,6 +45,8 @@ export interface AlarmsProps {
   readonly keepsHistory?: boolean;
   /** The step that extends locks. */
   readonly renewLocks?: IFunction;
+  /** The step that writes scheduled reports. */
+  readonly writeReport?: IFunction;
   /** The retention workflow. */
   readonly retention?: IStateMachine;
   /** The queue of starts that EventBridge could not deliver. */
@@ -184,11 +186,12 @@ function listAlarmSubjects(name: AwsAlarm, props: AlarmsProps): AlarmSubject[] {
 function findMetricDimensionValue(
   subjectKind: AwsRule['each'],
   { of }: Exclude<AlarmMetric, { namespace: 'Ledgerhold' }>,
-  { workflow, retain, storeConfig, renewLocks, retention, deadLetters, secondVault, drills }: AlarmsProps,
+  { workflow, retain, storeConfig, renewLocks, writeReport, retention, deadLetters, secondVault, drills }: AlarmsProps,
 ): string | undefined {
   if (of === 'QueueName') return deadLetters?.queueName;
   if (subjectKind === 'config') return storeConfig?.functionName;
   if (subjectKind === 'locks') return renewLocks?.functionName;
+  if (subjectKind === 'reports') return writeReport?.functionName;
   if (of === 'FunctionName') return (subjectKind === 'workflow' ? workflow?.failRun : retain)?.functionName;
   if (subjectKind === 'drills') return drills?.stateMachine.stateMachineArn;
   return (subjectKind === 'retention' ? retention : secondVault)?.stateMachineArn;
