@@ -25,6 +25,7 @@ const MEMBERS = "members: [{ id: bank-a, account: '333333333333' }]";
 const DRILLS = [AWS, SECOND]
   .map((line) => line.replace(/ }$/, ', drills: { every: 30 days, fargate: {} } }'))
   .join('\n');
+const REPORTS = AWS.replace(/ }$/, ', reports: { every: month } }');
 const tested = chain('c-1').replace(/ }$/, ", restore: { genesis: genesis.json, image: 'geth:1' } }");
 const many = (count: number) => Array.from({ length: count }, (_, n) => canton(`p-${n}`));
 
@@ -45,9 +46,10 @@ test.each([
     `${MEMBERS}\n${SECOND}`,
   ],
   ['a second vault with its own retention', [canton('p-1')], SECOND.replace(/ }$/, ', retention: { keepLast: 6 } }')],
+  ['scheduled reports', [canton('p-1')], REPORTS],
   ['more urgent alarms than fit into one rule', many(16), ''],
 ])('`plan` prints as many AWS resources as the CloudFormation template has, for %s', (_, nodes, more) => {
-  const text = `network: acme\n${more === DRILLS ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
+  const text = `network: acme\n${[DRILLS, REPORTS].includes(more) ? '' : AWS}\n${more}\nnodes:\n${nodes.map((node) => `  - ${node}\n`).join('')}`;
   const config = parseConfigForCdkDeploy('ledgerhold.yaml', text);
   const app = new App({ context: { [UNBUNDLED]: true } });
   const templates = createAllStacks(app, config, {}).map((stack) => Template.fromStack(stack));
