@@ -1,5 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { CreateSnapshotCommand } from '@aws-sdk/client-ec2';
+import { type CheckFinding, toUnreadFinding } from '../../core/checks/results.ts';
+import { tryRead } from '../../core/errors.ts';
 import type {
   ManagedVolumeSnapshot,
   PendingSnapshot,
@@ -24,12 +26,13 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
   return {
     /**
      * Checks that a volume can be snapshotted. Rejects with `Ec2Refused` if it does not exist or permission is missing,
-     * with `VolumeDetached` if it is not attached, and like `assertFitsServer`. `serverAddress`: as its database sees it.
+     * with `VolumeDetached` if it is not attached, and like `checkInstance`. `serverAddress`: as its database sees it.
+     * Resolves to what could not be checked.
      */
-    look: async ({ ebs, region }: RegionalVolume, serverAddress?: string): Promise<void> => {
+    look: async ({ ebs, region }: RegionalVolume, serverAddress?: string): Promise<CheckFinding[]> => {
       const deps = createDeps(region);
       const instance = (await fetchAttachedVolumes([ebs], deps)).get(ebs)?.instance;
-      if (instance !== undefined) await assertFitsServer(ebs, instance, serverAddress, deps);
+      const unchecked = instance === undefined ? [] : await checkInstance(ebs, instance, serverAddress, deps);
       // The dry run includes a tag, because tagging needs a separate permission.
       const TagSpecifications = [{ ResourceType: 'snapshot' as const, Tags: [{ Key: TAG.slot, Value: 'none' }] }];
       const command = new CreateSnapshotCommand({ VolumeId: ebs, TagSpecifications, DryRun: true });
@@ -38,6 +41,7 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
         if (error instanceof Error && error.name === 'DryRunOperation') return;
         throw translateAwsError(error, buildEc2Rules(`to take a snapshot of ${ebs}`, { volume: ebs, region }));
       });
+      return unchecked;
     },
     /** Starts a snapshot of each volume. Both maps are keyed by component. See `startEbsSnapshots`. */
     cut: async (
@@ -64,19 +68,24 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
 }
 
 /** Rejects with `BootVolume` if `instance` boots from the volume, and with `CannotSnapshot` if the server is elsewhere. */
-async function assertFitsServer(
+async function checkInstance(
   ebs: string,
   instance: string,
   serverAddress: string | undefined,
   deps: Ec2Deps,
-): Promise<void> {
+): Promise<CheckFinding[]> {
   const { boot, vpc } = await listInstanceVolumes(instance, deps);
   if (boot === ebs) throw new BootVolume(ebs, instance);
-  if (vpc === undefined || serverAddress === undefined || !isIPv4(serverAddress)) return;
+  if (vpc === undefined || serverAddress === undefined || !isIPv4(serverAddress) || serverAddress.startsWith('127.'))
+    return [];
+
+  const found = await tryRead(() => findInstanceByAddress(vpc, serverAddress, deps));
+  // The snapshot does not need this answer.
+  if (found.failure !== undefined) return [toUnreadFinding(`the instance of the database on ${ebs}`, found.failure)];
 
   // An address that no instance has says nothing, because the server may be in a container.
-  const server = await findInstanceByAddress(vpc, serverAddress, deps);
-  if (server === undefined || server.id === instance || server.volumes.includes(ebs)) return;
+  const server = found.value;
+  if (server === undefined || server.id === instance || server.volumes.includes(ebs)) return [];
   throw new CannotSnapshot(
     ebs,
     `the database answers from the instance ${server.id}, but the volume is attached to ${instance}`,

@@ -208,7 +208,14 @@ describe('checking an EC2 volume before the writers stop', () => {
     ['an IPv6 address', '::1'],
     ['a socket', 'socket'],
   ])('an EBS volume is accepted if its database answers from %s', async (_, address) => {
-    await expect(look(createInstances(), PARTICIPANT, address)).resolves.toBeUndefined();
+    await expect(look(createInstances(), PARTICIPANT, address)).resolves.toEqual([]);
+  });
+
+  test('an EBS volume is accepted as not checked if EC2 refuses to look for its database’s instance', async () => {
+    const ec2 = createInstances();
+    ec2.refuse = (action, { Filter }) =>
+      action === 'DescribeInstances' && Filter ? 'InvalidParameterValue' : undefined;
+    expect(await look(ec2, PARTICIPANT, '10.0.0.2')).toMatchObject([{ problem: 'Ec2Refused', isSkipped: true }]);
   });
 
   test('checking that an attached EBS volume can be backed up takes no snapshot', async () => {

@@ -24,8 +24,7 @@ export async function assertVolumeCanBeSnapshotted(
 ): Promise<CheckFinding[]> {
   if (!('ebs' in volume))
     return assertClaimCanBeSnapshotted(volume, createKubectl(volume, environment, signal), server);
-  await (await openEbs()).look(volume, server?.address);
-  return [];
+  return (await openEbs()).look(volume, server?.address);
 }
 
 /** Rejects if a database's volume cannot be snapshotted, or if a server started from the snapshot could lose data. */
