@@ -21,7 +21,7 @@ nodes:
 
 test('the step that starts extra backups is told which nodes have a probe, and may invoke it', () => {
   const app = new App({ context: { [UNBUNDLED]: true } });
-  createAllStacks(app, parseConfigForCdkDeploy('ledgerhold.yaml', CONFIG));
+  createAllStacks(app, parseConfigForCdkDeploy('ledgerhold.yaml', CONFIG), {});
   const resources = listResources(app).filter(({ path }) => path.includes('/StartMissing/'));
   const find = (kind: string) => resources.find(({ type }) => type.endsWith(kind))?.properties;
 
