@@ -1,18 +1,25 @@
 import { setTimeout } from 'node:timers/promises';
 import { fetchLambdaConcurrency } from '../../src/aws/account/lambda-concurrency.ts';
 import { createLambdaExecutionsClient } from '../../src/aws/deployment/executions.ts';
+import { openLambdaMessageTopic } from '../../src/aws/deployment/messages.ts';
 import { parseMemberIdFromExecutionArn } from '../../src/core/aws/deployed-names.ts';
+import { CONFIG_STACK, MESSAGE_TOPIC } from '../../src/core/checks/messages.ts';
 import { isAwsBucketDestination } from '../../src/core/members/destination.ts';
 import { serve } from '../serve.ts';
 import { createEmfGauges } from '../shared/emf-gauges.ts';
+import { createMessenger } from '../shared/messenger.ts';
 import { createVaultPorts } from '../vault-ports.ts';
 import { listMembers } from './contract.ts';
 import { run } from './run.ts';
 
 export const handler = serve(listMembers, run, (env, journal, { off }) => {
   const machine = createLambdaExecutionsClient(env.MEMBER_MACHINE);
+  const ports = createVaultPorts(env);
+  const topicArn = process.env[MESSAGE_TOPIC];
   return {
-    ...createVaultPorts(env),
+    ...ports,
+    messenger: topicArn ? createMessenger({ ...ports, topic: openLambdaMessageTopic(topicArn), journal }) : undefined,
+    stack: process.env[CONFIG_STACK],
     journal,
     gauges: createEmfGauges(),
     network: env.NETWORK,

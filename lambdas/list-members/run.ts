@@ -1,4 +1,9 @@
-import { evaluateMemberAlarms } from '../../src/core/members/alarms.ts';
+import type { AlarmName } from '../../src/core/alarms/alarms.ts';
+import { getStackName } from '../../src/core/aws/deployed-names.ts';
+import { toAssessment } from '../../src/core/checks/assessment.ts';
+import { MEMBERS_SCHEDULE } from '../../src/core/checks/messages.ts';
+import { createStackSetup } from '../../src/core/checks/remedy.ts';
+import type { CheckFinding } from '../../src/core/checks/results.ts';
 import { type MeasuredMember, type MemberMetrics, measureLaggingMembers } from '../../src/core/members/gauges.ts';
 import {
   isAwaited,
@@ -13,9 +18,11 @@ import { allowsReadBack, isReadBackDue } from '../../src/core/members/read-back.
 import type { Clock, Gauges, Journal } from '../../src/core/ports.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import type { Vault } from '../../src/core/vault.ts';
+import { checkMemberDeliveries, MEMBERS_CHECK, toUnreadableMemberFinding } from '../../src/vault/checks/members.ts';
 import { isDamageError } from '../../src/vault/members/deliverables.ts';
 import { readMember, readMembers } from '../../src/vault/members/members.ts';
 import { type MemberSummary, readMemberSummaries } from '../../src/vault/members/status.ts';
+import type { Messenger } from '../shared/messenger.ts';
 import type { listMembers } from './contract.ts';
 
 export interface ListMembersPorts {
@@ -33,6 +40,10 @@ export interface ListMembersPorts {
   /** How many Lambdas the account may run at once in this Region. Default: no limit. */
   readonly fetchConcurrencyLimit?: () => Promise<number>;
   readonly wait: (milliseconds: number) => Promise<void>;
+  /** If absent, problems are only logged. */
+  readonly messenger?: Pick<Messenger, 'sendNewProblems'> | undefined;
+  /** The stack with the config, for the commands in remedies. */
+  readonly stack?: string | undefined;
 }
 
 /**
@@ -61,28 +72,26 @@ export async function run(
   for (const { id, fault } of unknown) journal.failure('unreadable', { member: id }, fault);
   const busy = await listBusyMembers();
   const now = clock.now();
-  const counts = { MEMBER_SUSPENDED: unknown.length, MEMBER_LAGS: 0, BACKFILL_STALLED: 0 };
-  const measured: MeasuredMember[] = [];
-  for (const { member, chains, lastReceiptAt, totals, progress } of statuses) {
-    const { member: id, environmentBackupTarget } = member;
-    if (isInvitationOverdue(member, now)) {
-      counts.BACKFILL_STALLED += 1;
-      journal.note('member', { member: id, alarm: 'BACKFILL_STALLED', why: 'INVITATION_OPEN' });
-    }
-    if (isAwaited(member)) continue;
-    measured.push({ member: id, environmentBackupTarget, chains, totals, progress });
-    const behindSince = chains.map((chain) => chain.behindSince);
-    const alarms = evaluateMemberAlarms({ ...member, lastReceiptAt, behindSince }, now);
-    for (const name of Object.keys(counts) as (keyof typeof counts)[]) {
-      if (alarms[name] === undefined) continue;
-      counts[name] += 1;
-      journal.note('member', { member: id, alarm: name, why: member.fault?.name ?? '' });
-    }
-  }
-  gauges.set('MembersSuspended', counts.MEMBER_SUSPENDED, { network });
-  gauges.set('MembersLagging', counts.MEMBER_LAGS, { network });
-  gauges.set('BackfillsStalled', counts.BACKFILL_STALLED, { network });
+
+  const problems = statuses
+    .filter(({ member }) => !isAwaited(member) || isInvitationOverdue(member, now))
+    .flatMap((status) => checkMemberDeliveries(status, now))
+    .filter(({ alarm }) => alarm !== undefined);
+  for (const { subject = '', alarm = '', occurrence = '' } of problems)
+    journal.note('member', { member: subject, alarm, why: occurrence });
+
+  const findings = [...unknown.map(toUnreadableMemberFinding), ...problems];
+  const count = (name: AlarmName) => findings.filter(({ alarm }) => alarm === name).length;
+  gauges.set('MembersSuspended', count('MEMBER_SUSPENDED'), { network });
+  gauges.set('MembersLagging', count('MEMBER_LAGS'), { network });
+  gauges.set('BackfillsStalled', count('BACKFILL_STALLED'), { network });
+
+  const measured = statuses.filter(({ member }) => !isAwaited(member)).map(toMeasuredMember);
   for (const metrics of measureLaggingMembers(measured, now)) emitMemberGauges(ports, metrics);
+
+  // Every gauge is out by now, so a message cannot delay or hide an alarm.
+  await sendNewProblems(findings, ports);
+
   const served = statuses.filter(({ member }) => serves(member));
   const candidates = served.filter((status) => hasWorkDue(status, now)).map(({ member }) => member.member);
   const ended = await listMembersThatFinish(
@@ -98,6 +107,21 @@ export async function run(
   const { pages, more } = paginateMembers([...pending.slice(0, room), ...takeHourlyTurn(awaited, spare, now)]);
   if (room === 0 && pending.length > 0) await ports.wait(SLOT_WAIT_MS);
   return { pages, more: more || pending.length > room, members: members.length };
+}
+
+function toMeasuredMember({ member, chains, totals, progress }: MemberSummary): MeasuredMember {
+  return { member: member.member, environmentBackupTarget: member.environmentBackupTarget, chains, totals, progress };
+}
+
+/** All members share their alarms, so only this step knows when a further member has a problem. */
+async function sendNewProblems(found: readonly CheckFinding[], ports: ListMembersPorts): Promise<void> {
+  const { network, clock, messenger, stack = getStackName(network, { group: 1 }) } = ports;
+  const now = clock.now();
+  const setup = createStackSetup(stack, network);
+  const results = [{ check: MEMBERS_CHECK, subject: network, checkedAt: now, findings: found }];
+  const { findings } = toAssessment({ now, results, setup, skipped: [], recovery: [] });
+
+  await messenger?.sendNewProblems({ findings, isUnchecked: () => false, network, schedule: MEMBERS_SCHEDULE, setup });
 }
 
 /** Awaited members share the spare slots. They never ask for `more`: their checks leave no record that would end it. */

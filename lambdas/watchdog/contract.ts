@@ -5,9 +5,6 @@ import { NetworkName } from '../../src/core/names.ts';
 import { DeclaredQuotas } from '../../src/core/snapshots/quota.ts';
 import { defineStep, VAULT_ENV } from '../../src/core/step.ts';
 
-/** An optional variable, because an update does not change a function's code and variables at once: the topic's ARN. */
-export const MESSAGE_TOPIC = 'MESSAGE_TOPIC';
-
 /** Measures in the vault whether every node could be restored now, writes metrics, and sends new problems. */
 export const watchdog = defineStep({
   name: 'watchdog',

@@ -1,8 +1,7 @@
 import { KMSClient } from '@aws-sdk/client-kms';
 import { SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
-import { SNSClient } from '@aws-sdk/client-sns';
 import { createAwsClient } from '../../src/aws/clients/create-client.ts';
-import { openMessageTopic } from '../../src/aws/deployment/messages.ts';
+import { openLambdaMessageTopic } from '../../src/aws/deployment/messages.ts';
 import { createKeyInspector, describeKey, findKeyUnusableReason } from '../../src/aws/kms/key-states.ts';
 import { createKmsSigner } from '../../src/aws/kms/kms-signer.ts';
 import { fetchSecretVersionOrFault } from '../../src/aws/secrets/secret-states.ts';
@@ -12,21 +11,19 @@ import { readSnapshotInventory } from '../../src/aws/snapshots/inventory.ts';
 import { fetchSnapshotQuotas } from '../../src/aws/snapshots/quotas.ts';
 import { createTopologyReader } from '../../src/aws/snapshots/replication-topology.ts';
 import { describeSecurityGroup } from '../../src/aws/snapshots/security-group.ts';
+import { MESSAGE_TOPIC } from '../../src/core/checks/messages.ts';
 import { getProtocol } from '../../src/protocols/step-protocols.ts';
 import { withRequestLimit } from '../../src/vault/access/request-limit.ts';
 import { createCachedRetainedSetsReader } from '../../src/vault/rotation/retained-sets.ts';
 import { serve } from '../serve.ts';
 import { createEmfGauges } from '../shared/emf-gauges.ts';
+import { createMessenger } from '../shared/messenger.ts';
 import { createVersionedVaultPorts } from '../versioned-vault-ports.ts';
-import { MESSAGE_TOPIC, watchdog } from './contract.ts';
-import { createMessenger } from './messages.ts';
+import { watchdog } from './contract.ts';
 import { run } from './run.ts';
 
 /** Timeouts in milliseconds. Kept short, because the watchdog runs again in 5 minutes. */
 const LIMITS = { requestHandler: { requestTimeout: 20_000, throwOnRequestTimeout: true } };
-
-/** `notify test` waits for the answer, also if the subnets do not reach SNS. */
-const MESSAGE_LIMITS = { maxAttempts: 2, requestHandler: { requestTimeout: 5_000, throwOnRequestTimeout: true } };
 
 export const handler = serve(watchdog, run, (env, journal) => {
   const kms = createAwsClient(KMSClient, LIMITS);
@@ -36,7 +33,7 @@ export const handler = serve(watchdog, run, (env, journal) => {
   const ports = createVersionedVaultPorts(env);
   const vault = withRequestLimit(ports.vault);
   const topicArn = process.env[MESSAGE_TOPIC];
-  const topic = topicArn && openMessageTopic(createAwsClient(SNSClient, MESSAGE_LIMITS), topicArn);
+  const topic = topicArn && openLambdaMessageTopic(topicArn);
   return {
     ...ports,
     vault,

@@ -5,7 +5,7 @@ import type { RdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { Vault } from '../../src/core/vault.ts';
 import type { KeyPorts } from '../../src/vault/checks/keys.ts';
 import type { VaultCheckPorts } from '../../src/vault/checks/ports.ts';
-import type { Messenger } from './messages.ts';
+import type { Messenger } from '../shared/messenger.ts';
 import type { ReplicationPorts } from './watch-replication.ts';
 
 export interface WatchdogPorts

@@ -8,9 +8,9 @@ import {
   Stats,
   TreatMissingData,
 } from 'aws-cdk-lib/aws-cloudwatch';
-import type { IFunction } from 'aws-cdk-lib/aws-lambda';
+import type { IFunction, Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda';
 import type { IQueue } from 'aws-cdk-lib/aws-sqs';
-import type { IStateMachine } from 'aws-cdk-lib/aws-stepfunctions';
+import type { IStateMachine, StateMachine } from 'aws-cdk-lib/aws-stepfunctions';
 import { Construct } from 'constructs';
 import {
   ALARMS,
@@ -38,21 +38,21 @@ export interface AlarmsProps {
   /** The backup workflow, and the step that writes the reason of a failed run. */
   readonly workflow?: { readonly stateMachine: IStateMachine; readonly failRun: IFunction };
   /** The retention step, which fails if something cannot be removed. */
-  readonly retain?: IFunction;
+  readonly retain?: LambdaFunction;
   /** The step that stores the config in the vault. */
-  readonly storeConfig?: IFunction;
+  readonly storeConfig?: LambdaFunction;
   /** Whether a retention policy has `history`. */
   readonly keepsHistory?: boolean;
   /** The step that extends locks. */
-  readonly renewLocks?: IFunction;
+  readonly renewLocks?: LambdaFunction;
   /** The step that writes scheduled reports. */
-  readonly writeReport?: IFunction;
+  readonly writeReport?: LambdaFunction;
   /** The retention workflow. */
-  readonly retention?: IStateMachine;
+  readonly retention?: StateMachine;
   /** The queue of starts that EventBridge could not deliver. */
   readonly deadLetters?: IQueue;
   /** The workflow that fills the second vault, if there is one. */
-  readonly secondVault?: IStateMachine | undefined;
+  readonly secondVault?: StateMachine | undefined;
   /** Set in the stack that has the watchdog, which publishes the network-wide metrics. */
   readonly ofNetwork?: { readonly snapshots: boolean };
   /** Set in the delivery stack, which publishes the member metrics. */
@@ -90,6 +90,7 @@ export class Alarms extends Construct {
   constructor(scope: Construct, id: string, props: AlarmsProps) {
     super(scope, id);
     createSchedulesLast(scope);
+    addCauseSources(props);
     this.all = awsAlarms.flatMap((name) =>
       listAlarmSubjects(name, props).flatMap((each) => this.#createAlarms(name, each, props)),
     );
@@ -123,6 +124,18 @@ export class Alarms extends Construct {
       return alarm;
     });
   }
+}
+
+/** Lets the function that explains alarms read the logs and executions that it cannot find by a fixed name. */
+function addCauseSources({ topics: { explainer }, ...watched }: AlarmsProps): void {
+  const { retain, storeConfig, renewLocks, writeReport, retention, secondVault } = watched;
+  if (retain !== undefined) explainer.addLogs('RETENTION_FAILED', retain);
+  if (storeConfig !== undefined) explainer.addLogs('CONFIG_NOT_STORED', storeConfig);
+  if (renewLocks !== undefined) explainer.addLogs('LOCKS_NOT_RENEWED', renewLocks);
+  // A stack of its own imports from the explainer's, which therefore cannot refer to that log.
+  if (writeReport?.stack === Stack.of(explainer)) explainer.addLogs('REPORT_FAILED', writeReport);
+  if (retention !== undefined) explainer.addWorkflow(retention);
+  if (secondVault !== undefined) explainer.addWorkflow(secondVault);
 }
 
 const MISSING_DATA_TREATMENT: Readonly<Record<AwsRule['missing'], TreatMissingData>> = {

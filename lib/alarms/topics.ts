@@ -1,14 +1,17 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import { SnsAction } from 'aws-cdk-lib/aws-cloudwatch-actions';
-import { PolicyStatement, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
+import { PolicyStatement, type Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import type { Key } from 'aws-cdk-lib/aws-kms';
 import { SubscriptionProtocol, Topic } from 'aws-cdk-lib/aws-sns';
 import { EmailSubscription, UrlSubscription } from 'aws-cdk-lib/aws-sns-subscriptions';
 import { Construct } from 'constructs';
 import type { Config } from '../../src/config/schema.ts';
+import { addRolePermission, buildViaServiceCondition } from '../permissions/grants.ts';
 import { addToPolicyOrWarn } from '../permissions/resource-policy.ts';
 import type { ResourceProps } from '../props.ts';
 import { createOrImportRetainedKey } from '../storage/retained-key.ts';
+import { AlarmExplainer } from './explainer.ts';
+import { createMessageTopic } from './messages.ts';
 import { addPublisher } from './own-topic.ts';
 
 /** The recipients of alarm notifications. Without any, nobody is notified. */
@@ -23,10 +26,12 @@ export function getAlarmListeners({ notify: { emails, pager } = {} }: Pick<Confi
   return { ...(emails && { emails }), ...(pager && { pager }) };
 }
 
-/** Two topics: all alarms, and those that page. */
+/** Three topics: all alarms, those that page, and the messages with their causes. */
 export class AlarmTopics extends Construct {
   readonly all: Topic;
   readonly pages: Topic;
+  readonly messages: Topic;
+  readonly explainer: AlarmExplainer;
   /** The dashboard with the present findings. A second vault's account has none, and no stack with the config. */
   dashboardName: string | undefined;
   /** Undefined if the app has given both topics. */
@@ -38,7 +43,8 @@ export class AlarmTopics extends Construct {
     network: string,
     { emails = [], pager }: Listeners,
     own: ResourceProps = {},
-    keyPurpose = 'Alarms',
+    /** The segments that distinguish the names of a second vault's alarms. */
+    part: readonly string[] = [],
   ) {
     super(scope, id);
     const alarms = new ServicePrincipal('cloudwatch.amazonaws.com', {
@@ -49,7 +55,7 @@ export class AlarmTopics extends Construct {
       // CloudWatch cannot use the default key of SNS.
       masterKey ??= createOrImportRetainedKey(this, 'Key', {
         network,
-        purpose: keyPurpose,
+        purpose: `${part.join('_')}Alarms`,
         description: 'encrypts alarms until they are sent. If it is deleted after the stack, nothing is lost.',
       });
       return new Topic(this, name, { masterKey, enforceSSL: true });
@@ -69,6 +75,24 @@ export class AlarmTopics extends Construct {
     for (const email of emails) this.all.addSubscription(new EmailSubscription(email));
     const how = Token.isUnresolved(pager) ? { protocol: SubscriptionProtocol.HTTPS } : {};
     if (pager !== undefined) this.pages.addSubscription(new UrlSubscription(pager, how));
+
+    this.messages = createMessageTopic(this, emails, masterKey);
+    this.explainer = new AlarmExplainer(this, network, part, this.messages.topicArn);
+    this.allowSendingMessages(this.explainer.role);
+  }
+
+  allowSendingMessages(role: Role): void {
+    addRolePermission(role, {
+      because: 'It sends the cause and remedy of each new problem.',
+      actions: ['sns:Publish'],
+      resources: [this.messages.topicArn],
+    });
+    addRolePermission(role, {
+      because: 'SNS encrypts a message with the rights of its sender.',
+      actions: ['kms:Decrypt', 'kms:GenerateDataKey'],
+      resources: this.key === undefined ? [] : [this.key.keyArn],
+      conditions: buildViaServiceCondition(role, 'sns'),
+    });
   }
 
   get tell(): SnsAction {

@@ -3,9 +3,9 @@ import { Construct } from 'constructs';
 import { getDashboardName } from '../../src/core/aws/deployed-names.ts';
 import { WATCHDOG_OUTPUT } from '../../src/core/checks/messages.ts';
 import { addStackOutput } from '../app/aws-target.ts';
+import { addRolePermission } from '../permissions/grants.ts';
 import type { ResourceProps } from '../props.ts';
 import type { Storage } from '../storage/storage.ts';
-import { allowSendingMessages, createMessageTopic } from './messages.ts';
 import { AlarmTopics, type Listeners } from './topics.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -27,9 +27,16 @@ export class Watch extends Construct {
     this.topics = new AlarmTopics(this, 'Topics', storage.network, listeners, own);
     this.topics.dashboardName = getDashboardName(storage.network, storage.namedRegion);
 
-    this.messageTopic = createMessageTopic(this, listeners.emails ?? [], this.topics.key);
+    this.messageTopic = this.topics.messages;
     this.watchdog = new Watchdog(this, storage, this.messageTopic.topicArn);
-    allowSendingMessages(this.watchdog.role, this.messageTopic, this.topics.key);
+    this.topics.allowSendingMessages(this.watchdog.role);
+    addRolePermission(this.watchdog.role, {
+      because: 'It tells `notify test` who has subscribed.',
+      actions: ['sns:ListSubscriptionsByTopic'],
+      resources: [this.messageTopic.topicArn],
+    });
+    this.topics.explainer.addLogs('WATCHDOG_SILENT', this.watchdog.lambda);
+
     addStackOutput(this, WATCHDOG_OUTPUT, this.watchdog.lambda.functionArn);
     addStackOutput(this, 'MessageTopic', this.messageTopic.topicArn);
   }

@@ -59,6 +59,7 @@ export class CopyDrills extends Construct {
         allowFindingGroups(role);
       },
     });
+    topics.explainer.addWorkflow(machine);
     // No watchdog reads the records here. Each node has an execution a day, which fails until its test has passed.
     const period = Duration.days(1);
     // A day without the hourly check was before the deployment, or has raised SECOND_VAULT_BEHIND.

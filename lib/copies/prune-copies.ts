@@ -91,6 +91,7 @@ export class PruneCopies extends StepLambda<typeof pruneCopies> {
         treatMissingData: TreatMissingData.NOT_BREACHING,
       });
       alarm.addAlarmAction(topics.tell);
+      topics.explainer.addLogs(name, this.lambda);
     }
   }
 }

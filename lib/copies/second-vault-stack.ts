@@ -18,6 +18,7 @@ import {
   getSecondVaultStackName,
   getSnapshotSharingRoleName,
 } from '../../src/core/aws/deployed-names.ts';
+import { MESSAGE_SERVICES } from '../../src/core/aws/vpc-routes.ts';
 import { COPY_DRILLS_PREFIX } from '../../src/core/drills/copies.ts';
 import type { RdsLocation } from '../../src/core/restore/other-region.ts';
 import { toLockPolicy } from '../../src/core/storage/object-lock.ts';
@@ -129,7 +130,7 @@ export class SecondVaultStack extends NetworkStack {
 
     setFunctionVpc(this, vpc);
     const { services, remote } = getSecondFunctionNeeds(config);
-    new CfnOutput(this, 'Endpoints', { value: formatVpcEndpoints(this, services, remote) });
+    new CfnOutput(this, 'Endpoints', { value: formatVpcEndpoints(this, [...services, ...MESSAGE_SERVICES], remote) });
   }
 
   /** Adds the alarms, restore tests and retention, which work without the first account. */
@@ -145,10 +146,11 @@ export class SecondVaultStack extends NetworkStack {
       network,
       { emails, ...(pager && !Token.isUnresolved(pager) && { pager }) },
       {},
-      `${part.join('_')}Alarms`,
+      part,
     );
     new CfnOutput(this, 'AlarmTopic', { value: topics.all.topicArn });
     new CfnOutput(this, 'PagerTopic', { value: topics.pages.topicArn });
+    new CfnOutput(this, 'MessageTopic', { value: topics.messages.topicArn });
     const nodes = config.nodes
       .filter((node) => node.enabled || isChainNode(node))
       .map((node) => ({

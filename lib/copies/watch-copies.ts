@@ -65,6 +65,7 @@ export class WatchCopies extends StepLambda<typeof watchCopies> {
       treatMissingData: TreatMissingData.BREACHING,
     });
     addWarmUp(alarm);
+    topics.explainer.addLogs('SECOND_VAULT_BEHIND', this.lambda);
     createSchedulesLast(scope);
     // It pages, because it is the only alarm that outlives the first account.
     alarm.addAlarmAction(topics.tell, topics.wake);

@@ -1,10 +1,11 @@
-import { CfnOutput, Duration } from 'aws-cdk-lib';
+import { CfnOutput, Duration, Stack } from 'aws-cdk-lib';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import { Construct } from 'constructs';
 import { deliverMember } from '../../lambdas/deliver-member/contract.ts';
 import { listMembers } from '../../lambdas/list-members/contract.ts';
 import { startDeliveries } from '../../lambdas/start-deliveries/contract.ts';
 import { getDeliveryDispatchMachineName, getMemberDeliveryMachineName } from '../../src/core/aws/deployed-names.ts';
+import { CONFIG_STACK, MEMBERS_SCHEDULE, MESSAGE_TOPIC, MESSAGES_PREFIX } from '../../src/core/checks/messages.ts';
 import type { MemberAccounts } from '../../src/core/members/list.ts';
 import type { MemberId } from '../../src/core/members/members.ts';
 import { MEMBER_LOG_PATTERNS } from '../../src/core/storage/vault-folders.ts';
@@ -58,7 +59,13 @@ export class Delivery extends Construct {
       environment: { ...storage.environment, NETWORK: storage.network, MEMBER_MACHINE: memberMachine },
       settings: { off },
       grant: (role) => {
-        storage.grantRead(role, ['keys/*', ...MEMBER_LOG_PATTERNS, 'chain/*/manifests/*']);
+        const sentMessages = `${MESSAGES_PREFIX}${MEMBERS_SCHEDULE}/*`;
+        storage.grant(role, {
+          read: ['keys/*', ...MEMBER_LOG_PATTERNS, 'chain/*/manifests/*', sentMessages],
+          writeOnce: [sentMessages],
+          setsLocks: false,
+        });
+        watch.topics.allowSendingMessages(role);
         addRolePermission(role, {
           because: 'It lists running deliveries, so that no member gets two at the same time.',
           actions: ['states:ListExecutions'],
@@ -71,6 +78,8 @@ export class Delivery extends Construct {
         });
       },
     });
+    this.listMembers.lambda.addEnvironment(MESSAGE_TOPIC, watch.messageTopic.topicArn);
+    this.listMembers.lambda.addEnvironment(CONFIG_STACK, Stack.of(watch).stackName);
     this.startDeliveries = new StepLambda(this, 'StartDeliveries', {
       step: startDeliveries,
       timeout: Duration.minutes(5),

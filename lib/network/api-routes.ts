@@ -6,7 +6,7 @@ import {
   findRouteGap,
   getEndpointName,
   listBlockingEndpoints,
-  MESSAGE_SERVICE,
+  MESSAGE_SERVICES,
   type RouteNeeds,
   type SubnetRoutes,
 } from '../../src/core/aws/vpc-routes.ts';
@@ -88,11 +88,12 @@ function checkCopyRoutes(scope: Construct, needs: RouteNeeds, routes: readonly (
   else Annotations.of(scope).addWarningV2('ledgerhold:cross-region-copies', text);
 }
 
-/** Only warns, because backups and alarms do not need SNS. */
+/** Only warns, because backups and alarms do not need these services. */
 function checkMessageRoutes(scope: Construct, routes: readonly (SubnetRoutes | undefined)[]): void {
-  if (routes.every((each) => findRouteGap({ services: [MESSAGE_SERVICE] }, each) === undefined)) return;
+  const missing = new Set(routes.flatMap((each) => findRouteGap({ services: MESSAGE_SERVICES }, each)?.missing ?? []));
+  if (missing.size === 0) return;
 
-  const text = `\`notify.emails\` get alarms, but no messages with their causes, unless the functions’ subnets have a NAT gateway or a VPC endpoint for ${MESSAGE_SERVICE}. \`ledgerhold notify test --stack\` tests the route.`;
+  const text = `\`notify.emails\` get alarms, but no messages with their causes, unless the functions’ subnets have a NAT gateway or a VPC endpoint for ${[...missing].join(', ')}. \`ledgerhold notify test --stack\` tests the route.`;
   Annotations.of(scope).addWarningV2('ledgerhold:message-routes', text);
 }
 

@@ -1,6 +1,6 @@
 import { Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { MESSAGE_SERVICE, type RouteNeeds } from '../../src/core/aws/vpc-routes.ts';
+import { MESSAGE_SERVICES, type RouteNeeds } from '../../src/core/aws/vpc-routes.ts';
 import { type AwsTarget, addStackOutput } from '../app/aws-target.ts';
 import { checkRequiredParts, markPartAdded, type RequiredPart } from '../app/own-app.ts';
 import { addRemarks, type Remark } from '../app/remarks.ts';
@@ -65,7 +65,7 @@ export class GroupBackup extends LedgerBackup {
     }
 
     const isShared = vpc?.id === aws?.vpc?.id;
-    const services = [...new Set([...functionNeeds.services, MESSAGE_SERVICE, ...(isShared ? ofNodes : [])])];
+    const services = [...new Set([...functionNeeds.services, ...MESSAGE_SERVICES, ...(isShared ? ofNodes : [])])];
     addStackOutput(this, 'Endpoints', formatVpcEndpoints(this, services, functionNeeds.remote));
     if (vpc !== undefined && !isShared) addStackOutput(this, 'NodeEndpoints', formatVpcEndpoints(this, ofNodes));
   }

@@ -12,6 +12,7 @@ still lists its resources.
 Where IAM decides, a call of RDS is about each resource that it names, and one that lists snapshots or databases about
 all of that kind, and not about everything. A simulation of policies is about its principal.
 Its scheduler says to a target at which time it was due; MiniStack leaves the placeholder of that time as it is.
+An alarm that changes its state tells EventBridge.
 Only the schedules of every minute fire, so that no test depends on the time of day or on how long it takes.
 CloudTrail knows the calls of RDS by their names, where MiniStack takes them from the address of a call alone.
 A search of a log for members of JSON finds the lines that have them, where MiniStack finds every line.
@@ -338,6 +339,28 @@ def invoke_at_its_time(target, event, rule, view=None):
 
 
 eventbridge._invoke_target = invoke_at_its_time
+
+dispatch_alarm_actions = cloudwatch._dispatch_alarm_actions
+
+
+def dispatch_with_event(alarm, old_state, new_state, reason):
+    """https://docs.aws.amazon.com/AmazonCloudWatch/latest/monitoring/cloudwatch-and-eventbridge.html"""
+    dispatch_alarm_actions(alarm, old_state, new_state, reason)
+    dimensions = alarm.get("Dimensions") or {}
+    if isinstance(dimensions, list):
+        dimensions = {each["Name"]: each["Value"] for each in dimensions}
+    metric = {"namespace": alarm.get("Namespace"), "name": alarm.get("MetricName"), "dimensions": dimensions}
+    detail = {
+        "alarmName": alarm["AlarmName"],
+        "state": {"value": new_state, "reason": reason},
+        "previousState": {"value": old_state},
+        "configuration": {"metrics": [{"metricStat": {"metric": metric}}]},
+    }
+    entry = {"Source": "aws.cloudwatch", "DetailType": "CloudWatch Alarm State Change", "Detail": json.dumps(detail)}
+    eventbridge._put_events({"Entries": [entry]}, allow_aws_source=True)
+
+
+cloudwatch._dispatch_alarm_actions = dispatch_with_event
 
 record_event = cloudtrail.record_event
 

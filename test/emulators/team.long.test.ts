@@ -1,10 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
+import { CloudWatchLogsClient, FilterLogEventsCommand } from '@aws-sdk/client-cloudwatch-logs';
+import { InvokeCommand, LambdaClient } from '@aws-sdk/client-lambda';
 import { RDSClient } from '@aws-sdk/client-rds';
 import { AssumeRoleCommand, STSClient } from '@aws-sdk/client-sts';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { assertNothingDenied, runWatchdog } from '../../scripts/demo-aws/check-permissions.ts';
 import { ROOT } from '../../scripts/emulator/emulator.ts';
+import { waitFor } from '../../scripts/emulator/poll.ts';
 import { runShellCommand } from '../support/alarms/runbook.ts';
 import { createAwsCli } from '../support/alarms/watched-network.ts';
 import { createDatabase } from '../support/emulators/deployed-network.ts';
@@ -118,6 +121,47 @@ describeWithEmulator('ministack', 'a team’s messages, duties and teardown', (p
       },
     ]);
     assertNothingDenied(emulator);
+  });
+
+  // The emulator does not evaluate alarms on Lambda's errors, so the test raises the alarm after the real failure.
+  test('a function that fails again and again is reported once, with its error and its remedy', async () => {
+    const role = await example.findResource('IAM::Role', /RetainNodeRole/);
+    const retain = await example.findResource('Lambda::Function', /RetainNodeFunction/);
+    const policy = ['--role-name', role, '--policy-name', 'broken'];
+    const Statement = [{ Effect: 'Deny', Action: 's3:*', Resource: '*' }];
+    await aws(
+      'iam',
+      'put-role-policy',
+      ...policy,
+      '--policy-document',
+      JSON.stringify({ Version: '2012-10-17', Statement }),
+    );
+    const call = new InvokeCommand({ FunctionName: retain, Payload: JSON.stringify({ node: 'bank' }) });
+    expect(await new LambdaClient(emulator.connection).send(call)).toMatchObject({ FunctionError: expect.any(String) });
+    await aws('iam', 'delete-role-policy', ...policy);
+
+    const logs = new CloudWatchLogsClient(emulator.connection);
+    const logGroupName = await example.findResource('Logs::LogGroup', /ExplainerLogs/);
+    const search = new FilterLogEventsCommand({ logGroupName, filterPattern: '{ $.message = "ended" }' });
+    const raise = async (alarm: string) => {
+      const before = (await logs.send(search)).events?.length ?? 0;
+      const options = ['--alarm-name', `ledgerhold-acme_${alarm}`, '--state-reason', 'test'];
+      for (const state of ['OK', 'ALARM'])
+        await aws('cloudwatch', 'set-alarm-state', ...options, '--state-value', state);
+      await waitFor('the message', async () => (await logs.send(search)).events?.[before]);
+      return receiveMessages();
+    };
+
+    expect(await raise('RETENTION_FAILED')).toMatchObject([
+      {
+        Subject: 'Ledgerhold: RETENTION_FAILED in acme: bank',
+        Message: expect.stringMatching(/Cause: Expired backups could not be removed. VaultUnavailable: .*Remedy: \S/s),
+      },
+    ]);
+    expect(await raise('RETENTION_FAILED')).toEqual([]);
+    expect(await raise('RETENTION_SILENT')).toMatchObject([
+      { Message: expect.stringContaining('No execution has failed') },
+    ]);
   });
 
   test('the role of `grantMembers` invites and removes a member under its own name, and cannot sign', async () => {

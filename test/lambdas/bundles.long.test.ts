@@ -89,6 +89,8 @@ const environment = {
   RESERVED_SNAPSHOTS: '{"instance":0,"cluster":0}',
   SHARES_QUOTA: 'no',
   SECOND_KEY: 'alias/second',
+  MESSAGE_TOPIC: 'arn:aws:sns:eu-central-1:111111111111:messages',
+  ALARM_SITE: '{"network":"acme","part":[],"logs":{},"ownLog":"own"}',
 };
 
 /** Runs `code` in a bare Node process, with the step's module as `bundle()`; what it returns, through JSON. */

@@ -4,6 +4,7 @@ import {
   DescribeStateMachineCommand,
   GetExecutionHistoryCommand,
   type HistoryEvent,
+  ListExecutionsCommand,
   paginateListExecutions,
   paginateListStateMachines,
   RedriveExecutionCommand,
@@ -61,6 +62,28 @@ export async function fetchMachineCreationDate(stateMachineArn: string): Promise
     createAwsClient(SFNClient, STEP_LIMITS).send(command),
   );
   return creationDate ?? new Date();
+}
+
+/** Of each status. A message needs the kinds of failure, and not every one. */
+const MAX_FAILED_EXECUTIONS = 100;
+
+/** For a Lambda step. Lists the executions that have ended without success since that time, oldest first. */
+export async function listFailedExecutions(stateMachineArn: string, since: Date): Promise<Execution[]> {
+  const client = createAwsClient(SFNClient, STEP_LIMITS);
+  const { describe } = createExecutionsClient(client, stateMachineArn);
+  const failed: Execution[] = [];
+
+  for (const statusFilter of ['FAILED', 'TIMED_OUT', 'ABORTED'] as const) {
+    const command = new ListExecutionsCommand({ stateMachineArn, statusFilter, maxResults: MAX_FAILED_EXECUTIONS });
+    const { executions = [] } = await callStepFunctions(stateMachineArn, () => client.send(command));
+
+    for (const { executionArn, stopDate } of executions) {
+      const execution = stopDate !== undefined && stopDate >= since ? await describe(String(executionArn)) : undefined;
+      if (execution !== undefined) failed.push(execution);
+    }
+  }
+
+  return failed.toSorted((a, b) => a.startedAt.getTime() - b.startedAt.getTime());
 }
 
 /**

@@ -1,15 +1,21 @@
-import { PublishCommand, paginateListSubscriptionsByTopic, type SNSClient } from '@aws-sdk/client-sns';
+import { PublishCommand, paginateListSubscriptionsByTopic, SNSClient } from '@aws-sdk/client-sns';
 import type { MessageTopic } from '../../core/checks/messages.ts';
 import { defineError } from '../../core/errors.ts';
+import { createAwsClient } from '../clients/create-client.ts';
 import { callAws, type ErrorRules } from '../clients/translate-error.ts';
 
-/** SNS cannot be reached, or refuses a call for the topic of the watchdog's messages. */
+/** SNS cannot be reached, or refuses a call for the topic of the messages. */
 export const MessageTopicUnavailable = defineError('MessageTopicUnavailable', 'external');
 
 const REMEDY =
-  'Check that the topic’s KMS key is enabled, and that the watchdog’s subnets reach SNS. Deploying the stack again restores its permissions.';
+  'Check that the topic’s KMS key is enabled, and that the functions’ subnets reach SNS. Deploying the stack again restores their permissions.';
 
-export function openMessageTopic(client: SNSClient, TopicArn: string): MessageTopic {
+/** `notify test` waits for the answer, also if the subnets do not reach SNS. */
+const LIMITS = { maxAttempts: 2, requestHandler: { requestTimeout: 5_000, throwOnRequestTimeout: true } };
+
+/** For a Lambda step. */
+export function openLambdaMessageTopic(TopicArn: string): MessageTopic {
+  const client = createAwsClient(SNSClient, LIMITS);
   const toRules = (what: string): ErrorRules => ({
     toError: ({ reason }) => new MessageTopicUnavailable(`${what} ${TopicArn}: ${reason}`, REMEDY),
   });

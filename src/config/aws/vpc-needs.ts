@@ -78,8 +78,12 @@ function listPublicNodes(config: Config): string[] {
 }
 
 /** What the functions in `secondVault.vpc` call. Retention reads the age of its own role. */
-export function getSecondFunctionNeeds({ secondVault }: Config): RouteNeeds {
-  return { services: ['s3', 'kms', 'rds'], remote: secondVault?.retention === undefined ? [] : [IAM_ENDPOINT] };
+export function getSecondFunctionNeeds({ secondVault, notify }: Config): RouteNeeds {
+  return {
+    services: ['s3', 'kms', 'rds'],
+    remote: secondVault?.retention === undefined ? [] : [IAM_ENDPOINT],
+    sendsMessages: (notify?.emails ?? []).length > 0,
+  };
 }
 
 /**

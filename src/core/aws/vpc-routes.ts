@@ -13,11 +13,12 @@ export interface RouteNeeds {
   readonly unlocatedMembers?: readonly string[];
   /** The nodes that are called at public addresses. No endpoint can replace a route to these. */
   readonly publicNodes?: readonly string[];
-  /** Whether the watchdog has messages to send through SNS. Backups and alarms work without them. */
+  /** Whether the functions have messages to send. Backups and alarms work without them. */
   readonly sendsMessages?: boolean;
 }
 
-export const MESSAGE_SERVICE = 'sns';
+/** A message is sent through SNS. Its cause is read from a function's log, or from a workflow's executions. */
+export const MESSAGE_SERVICES = ['sns', 'logs', 'states'] as const;
 
 /** What is known about a subnet's routes, and about the endpoints of its VPC. */
 export interface SubnetRoutes {

@@ -166,5 +166,14 @@ export interface MessageTopic {
   listSubscriptions(): Promise<Subscription[]>;
 }
 
+/** The variable with the topic's ARN. It is optional, because an update does not change code and variables at once. */
+export const MESSAGE_TOPIC = 'MESSAGE_TOPIC';
+
+/** The variable with the name of the stack that has the config, for the commands in the messages about members. */
+export const CONFIG_STACK = 'CONFIG_STACK';
+
+/** Tells the open problems of the members from those of the watchdog's schedules. */
+export const MEMBERS_SCHEDULE = 'members';
+
 /** The stack output with the watchdog's ARN. */
 export const WATCHDOG_OUTPUT = 'LedgerholdWatchdog';

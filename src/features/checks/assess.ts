@@ -23,6 +23,7 @@ import { createInspector, type Inspector, toRecovery } from '../../vault/checks/
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { LOSS_CHECK, toLossFindings } from '../../vault/checks/loss.ts';
 import { MAINTENANCE_CHECK, toMaintenanceFindings } from '../../vault/checks/maintenance.ts';
+import { MEMBERS_CHECK } from '../../vault/checks/members.ts';
 import { createVaultCheckJobs } from '../../vault/checks/node-checks.ts';
 import type { CheckedNode } from '../../vault/checks/ports.ts';
 import { type CheckJob } from '../../vault/checks/run.ts';
@@ -36,7 +37,7 @@ import { findVaultLosses } from '../shared/inventory/losses.ts';
 import { readConfigPublicKeys } from '../shared/signing-keys.ts';
 import { createSnapshotExistenceVerifier } from '../verify/snapshots.ts';
 import { createKmsKeysCheck } from './aws/kms-keys.ts';
-import { checkMembers, MEMBERS_CHECK } from './chain/members.ts';
+import { checkMembers } from './chain/members.ts';
 import type { CheckContext } from './check.ts';
 import { listConfiguredCheckedNodes } from './checked-nodes.ts';
 import { markFailedReads } from './failed-reads.ts';

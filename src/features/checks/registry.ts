@@ -18,6 +18,7 @@ import type { ComponentConfig, SetNode } from '../../protocols/schema/node-schem
 import { KEYS_CHECK } from '../../vault/checks/keys.ts';
 import { LOSS_CHECK } from '../../vault/checks/loss.ts';
 import { MAINTENANCE_CHECK } from '../../vault/checks/maintenance.ts';
+import { MEMBERS_CHECK } from '../../vault/checks/members.ts';
 import { VAULT_CHECKS } from '../../vault/checks/node-checks.ts';
 import type { CheckJob } from '../../vault/checks/run.ts';
 import { findPgBackRestConfig } from '../restore/kinds/pgbackrest/plan/servers.ts';
@@ -33,7 +34,6 @@ import { checkSecondAccount } from './aws/second-account.ts';
 import { snapshotQuotaCheck } from './aws/snapshot-quota.ts';
 import { listConfiguredVpcs, vpcCheck } from './aws/vpc.ts';
 import { chainsCheck } from './chain/chains.ts';
-import { MEMBERS_CHECK } from './chain/members.ts';
 import { recoveryTimeCheck } from './chain/recovery-time.ts';
 import { validatorsCheck } from './chain/validators.ts';
 import type { Check, CheckContext, ListedCheck } from './check.ts';

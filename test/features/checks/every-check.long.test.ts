@@ -101,7 +101,9 @@ async function expectInServe(site: Site, row: Row): Promise<void> {
 }
 
 async function expectInWatchdog(site: Site, { id, gauge, alarm, isOnlyLogged }: Row): Promise<void> {
-  const { gauges, log } = await runWatchdog(site);
+  const { gauges, log, messages } = await runWatchdog(site);
+  // The faults of the watchdog's own tests do not raise these.
+  if (alarm === 'HISTORY_GAP' || alarm === 'DRILL_FAILED') expect(messages.join('')).toContain(`Alarm: ${alarm}`);
   if (gauge !== undefined) return expect(gauges.get(gauge[0])).toBeGreaterThan(gauge[1]);
   // CloudWatch has failed runs from Step Functions.
   if (alarm === 'RUN_FAILED') return expect(log).toContainEqual(expect.objectContaining({ check: id, alarm }));

@@ -399,6 +399,7 @@ describe('the watchdog, with the alarms as they are deployed', () => {
     await fault();
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...expected].sort());
+    expect(await fixture.listWithoutMessage(expected)).toEqual([]);
   });
 
   test('a node without any backup raises an alarm', async () => {

@@ -192,6 +192,7 @@ describe('monitoring a chain’s backups', () => {
     await act();
     const { metrics } = await fixture.turn();
     expect(raisedBy(metrics)).toEqual([...expected].sort());
+    expect(await fixture.listWithoutMessage(expected)).toEqual([]);
   });
 
   test('a watchdog that does not run for a chain raises one alarm', () => {

@@ -1,13 +1,14 @@
 import { expect, test } from '@jest/globals';
-import { createMessenger } from '../../../lambdas/watchdog/messages.ts';
+import { createMessenger } from '../../../lambdas/shared/messenger.ts';
 import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
 import { run } from '../../../lambdas/watchdog/run.ts';
 import { MessageTopicUnavailable } from '../../../src/aws/deployment/messages.ts';
 import type { Message } from '../../../src/core/checks/messages.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
-import { NetworkName, NodeName } from '../../../src/core/names.ts';
+import { NetworkName, NodeName, Sha256, toInstant } from '../../../src/core/names.ts';
 import { type Vault, VaultUnavailable } from '../../../src/core/vault.ts';
 import { forwardVault } from '../../../src/vault/access/forward.ts';
+import { recordOlderTest } from '../../../src/vault/sets/older-tests.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { generateKeys, runToyBackup, toyProtocol } from '../../support/sets/toy-sets.ts';
 
@@ -66,6 +67,7 @@ async function startWatch(names = ['toy-1']) {
     listRetainedSets: async () => ({ all: [], byKey: new Map() }),
     secretState: async () => ({}),
     fetchSnapshotInventory: async () => ({ available: new Set(), keys: new Set() }),
+    fetchRdsReplicationInfo: async () => ({ engine: 'postgres', multiAz: false, replicas: [] }),
     fetchSnapshotQuotas: async () => ({
       instance: { used: world.usedSnapshots, max: 100 },
       cluster: { used: 0, max: 100 },
@@ -87,7 +89,7 @@ async function startWatch(names = ['toy-1']) {
     };
   };
   const listOwnRequests = () => requests.filter((each) => each === 'publish' || each.startsWith('canary/'));
-  return { stored, world, gauges, startInstance, turn: startInstance(), listOwnRequests };
+  return { stored, keys, nodes, world, gauges, startInstance, turn: startInstance(), listOwnRequests };
 }
 
 test('a new problem is sent once, with its node, cause and remedy', async () => {
@@ -104,6 +106,38 @@ test('a new problem is sent once, with its node, cause and remedy', async () => 
   ]);
 
   expect([...(await turn()), ...(await startInstance()())]).toEqual([]);
+});
+
+test('a failed test of an older backup is sent', async () => {
+  const { stored, keys, turn } = await startWatch();
+  const at = toInstant(new Date('2026-11-01T08:02:00Z'));
+  await recordOlderTest(stored, keys.signer, {
+    format: 'ledgerhold/drill/1',
+    network,
+    node: NodeName.parse('toy-1'),
+    set: 'toy-1/1',
+    manifest: Sha256.parse('a'.repeat(64)),
+    steps: [{ name: 'open app', milliseconds: 1, outcome: 'failed', text: 'no tables' }],
+    rtoMilliseconds: 1,
+    outcome: 'failed',
+    startedAt: at,
+    endedAt: at,
+  });
+
+  expect(await turn()).toContainEqual({
+    subject: 'Ledgerhold: OLDER_TEST_FAILED in toy-net: toy-1',
+    text: expect.stringContaining('no tables'),
+  });
+});
+
+test('a database that lacks its declared standby is sent', async () => {
+  const { nodes, turn } = await startWatch();
+  const databases = [{ component: 'ledger', role: 'ledger', rds: { instance: 'ledger-db' }, mode: 'synchronous' }];
+  const replicated = WatchedNode.parse({ ...nodes[0], replication: { protocol: 'toy', databases } });
+
+  expect(await turn({ nodes: [replicated] })).toMatchObject([
+    { subject: 'Ledgerhold: REPLICATION_UNSAFE in toy-net: toy-1' },
+  ]);
 });
 
 test('while nothing changes, messages cost no request', async () => {

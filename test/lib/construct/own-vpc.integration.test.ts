@@ -154,7 +154,9 @@ test('every resource that can have tags has those of the network, and no resourc
   const ours = resources.filter(([id]) => id.startsWith('Backup'));
   const untagged = new Set(ours.filter(([, each]) => !isTagged(each)).map(([, { Type }]) => Type));
   expect(
-    [...untagged].filter((type) => !/Policy$|Alias|Schedule$|Dashboard|InvokeConfig|Association|gress$/.test(type)),
+    [...untagged].filter(
+      (type) => !/Policy$|Permission|Alias|Schedule$|Dashboard|InvokeConfig|Association|gress$/.test(type),
+    ),
   ).toEqual([]);
   expect(ours.length).toBeGreaterThan(100);
   expect(resources.filter(([id, each]) => !id.startsWith('Backup') && isTagged(each))).toEqual([]);

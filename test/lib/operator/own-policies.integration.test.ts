@@ -348,6 +348,7 @@ nodes: ${nodes.yaml}`;
   for (const path of ['', '/receipts', '/proofs']) await callApi(MEMBER, 'GET', `/members/bank-a${path}`);
   await callApi(FIRST, 'PATCH', '/nodes/consortium/backup', { timesADay: 2 });
   await callApi(FIRST, 'GET', '/nodes/consortium/history');
+  await deployment.raiseAlarms();
   healthyLog = deployment.state.log;
 
   taskOutcomes = await runRestoreTestTasks(nodes.head);

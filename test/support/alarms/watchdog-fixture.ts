@@ -5,6 +5,7 @@ import { jest } from '@jest/globals';
 import { createPowertoolsJournal } from '../../../lambdas/journal.ts';
 import { serve } from '../../../lambdas/serve.ts';
 import { createEmfGauges } from '../../../lambdas/shared/emf-gauges.ts';
+import { createMessenger } from '../../../lambdas/shared/messenger.ts';
 import { watchdog } from '../../../lambdas/watchdog/contract.ts';
 import type { WatchdogPorts } from '../../../lambdas/watchdog/ports.ts';
 import { run } from '../../../lambdas/watchdog/run.ts';
@@ -15,15 +16,18 @@ import { createS3Vault } from '../../../src/aws/s3/vault.ts';
 import { fetchSecretVersionOrFault } from '../../../src/aws/secrets/secret-states.ts';
 import { readSnapshotInventory } from '../../../src/aws/snapshots/inventory.ts';
 import { fetchSnapshotQuotas } from '../../../src/aws/snapshots/quotas.ts';
+import { awsAlarms } from '../../../src/core/alarms/alarms.ts';
+import type { Message } from '../../../src/core/checks/messages.ts';
 import { WatchedNode } from '../../../src/core/checks/watched-node.ts';
 import { NetworkName } from '../../../src/core/names.ts';
 import type { Vault } from '../../../src/core/vault.ts';
 import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
 import { startAwsAccount } from '../../fakes/aws/aws-account.ts';
 import { startFaultyS3 } from '../../fakes/aws/faulty-s3.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
 import { createFakeRds } from '../../fakes/snapshots/rds.ts';
 import { generateKeys, toyProtocol } from '../sets/toy-sets.ts';
-import { type Datapoint, parseEmbeddedMetrics } from './cloudwatch.ts';
+import { type Datapoint, parseAlarmKind, parseEmbeddedMetrics } from './cloudwatch.ts';
 import { CREDENTIALS } from './watched-stack.ts';
 
 /** Only a participant has ACS commitments. */
@@ -63,9 +67,17 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
   const fixture = { s3, account, rds, keys, vault: vault as Vault, now: new Date('2026-11-01T08:10:00Z') };
   const kms = new KMSClient(accountConnection);
   const secrets = new SecretsManagerClient(accountConnection);
+  const messages: Message[] = [];
+  const messenger = createMessenger({
+    vault: new MemoryVault(),
+    clock: { now: () => fixture.now },
+    topic: { publish: async (message) => void messages.push(message), listSubscriptions: async () => [] },
+    journal: { note: () => {}, failure: () => {} },
+  });
   const createPorts = (): WatchdogPorts => ({
     vault: fixture.vault,
     clock: { now: () => fixture.now },
+    messenger,
     lookupProtocol: () => WATCHED_PROTOCOL,
     keys: KEYS.slice(0, 1),
     vaultKeys: KEYS.slice(1),
@@ -91,8 +103,16 @@ export async function startWatchdogFixture(nodes: readonly WatchedNode[] = [crea
     );
     return { metrics: parseEmbeddedMetrics(lines), log: lines.filter((line) => !line.includes('"_aws"')) };
   };
+  /** Those of the raised alarms, by their names in CloudWatch, that no message has named after three runs. */
+  const listWithoutMessage = async (raised: readonly string[]): Promise<string[]> => {
+    for (const _ of [2, 3]) await turn();
+    const named = messages.flatMap(({ text }) => /^Alarm: (.*) \(/m.exec(text)?.[1]?.split(', ') ?? []);
+    // CHECK_FAILED stands for those that CloudWatch does not have.
+    const kinds = named.map((name) => (awsAlarms.some((each) => each === name) ? name : 'CHECK_FAILED'));
+    return raised.filter((name) => !kinds.includes(parseAlarmKind(name)));
+  };
   const stop = async () => void (await Promise.all([s3.stop(), account.stop(), rdsServer[Symbol.asyncDispose]()]));
-  return Object.assign(fixture, { turn, stop });
+  return Object.assign(fixture, { turn, listWithoutMessage, stop });
 }
 
 export type WatchdogFixture = Awaited<ReturnType<typeof startWatchdogFixture>>;

@@ -1,4 +1,5 @@
 import { KMSClient } from '@aws-sdk/client-kms';
+import { createMessenger } from '../../../lambdas/shared/messenger.ts';
 import { run } from '../../../lambdas/watchdog/run.ts';
 import { createKeyInspector, findKeyUnusableReason } from '../../../src/aws/kms/key-states.ts';
 import { inspectSecret } from '../../../src/aws/secrets/secret-states.ts';
@@ -15,6 +16,7 @@ import type { LogFields } from '../../../src/core/ports.ts';
 import { getProtocol } from '../../../src/protocols/registry.ts';
 import { hasKeySecrets } from '../../../src/protocols/schema/chain-node.ts';
 import { createCachedRetainedSetsReader } from '../../../src/vault/rotation/retained-sets.ts';
+import { MemoryVault } from '../../fakes/memory-vault.ts';
 import type { Site } from './site.ts';
 
 /** Runs the watchdog as if the site's config were deployed. Resolves to each gauge's highest value, and to its log. */
@@ -40,12 +42,20 @@ export async function runWatchdog(site: Site) {
   const gauges = new Map<string, number>();
   const log: (LogFields & { readonly message: string })[] = [];
   const note = (message: string, fields: LogFields = {}) => void log.push({ ...fields, message });
+  const messages: string[] = [];
+  const messenger = createMessenger({
+    vault: new MemoryVault(),
+    clock,
+    topic: { publish: async ({ text }) => void messages.push(text), listSubscriptions: async () => [] },
+    journal: { note: () => {}, failure: () => {} },
+  });
   const rds = site.rds.client();
   await run(
     { network, snapshots: true, ofNetwork: true, keys: [], nodes: [...others, ...chains] },
     {
       vault,
       clock,
+      messenger,
       lookupProtocol: getProtocol,
       gauges: { set: (name, value) => void gauges.set(name, Math.max(value, gauges.get(name) ?? 0)) },
       journal: { note, failure: note },
@@ -61,5 +71,5 @@ export async function runWatchdog(site: Site) {
       fetchSnapshotQuotas: () => fetchSnapshotQuotas(rds),
     },
   );
-  return { gauges, log };
+  return { gauges, log, messages };
 }

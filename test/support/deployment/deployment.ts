@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import type { App } from 'aws-cdk-lib';
 import type { WorkflowReport } from '../../../src/core/restore/workflow.ts';
+import { buildAlarmEvent, findRuleTarget } from '../alarms/alarm-event.ts';
 import { type DeployedFunction, findBundle, listFunctions, loadStateMachine } from './functions.ts';
 import { listDenials } from './policies.ts';
 import { listResources, type Properties } from './resources.ts';
@@ -136,6 +137,13 @@ export async function deploy(app: App, options: DeploymentOptions) {
         if (Arn.includes(':stateMachine:')) start(Arn, input, `${name}-${Date.parse(time)}`);
         else await invoke(findFunction(Arn), input).catch(() => {});
         await waitForExecutions();
+      }
+    },
+    /** Sends the event of each alarm, as if CloudWatch had raised it, to the rule of its account. */
+    async raiseAlarms(): Promise<void> {
+      for (const alarm of resources.filter(({ type }) => type === 'AWS::CloudWatch::Alarm')) {
+        const target = findRuleTarget(alarm, resources);
+        if (target !== undefined) await invoke(findFunction(target.arn), buildAlarmEvent(alarm.properties, new Date()));
       }
     },
     /** Stands in for an execution of the recovery workflow, whose states the local runtime does not have. */

@@ -214,9 +214,9 @@ function createJsonOperations(
   };
   const isAwsManaged = (key: string): boolean => rds.some(({ state }) => state.defaultKeys.has(key));
   const stages = new Map<string, Record<string, string>>();
-  const findSecret = (id: string) => resources.find(({ name }) => name === id)?.arn ?? id;
+  const findResourceArn = (id: string) => resources.find(({ name }) => name === id)?.arn ?? id;
   const setStages = (id: string, version: string, names: readonly string[]) => {
-    const on = findSecret(id);
+    const on = findResourceArn(id);
     const perform = () =>
       void stages.set(on, { ...stages.get(on), ...Object.fromEntries(names.map((name) => [name, version])) });
     return { on, ARN: on, VersionId: version, perform };
@@ -234,7 +234,7 @@ function createJsonOperations(
       return { on: KeyId, Signature: Buffer.from(signature).toString('base64') };
     },
     'secretsmanager:GetSecretValue': ({ SecretId }) => ({
-      on: findSecret(SecretId),
+      on: findResourceArn(SecretId),
       SecretString: secrets[SecretId],
       VersionId: 'first',
     }),
@@ -245,7 +245,7 @@ function createJsonOperations(
       context: { 'secretsmanager:VersionStage': VersionStage },
     }),
     'secretsmanager:DescribeSecret': ({ SecretId }) => {
-      const on = findSecret(SecretId);
+      const on = findResourceArn(SecretId);
       const byVersion = Map.groupBy(Object.entries(stages.get(on) ?? {}), ([, version]) => version);
       const pairs = [...byVersion].map(([version, own]) => [version, own.map(([name]) => name)]);
       return { on, ARN: on, VersionIdsToStages: Object.fromEntries(pairs) };
@@ -259,6 +259,7 @@ function createJsonOperations(
       executions: compute.listRunning(on).map((executionArn) => ({ executionArn })),
     }),
     'states:DescribeExecution': ({ executionArn: on }) => ({ on, ...compute.describe(on) }),
+    'logs:FilterLogEvents': ({ logGroupName }) => ({ on: findResourceArn(logGroupName), events: [] }),
     'states:GetExecutionHistory': ({ executionArn: on }) => ({ on, events: [] }),
     'ecs:RunTask': ({ cluster, taskDefinition: on, overrides }) => {
       const variables: Properties[] = overrides.containerOverrides[0].environment;

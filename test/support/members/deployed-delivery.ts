@@ -1,6 +1,8 @@
 import { run as deliverMember } from '../../../lambdas/deliver-member/run.ts';
 import { run as listMembers } from '../../../lambdas/list-members/run.ts';
+import { createMessenger } from '../../../lambdas/shared/messenger.ts';
 import type { Dimension } from '../../../src/core/alarms/gauges.ts';
+import type { Message } from '../../../src/core/checks/messages.ts';
 import { type Member, type MemberAction, MemberId } from '../../../src/core/members/members.ts';
 import type { Gauges } from '../../../src/core/ports.ts';
 import { updateMember } from '../../../src/vault/members/members.ts';
@@ -21,6 +23,8 @@ export function createDeployedDelivery() {
     const { member } = of as Readonly<Partial<Record<Dimension, string>>>;
     gauges[member === undefined ? name : `${name} ${member}`] = value;
   };
+  const messages: Message[] = [];
+  const topic = { publish: async (message: Message) => void messages.push(message), listSubscriptions: async () => [] };
   /** `meanwhile` runs during the wait before the busy members are listed again. */
   const look = (meanwhile = async (): Promise<void> => {}, concurrency = 1000) =>
     listMembers(
@@ -30,6 +34,8 @@ export function createDeployedDelivery() {
         gauges: { set },
         listBusyMembers: async () => new Set(busy),
         wait: meanwhile,
+        messenger: createMessenger({ ...ports, topic }),
+        stack: 'Ledger',
         fetchConcurrencyLimit: async () => concurrency,
       },
     );
@@ -47,5 +53,5 @@ export function createDeployedDelivery() {
         openDestination: ({ member: id }) => fixture.storeOf(id),
       },
     );
-  return { ...fixture, look, turn, asked, gauges, busy, elsewhere };
+  return { ...fixture, look, turn, asked, gauges, busy, elsewhere, topic, messages };
 }

@@ -7,7 +7,7 @@ import {
   findRouteGap,
   getEndpointName,
   listBlockingEndpoints,
-  MESSAGE_SERVICE,
+  MESSAGE_SERVICES,
   type RouteNeeds,
   type VpcLayout,
 } from '../../../core/aws/vpc-routes.ts';
@@ -130,26 +130,27 @@ function judgeRoutes({ key, region, needs }: ConfiguredVpc, subnets: readonly De
   });
 }
 
-/** Only warns, because backups and alarms do not need SNS. */
+/** Only warns, because backups and alarms do not need these services. */
 function judgeMessageRoutes(
   { key, region, needs }: ConfiguredVpc,
   subnets: readonly DescribedSubnet[],
 ): CheckFinding[] {
   if (needs.sendsMessages !== true) return [];
 
-  const endpoint = getEndpointName(region, MESSAGE_SERVICE);
+  const services = MESSAGE_SERVICES.map((service) => getEndpointName(region, service));
   const gaps = subnets.flatMap(({ id, routes }) => {
-    const gap = findRouteGap({ services: [endpoint] }, routes);
-    return gap === undefined ? [] : { id, isCertain: gap.isCertain };
+    const gap = findRouteGap({ services }, routes);
+    return gap === undefined ? [] : { id, ...gap };
   });
   if (gaps.length === 0) return [];
 
   const ids = gaps.map(({ id }) => id).join(', ');
+  const missing = [...new Set(gaps.flatMap((gap) => gap.missing))].join(', ');
   if (gaps.every(({ isCertain }) => isCertain)) {
-    const text = `${key}: ${ids} cannot reach SNS, so \`notify.emails\` get alarms, but no messages with their causes`;
-    return [toWarnFinding('VPC_NO_MESSAGES', text, `Add a NAT gateway, or the VPC endpoint ${endpoint}: ${GUIDE}.`)];
+    const text = `${key}: ${ids} cannot reach ${missing}, so \`notify.emails\` get alarms, but no messages with their causes`;
+    return [toWarnFinding('VPC_NO_MESSAGES', text, `Add a NAT gateway, or these VPC endpoints: ${GUIDE}.`)];
   }
-  const text = `not checked: whether ${ids} in ${key} can reach SNS, because some routes or endpoints cannot be seen`;
+  const text = `not checked: whether ${ids} in ${key} can reach the services for messages, because some routes or endpoints cannot be seen`;
   return [
     toSkippedFinding('VPC_ROUTE_UNKNOWN', text, 'Run `ledgerhold notify test --stack NAME` after the deployment.'),
   ];

@@ -5,7 +5,7 @@ import { getErrorMessage } from '../../../core/errors.ts';
 import { omitSubject } from '../../../core/text/subject.ts';
 import type { Pause } from '../../../io/async/time-limit.ts';
 import { KEYS_CHECK } from '../../../vault/checks/keys.ts';
-import { MEMBERS_CHECK } from '../../checks/chain/members.ts';
+import { MEMBERS_CHECK } from '../../../vault/checks/members.ts';
 import type { ListedCheck } from '../../checks/check.ts';
 import { CHECKS } from '../../checks/registry.ts';
 import type { FailureRecorder } from '../failures.ts';

@@ -57,11 +57,17 @@ test.each<[string, FakeVpc, RegExp]>([
   expect(await check(ofFunctions, vpc)).toMatch(expected);
 });
 
-test('a missing endpoint for SNS is a warning, because only messages need it', async () => {
+test('a missing endpoint for SNS or the logs is a warning, because only messages need it', async () => {
   const keys = { ...ofFunctions, notify: { emails: ['ops@example.com'] } };
 
-  expect(await check(keys, { endpoints })).toMatch(/^warn VPC_NO_MESSAGES .*0a, .*0b cannot reach SNS[^\n]*$/);
-  expect(await check(keys, { endpoints: [...endpoints, 'com.amazonaws.eu-central-1.sns'] })).toMatch(/^ok[^\n]*$/);
+  expect(await check(keys, { endpoints })).toMatch(
+    /^warn VPC_NO_MESSAGES .*0a, .*0b cannot reach \S+sns, \S+logs, so[^\n]*$/,
+  );
+  expect(
+    await check(keys, {
+      endpoints: [...endpoints, 'com.amazonaws.eu-central-1.sns', 'com.amazonaws.eu-central-1.logs'],
+    }),
+  ).toMatch(/^ok[^\n]*$/);
   expect(await check(keys, { routes: [NAT] })).toMatch(/^ok[^\n]*$/);
 });
 

@@ -16,16 +16,16 @@ import type { Journal } from '../../src/core/ports.ts';
 import type { VaultPorts } from '../../src/core/vault.ts';
 import { readOpenProblems, storeOpenProblems } from '../../src/vault/records/messages.ts';
 
-/** The watchdog's messages, which say what is wrong. Neither method rejects if SNS or the vault fails. */
+/** The messages of a function that measures problems, which say what is wrong. Neither method rejects if SNS or the vault fails. */
 export interface Messenger {
   /** Sends a message for each new problem. Makes no request if this instance's last run has seen the same. */
-  sendNewProblems(run: WatchdogRun): Promise<void>;
+  sendNewProblems(run: MeasuringRun): Promise<void>;
   sendTest(network: string, sender: string): Promise<MessageTest>;
 }
 
-export interface WatchdogRun extends Observation {
+export interface MeasuringRun extends Observation {
   readonly network: string;
-  /** Tells the watchdog's schedules apart. */
+  /** Tells the watchdog's schedules and the deliveries apart. */
   readonly schedule: string;
   readonly setup: Setup;
 }
@@ -43,7 +43,7 @@ interface Memory {
   readonly isStored: boolean;
 }
 
-/** Runs are 5 minutes apart. After a longer time, another instance has had one, and may have stored a change. */
+/** The watchdog's runs are 5 minutes apart. After a longer time, another instance has had one, and may have stored a change. */
 const MEMORY_MS = 7.5 * 60_000;
 
 /** Further messages follow in the next runs, so that a run ends in time. */
@@ -60,7 +60,7 @@ export function createMessenger(ports: MessengerPorts): Messenger {
   };
 }
 
-async function sendNewProblems(ports: MessengerPorts, run: WatchdogRun, memory: Memory | undefined): Promise<Memory> {
+async function sendNewProblems(ports: MessengerPorts, run: MeasuringRun, memory: Memory | undefined): Promise<Memory> {
   const { vault, clock, topic, journal } = ports;
   const at = clock.now().getTime();
   const logFailure = (what: string) => (error: LedgerholdError) => {
