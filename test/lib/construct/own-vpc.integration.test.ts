@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { App, Duration, Stack, Tags } from 'aws-cdk-lib';
+import { App, Duration, Stack } from 'aws-cdk-lib';
 import { Annotations, Match, Template } from 'aws-cdk-lib/assertions';
 import {
   GatewayVpcEndpointAwsService,
@@ -128,15 +128,12 @@ test('isolated subnets without an endpoint for SNS are not refused, because only
   annotations.hasWarning('*', Match.stringLikeRegexp('get alarms, but no messages.*endpoint for sns'));
 });
 
-test('no role gets a tag that differs only by case from one of the app, because IAM refuses that', () => {
-  const { stack } = createBackup(() => ({}));
-  Tags.of(stack).add('Network', 'mainnet');
-  stack.tags.setTag('Managed-By', 'cdk');
+test('no tag of `cdk deploy --tags` can differ only by case from a role’s, which IAM would refuse', () => {
+  const template = Template.fromStack(createBackup(() => ({})).stack);
 
-  const template = Template.fromStack(stack);
   const roles = Object.values(template.findResources('AWS::IAM::Role'));
   const keys = roles.flatMap(({ Properties }) => Properties.Tags ?? []).map(({ Key }) => Key);
-  expect([...new Set(keys)]).toEqual(['Network']);
+  expect([...new Set(keys)]).toEqual(['ledgerhold:network']);
   template.hasResourceProperties('AWS::S3::Bucket', { Tags: Match.arrayWith([{ Key: 'network', Value: 'acme' }]) });
 });
 
@@ -149,7 +146,8 @@ test('an invalid prop is named as a prop, and not by its key in a config file', 
 test('every resource that can have tags has those of the network, and no resource of the app has them', () => {
   const { stack } = createBackup(() => ({ testRestoreEvery: Duration.days(30), recoveryWorkflow: true }));
   const resources = Object.entries<{ Type: string }>(Template.fromStack(stack).toJSON()['Resources']);
-  const isTagged = (resource: object) => /"managed-by".{1,12}"ledgerhold"/.test(JSON.stringify(resource));
+  const isTagged = (resource: object) =>
+    /"managed-by".{1,12}"ledgerhold"|"Key":"ledgerhold:network"/.test(JSON.stringify(resource));
 
   const ours = resources.filter(([id]) => id.startsWith('Backup'));
   const untagged = new Set(ours.filter(([, each]) => !isTagged(each)).map(([, { Type }]) => Type));
