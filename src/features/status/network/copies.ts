@@ -19,22 +19,17 @@ export interface OpenCopies {
   readonly unasked?: string;
 }
 
-/** The copies of nodes other than `shown`, such as one that has left the config. Undefined without `aws`. */
-export async function readOtherCopies(
-  ctx: Context,
-  vault: Vault,
-  shown: readonly { readonly node: string }[],
-): Promise<OpenCopies | undefined> {
-  if (ctx.config.aws === undefined) return undefined;
-
-  const all = await readCopies(ctx, vault);
-  return { ...all, answer: all.answer.filter((copy) => !shown.some(({ node }) => node === copy.node)) };
+/** The copies of the nodes that `isMeant` accepts. */
+export function selectCopies(all: OpenCopies | undefined, isMeant: (node: string) => boolean): OpenCopies | undefined {
+  return all && { ...all, answer: all.answer.filter(({ node }) => isMeant(node)) };
 }
 
-/** The copies of one node, or of all. */
-export async function readCopies(ctx: Context, vault: Vault, node?: string): Promise<OpenCopies> {
+/** The copies of all nodes. Undefined without `aws`, where none can exist. */
+export async function readCopies(ctx: Context, vault: Vault): Promise<OpenCopies | undefined> {
+  if (ctx.config.aws === undefined) return undefined;
+
   const read = async (): Promise<OpenCopies> => {
-    const answer = (await readOpenCopies(vault, node)).map((copy) => ({
+    const answer = (await readOpenCopies(vault)).map((copy) => ({
       ...copy,
       isOverdue: isCopyOverdue(copy, ctx.clock.now()),
       remove: ctx.formatCommand(['restore', 'remove', copy.name]),

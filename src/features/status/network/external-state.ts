@@ -9,14 +9,11 @@ import { queryLeftoverDatabases } from '../../restore/survey/leftover-databases.
 import type { Context } from '../../shared/context.ts';
 import { createNodePorts } from '../../shared/ledgers/ledger-ports.ts';
 import { describeUpgradeSinceSet } from '../../shared/ledgers/network-upgrade.ts';
-import { type OpenCopies, readCopies } from './copies.ts';
 
 /** The part of a node's status that comes from its database servers, RDS and its network instead of the vault. */
 export interface ExternalState {
   /** Databases that restores have left on the node's servers, or why the servers could not be queried. */
   readonly leftDatabases: Awaited<ReturnType<typeof queryLeftoverDatabases>>;
-  /** Undefined without `aws`, where no copy can exist. */
-  readonly copies?: OpenCopies | undefined;
   /** The nodes that have this node's keys, if there are several. */
   readonly holders?: readonly Holder[];
   /** By component: the seconds that its archived transaction log is behind, or why that could not be queried. */
@@ -55,7 +52,7 @@ async function readExternalState(
       node,
       createNodePorts(ctx, () => ctx.clock.now(), signal),
     );
-  const [leftDatabases, holders = [], logLag, upgraded, copies] = await Promise.all([
+  const [leftDatabases, holders = [], logLag, upgraded] = await Promise.all([
     ask(
       (limited) => queryLeftoverDatabases(limited, vault, last),
       (unasked) => ({ answer: [], unasked }),
@@ -67,7 +64,6 @@ async function readExternalState(
         (unasked) => ({ answer: {}, unasked }),
       ),
     last && describeUpgradeSinceSet(node, last.value, ctx.signal),
-    last && ctx.config.aws && readCopies(ctx, vault, node.name),
   ]);
-  return { leftDatabases, copies, ...(holders.length > 0 && { holders }), ...(logLag && { logLag, upgraded }) };
+  return { leftDatabases, ...(holders.length > 0 && { holders }), ...(logLag && { logLag, upgraded }) };
 }

@@ -30,6 +30,7 @@ import { openExecutionsClientsForNodes } from '../../backup/open-executions.ts';
 import type { VaultReads } from '../../checks/vault-reads.ts';
 import type { Context } from '../../shared/context.ts';
 import { getNodeAnswer, type NodeAnswer } from './answer.ts';
+import type { OpenCopies } from './copies.ts';
 import type { ExternalState, ExternalStateReader } from './external-state.ts';
 
 /** The status of a node that is backed up in sets. */
@@ -39,6 +40,8 @@ export interface NodeStatus extends NodeBackupStatus, ExternalState, NodeAnswer 
   /** By component: the seconds since its newest capture started. */
   readonly rpoSeconds: Readonly<Record<string, number>>;
   readonly inProgress: RunProgress | undefined;
+  /** Undefined without `aws`, where no copy can exist. */
+  readonly copies?: OpenCopies | undefined;
   /** The age of the newest set. */
   readonly age?: SetAge;
   /** Until when a node that is restored from the newest set can catch up with its synchronizer. */

@@ -8,7 +8,7 @@ import { type JudgedMember, judgeMembers } from '../../members/standing.ts';
 import type { Context } from '../../shared/context.ts';
 import { areVaultsOnThisMachine, isNetworkMount } from '../../shared/inventory/vault-place.ts';
 import { type ChainStatus, readChainStatus } from './chain-status.ts';
-import { type OpenCopies, readOtherCopies } from './copies.ts';
+import { type OpenCopies, readCopies, selectCopies } from './copies.ts';
 import { createCachedExternalStateReader } from './external-state.ts';
 import { addLocks } from './locks.ts';
 import { type NodeStatus, readNodeStatuses } from './node-status.ts';
@@ -50,7 +50,11 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
     const now = ctx.clock.now();
     const reads = createVaultReads(vault, now);
     const assessment = await addLocks(ctx, await assess(reads));
-    const nodes = await readNodeStatuses(ctx, assessment, reads, readExternalState);
+    const [statuses, copies] = await Promise.all([
+      readNodeStatuses(ctx, assessment, reads, readExternalState),
+      readCopies(ctx, vault),
+    ]);
+    const nodes = statuses.map((each) => ({ ...each, copies: selectCopies(copies, (node) => node === each.node) }));
     const chains = await Promise.all(
       config.nodes.filter(isChainNode).map((node) => readChainStatus(ctx, node, assessment, reads)),
     );
@@ -68,7 +72,7 @@ export function createNetworkStatusReader(ctx: Context, { isThorough = false } =
       now,
       nodes,
       chains,
-      otherCopies: await readOtherCopies(ctx, vault, nodes),
+      otherCopies: selectCopies(copies, (node) => !nodes.some((each) => each.node === node)),
       members: await judgeMembers(ctx, overview, now),
       unreadableMembers: unreadable,
       unknownProgress,
