@@ -1,25 +1,31 @@
 import { catchLedgerholdError } from '../../src/core/errors.ts';
+import { toInstant } from '../../src/core/names.ts';
 import {
   CopyNotRemoved,
   hasCopyExpired,
   isCopyOverdue,
+  mayHaveLateParts,
   REMOVED_BY_STACK,
 } from '../../src/core/restore/database-copy.ts';
 import {
   type CopyRemovalPorts,
+  deleteCopyParts,
   type ListedCopy,
   listDatabaseCopies,
   readDatabaseCopy,
   removeDatabaseCopy,
 } from '../../src/vault/records/database-copies.ts';
 
-/** Deletes a node's expired database copies. If one fails, it rejects after it has tried the others. */
+/**
+ * Deletes a node's expired database copies, and what was created of a copy after its removal. If one fails, it rejects
+ * after it has tried the others.
+ */
 export async function removeExpiredCopies(node: string, ports: CopyRemovalPorts): Promise<void> {
-  const open = (await listDatabaseCopies(ports.vault, node)).filter(({ isRemoved }) => !isRemoved);
-
   const failures: Error[] = [];
-  for (const listed of open) {
-    const failure = await catchLedgerholdError(removeIfExpired(listed, ports));
+  for (const listed of await listDatabaseCopies(ports.vault, node)) {
+    const { removedAt } = listed;
+    const work = removedAt === undefined ? removeIfExpired(listed, ports) : deleteLateParts(listed, removedAt, ports);
+    const failure = await catchLedgerholdError(work);
     if (failure !== undefined) failures.push(failure);
   }
   if (failures[0] !== undefined) throw failures[0];
@@ -33,4 +39,14 @@ async function removeIfExpired(listed: ListedCopy, ports: CopyRemovalPorts): Pro
   const remaining = await removeDatabaseCopy(ports, copy, REMOVED_BY_STACK);
   if (remaining.length > 0 && isCopyOverdue(copy, now))
     throw new CopyNotRemoved(copy.name, `it expired at ${copy.until}, and RDS still has ${remaining.join(', ')}`);
+}
+
+async function deleteLateParts(copy: ListedCopy, removedAt: Date, ports: CopyRemovalPorts): Promise<void> {
+  const now = ports.clock.now();
+  if (!mayHaveLateParts(removedAt, now)) return;
+
+  const remaining = await deleteCopyParts(ports, copy);
+  const until = toInstant(removedAt);
+  if (remaining.length > 0 && isCopyOverdue({ until }, now))
+    throw new CopyNotRemoved(copy.name, `it was removed at ${until}, but RDS has ${remaining.join(', ')}`);
 }

@@ -74,6 +74,12 @@ const OVERDUE_MS = 2 * 3_600_000;
 export const isCopyOverdue = ({ until }: Pick<DatabaseCopy, 'until'>, now: Date): boolean =>
   Date.parse(until) + OVERDUE_MS < now.getTime();
 
+/** This outlasts a sleeping laptop, and days on which the stack cannot delete. */
+const SWEEP_MS = 7 * 86_400_000;
+
+/** A `restore copy` that has not yet seen the removal may create a database after it, and may then be killed. */
+export const mayHaveLateParts = (removedAt: Date, now: Date): boolean => now.getTime() - removedAt.getTime() < SWEEP_MS;
+
 export const CopyNotRemoved = defineError('CopyNotRemoved', 'external', (name: string, why: string) => [
   `the copy ${name} is not removed: ${why}`,
   `Check its databases in RDS, and turn off their deletion protection if it is on. Then run \`ledgerhold restore remove ${name}\`.`,

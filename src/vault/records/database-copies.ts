@@ -8,7 +8,6 @@ import {
 } from '../../core/restore/database-copy.ts';
 import { NoSuchKey, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
-import { listKeys } from '../access/listing.ts';
 import { type Document, NotADocument, putSigned, readDocument } from '../logs/documents.ts';
 import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Trust } from '../logs/trust.ts';
 
@@ -16,7 +15,8 @@ import { isSignedByTrustedKey, type SigningPorts, storeSignerPublicKey, type Tru
 export interface ListedCopy {
   readonly node: string;
   readonly name: string;
-  readonly isRemoved: boolean;
+  /** When the store received the record of its removal. Undefined while it exists. */
+  readonly removedAt: Date | undefined;
 }
 
 type CopyRef = Pick<ListedCopy, 'node' | 'name'>;
@@ -31,12 +31,13 @@ export const getCopyRecordName = (record: CopyRecord): string =>
 
 /** The copies of one node, or of all. It takes one listing, and reads no record. */
 export async function listDatabaseCopies(vault: Vault, node?: string): Promise<ListedCopy[]> {
-  const keys = new Set(await listKeys(vault, DATABASE_COPIES_PREFIX + (node === undefined ? '' : `${node}/`)));
+  const objects = await Array.fromAsync(vault.list(DATABASE_COPIES_PREFIX + (node === undefined ? '' : `${node}/`)));
+  const times = new Map(objects.map(({ key, modifiedAt }) => [key, modifiedAt]));
 
-  return [...keys].flatMap((key) => {
+  return [...times.keys()].flatMap((key) => {
     const [, owner, name] = /([^/]+)\/([^/]+)\.created\.json$/.exec(key) ?? [];
     if (owner === undefined || name === undefined) return [];
-    return { node: owner, name, isRemoved: keys.has(getKey({ node: owner, name }, 'removed')) };
+    return { node: owner, name, removedAt: times.get(getKey({ node: owner, name }, 'removed')) };
   });
 }
 
@@ -56,7 +57,7 @@ export async function readDatabaseCopy(vault: Vault, copy: CopyRef): Promise<Doc
 
 /** The copies of one node or of all that are not removed, oldest first. Rejects like `readDatabaseCopy`. */
 export async function readOpenCopies(vault: Vault, node?: string): Promise<DatabaseCopy[]> {
-  const open = (await listDatabaseCopies(vault, node)).filter(({ isRemoved }) => !isRemoved);
+  const open = (await listDatabaseCopies(vault, node)).filter(({ removedAt }) => removedAt === undefined);
   const copies = await mapConcurrent(open, async (each) => (await readDatabaseCopy(vault, each)).value);
   return copies.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 }
@@ -74,7 +75,7 @@ export async function readCopyHistory(vault: Vault, trust: Trust, node?: string)
   const history = await mapConcurrent(await listDatabaseCopies(vault, node), async (listed): Promise<RecordedCopy> => {
     const created = await readDatabaseCopy(vault, listed);
     const isTrusted = await isSignedByTrustedKey(vault, trust, created);
-    if (!listed.isRemoved) return { copy: created.value, removal: undefined, isTrusted };
+    if (listed.removedAt === undefined) return { copy: created.value, removal: undefined, isTrusted };
 
     const key = getKey(listed, 'removed');
     const removed = requireInPlace(key, await readDocument(vault, key, CopyRemoval));
@@ -100,18 +101,27 @@ export interface CopyRemovalPorts extends SigningPorts {
   readonly copyJanitor: CopyJanitor;
 }
 
-/** Deletes a copy, and records that. Resolves to the databases that remain: then call it again later. */
-export async function removeDatabaseCopy(
-  { vault, network, signer, clock, copyJanitor }: CopyRemovalPorts,
+/** Deletes what exists of a copy. Resolves to the databases that remain: then call it again later. */
+export async function deleteCopyParts(
+  { vault, copyJanitor }: CopyRemovalPorts,
   copy: CopyRef,
-  by: string,
 ): Promise<readonly string[]> {
   // The store gives the record its time, so whoever writes one cannot make an older database part of a copy.
   const key = getKey(copy, 'created');
   const created = await vault.stat(key);
   if (created === undefined) throw new NoSuchKey(key);
 
-  const remaining = await copyJanitor.remove(copy.name, created.modifiedAt);
+  return copyJanitor.remove(copy.name, created.modifiedAt);
+}
+
+/** Like `deleteCopyParts`, and records the removal once nothing remains. */
+export async function removeDatabaseCopy(
+  ports: CopyRemovalPorts,
+  copy: CopyRef,
+  by: string,
+): Promise<readonly string[]> {
+  const { vault, network, signer, clock } = ports;
+  const remaining = await deleteCopyParts(ports, copy);
   if (remaining.length > 0) return remaining;
 
   const removal: CopyRemoval = {

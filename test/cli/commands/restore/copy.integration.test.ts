@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
+import { NetworkName } from '../../../../src/core/names.ts';
 import { COPY_TAG } from '../../../../src/core/restore/database-copy.ts';
 import { RestoreCopyJson } from '../../../../src/features/restore/kinds/rds/copy/copy.ts';
 import { listKeys } from '../../../../src/vault/access/listing.ts';
-import { readCopyHistory } from '../../../../src/vault/records/database-copies.ts';
+import { readCopyHistory, removeDatabaseCopy } from '../../../../src/vault/records/database-copies.ts';
 import { Refusal } from '../../../fakes/snapshots/wire.ts';
 import { type CopyStack, startCopyStack } from '../../../support/restore/copy-stack.ts';
 
@@ -182,6 +183,32 @@ describe('the end of a copy', () => {
 
     expect(await stack.json(...COPY)).toMatchObject({ error: { name: 'CopyEnded' } });
 
+    expect([stack.listDatabases(), stack.secrets.size]).toEqual([PRODUCTION, 0]);
+  });
+
+  test('retention deletes what a killed command has created after the removal, and reports it if RDS refuses', async () => {
+    await using stack = await startCopyStack();
+    const { name } = await createCopy(stack);
+    // The removal found nothing yet.
+    const copyJanitor = { remove: async () => [] };
+    const ports = {
+      ...stack,
+      network: NetworkName.parse('acme'),
+      signer: stack.keys.signer,
+      clock: stack,
+      copyJanitor,
+    };
+    await removeDatabaseCopy(ports, { node: 'bank', name }, 'a colleague');
+
+    stack.onDelete = () => {
+      throw new Refusal('InvalidDBInstanceState', 'it is being created');
+    };
+    await stack.retain();
+    stack.shiftClock(3 * HOUR);
+    await expect(stack.retain()).rejects.toMatchObject({ name: 'CopyNotRemoved' });
+
+    stack.onDelete = () => {};
+    await stack.retain();
     expect([stack.listDatabases(), stack.secrets.size]).toEqual([PRODUCTION, 0]);
   });
 

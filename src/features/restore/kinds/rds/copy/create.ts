@@ -184,7 +184,7 @@ async function restoreDatabases(ctx: Context, work: CopyWork): Promise<void> {
       readPassword: async () => password,
       pause: async (seconds) => {
         await pause(seconds, ctx.signal);
-        // The next poll would restore a removed database again, which the stack would never delete.
+        // The next poll would restore a removed database again, which `status` would not list.
         await assertCopyOpen(ctx, copy);
       },
       onStep: (components, text) => {
@@ -215,7 +215,7 @@ async function assertCopyOpen(ctx: Context, copy: UnsignedCopy): Promise<void> {
   if (await isCopyRemoved(await ctx.openVault(), copy)) throw new CopyEnded(copy.name, 'was removed');
 }
 
-/** The stack does not look at a removed copy again, so it would miss what this command has created since. */
+/** Until the stack's next look at the removed copy, nothing lists what this command has created since. */
 async function removeAgain(ctx: Context, { copy, stack }: CopyWork): Promise<void> {
   const failure = await catchLedgerholdError(removeWhenRdsAllows(ctx, stack, copy));
   if (failure === undefined) return;
