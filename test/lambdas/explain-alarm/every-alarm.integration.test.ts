@@ -170,6 +170,11 @@ test('an alarm whose measuring function sends its message gets no second one', a
   }
 });
 
+test('SECOND_VAULT_BEHIND has the error’s own remedy in both accounts, which only the logs have', async () => {
+  for (const alarm of alarms.filter((each) => getKind(each) === 'SECOND_VAULT_BEHIND'))
+    expect(await raise(alarm, [])).toMatchObject([{ text: expect.stringContaining('Remedy: Mend it.') }]);
+});
+
 test('every other alarm, and each that missing values raise, has one message with node, cause and remedy', async () => {
   const explained = alarms.filter((each) => !isMeasured(each) || each.properties['TreatMissingData'] === 'breaching');
   expect(explained.filter(({ account }) => account === SECOND)).toHaveLength(8);
