@@ -17,7 +17,7 @@ export interface KeySecretAccess {
 /** As long as the ARN of a secret with a generated name is likely to be. */
 const ARN_BYTES = 140;
 
-const RECORDS = 'ledgers/ethereum/node-files/*';
+const RECORDS = ['ledgers/ethereum/node-files/*', 'ledgers/ethereum/node-file-access/*'];
 
 /** Throws `InvalidRecipient` or `ChainTooWide`. */
 export function buildKeySecretAccess(storage: Storage, { chains }: ChainAccess, given: SealSettings): KeySecretAccess {
@@ -40,7 +40,7 @@ export function buildKeySecretAccess(storage: Storage, { chains }: ChainAccess, 
     settings: { ...given, keySecrets: keySecrets.filter((arn) => !tokens.includes(arn)) },
     environment: tokens.length === 0 ? {} : { [KEY_SECRETS]: tokens.join(' ') },
     grant: (role) => {
-      storage.grant(role, { read: [RECORDS], writeOnce: [RECORDS] });
+      storage.grant(role, { read: RECORDS, writeOnce: RECORDS });
       const because = 'It stores the validators’ keys, encrypted for the recipients.';
       allowReadingSecrets(role, keySecrets.flatMap(listArnPatterns), because);
     },

@@ -38,6 +38,19 @@ export const StoredNodeFile = z.strictObject({
 });
 export type StoredNodeFile = z.infer<typeof StoredNodeFile>;
 
+/** The keys that open a chain's stored files with this `mac`. In their own records, 0.12.0 would refuse a further field. */
+export const NodeFileAccess = z.strictObject({
+  format: z.literal('ledgerhold/chain-node-file-access/1'),
+  network: NetworkName,
+  node: NodeName,
+  mac: z.string(),
+  kind: z.enum(['recipient', 'kms']),
+  /** Age recipients, or a KMS key as the config names it. */
+  keys: z.array(z.string()).readonly(),
+  signer: Sha256,
+});
+export type NodeFileAccess = z.infer<typeof NodeFileAccess>;
+
 /** Base64 by the path within a folder. A single file has the empty path. */
 export const FileContents = z.record(
   z.string().refine((path) => !path.split('/').includes('..')),

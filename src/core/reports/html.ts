@@ -166,10 +166,11 @@ function formatEvents({ events }: Report, formatTime: FormatTime): Content {
 function formatKeyAccess({ access = [] }: Report): Content {
   if (access.length === 0) return '';
 
-  const rows = access.map(({ node, key, count, backups, opensNewest }) => {
+  const rows = access.map(({ node, of, key, count, backups, opensNewest }) => {
     const name = key === null ? 'None is named: not encrypted, or older than this record' : markup`<code>${key}</code>`;
-    const removed = opensNewest || key === null ? '' : markup`<p class="soft">It does not open the newest backup.</p>`;
-    return markup`<tr><th scope="row">${node}</th><td>${name}</td><td>${formatCount(count, 'backup')}: ${backups}${removed}</td></tr>\n`;
+    const unit = of === undefined ? 'backup' : 'stored node file';
+    const removed = opensNewest || key === null ? '' : markup`<p class="soft">It does not open the newest ${unit}.</p>`;
+    return markup`<tr><th scope="row">${node}</th><td>${name}</td><td>${formatCount(count, unit)}: ${backups}${removed}</td></tr>\n`;
   });
   return markup`<h2 id="access">Keys that open the kept backups</h2>
 <table>

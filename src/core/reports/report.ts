@@ -118,6 +118,8 @@ export type ReportEvent = z.infer<typeof ReportEvent>;
 /** The kept backups of a node that one key opens, at the time of the report. */
 export const KeyAccess = z.strictObject({
   node: z.string(),
+  /** Only for a chain, whose blocks are not encrypted: the row is about the stored keys and files of its nodes. */
+  of: z.literal('node-files').optional(),
   /** `unnamed`: the backups name no key. They are not encrypted, or are older than that record. */
   kind: z.enum(['recipient', 'kms', 'unnamed']),
   /** An age recipient, or the ARN of a KMS key. */

@@ -30,6 +30,7 @@ import {
   readIdentityLog,
   readIdentityRecords,
 } from './identity.ts';
+import { recordNodeFileAccess } from './node-file-access.ts';
 import type { SealEvidencePorts } from './seal-evidence.ts';
 
 export interface KeySecrets {
@@ -181,6 +182,8 @@ async function storeIfChanged(
       mac,
     });
   }
+
+  await recordNodeFileAccess(ports, { network, node, mac, kind: 'recipient', keys: recipients });
 
   return owned.length === 0 ? describeUnmatched(arn, keys[0]?.id) : undefined;
 }

@@ -1,5 +1,6 @@
 import pLimit from 'p-limit';
 import * as z from 'zod';
+import { NodeFileAccess } from '../../core/chain/identity.ts';
 import type { Sha256 } from '../../core/names.ts';
 import { CopyRecord, DATABASE_COPIES_PREFIX } from '../../core/restore/database-copy.ts';
 import { SeenKeys } from '../../core/rotation/seen-keys.ts';
@@ -8,6 +9,7 @@ import { Artifact } from '../../core/sets/receipts.ts';
 import { createNote, createViolation, type Finding, getWorstFindingStatus } from '../../core/verify/proof.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { getIdentityRecordName, listMissingVersions, NODE_FILES, NODE_IDS } from '../chain/identity.ts';
+import { getNodeFileAccessName, NODE_FILE_ACCESS_PREFIX } from '../chain/node-file-access.ts';
 import { type BytesOptions, listObjectSizes, resumeFileCheck, verifySize } from '../files/verify-files.ts';
 import { getFolder, ledgersPrefix } from '../layout/layout.ts';
 import { type Document, readDocument } from '../logs/documents.ts';
@@ -47,6 +49,10 @@ const KINDS: Readonly<Record<string, Kind>> = {
       { schema, getName: (record, digest) => getIdentityRecordName(schema.parse(record), digest) },
     ]),
   ),
+  [NODE_FILE_ACCESS_PREFIX]: {
+    schema: NodeFileAccess,
+    getName: (record, digest) => getNodeFileAccessName(NodeFileAccess.parse(record), digest),
+  },
   [HOLD_STATEMENTS_PREFIX]: {
     schema: HoldStatement,
     getName: (record, digest) => getHoldStatementName(HoldStatement.parse(record), digest),

@@ -18,6 +18,7 @@ import { FileUnreadable, getFileErrorCodeOrFallback, ignoreMissingFile } from '.
 import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { appendIdentityRecord, NODE_FILES } from '../../../vault/chain/identity.ts';
+import { recordNodeFileAccess } from '../../../vault/chain/node-file-access.ts';
 import type { SigningPorts } from '../../../vault/logs/trust.ts';
 import { type LoadedConfig, openEncryption, openSigner } from '../../shared/config.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
@@ -76,7 +77,7 @@ async function storeIfChanged(
   const { mac, secret } = await deriveFromContents(ctx, path, contents);
   const stored = own.stored.get(path);
   const isNewest = own.doubts?.has(path) !== true;
-  if (isNewest && stored?.mac === mac && stored.hasKeyOf === hasKeyOf) return;
+  if (isNewest && stored?.mac === mac && stored.hasKeyOf === hasKeyOf) return recordAccess(ctx, chain, mac, ports);
 
   // Docker makes an empty folder in place of a mounted file or folder that is lost.
   if (isEmptyFolder(contents) && stored !== undefined && !stored.mac.startsWith(EMPTY_FOLDER_PREFIX))
@@ -103,6 +104,18 @@ async function storeIfChanged(
     data: encrypted.toString('base64'),
     mac,
   });
+  await recordAccess(ctx, chain, mac, ports);
+}
+
+async function recordAccess(ctx: LoadedConfig, { name }: EthereumNode, mac: string, ports: Ports): Promise<void> {
+  const { network, encryption } = ctx.config;
+  if (encryption === 'none') return;
+
+  const access =
+    encryption.recipients === undefined
+      ? ({ kind: 'kms', keys: [encryption.kms] } as const)
+      : ({ kind: 'recipient', keys: encryption.recipients } as const);
+  await recordNodeFileAccess({ ...ports, signer: await openSigner(ctx) }, { network, node: name, mac, ...access });
 }
 
 /** Starts the `mac` of a folder without files, because a backup cannot decrypt the stored version. */

@@ -119,6 +119,30 @@ beforeEach(async () => {
 });
 afterEach(() => stops.disposeAsync());
 
+const readAccess = async () => Object((await cli('report', '--json')).json()).report.access;
+
+test('the report says which recipients open which stored keys, also after one of them has left', async () => {
+  await backUp();
+  const { recipient } = await generateAgeIdentity();
+  await configure([OWN, OTHER], { encryption: { recipients: [recipient] } });
+  await backUp();
+
+  expect(await readAccess()).toMatchObject([
+    { node: 'chain', of: 'node-files', key: age.recipient, backups: 'node-files/1–2', opensNewest: false },
+    { node: 'chain', of: 'node-files', key: recipient, backups: 'node-files/3–4', opensNewest: true },
+  ]);
+  expect(await cli('verify', '--all')).toMatchObject({ exit: 0 });
+});
+
+test('the next backup names the recipients of unchanged keys that 0.12.0 has stored', async () => {
+  await backUp();
+  await rm(join(cwd, 'vault/ledgers/ethereum/node-file-access'), { recursive: true });
+  expect(await readAccess()).toMatchObject([{ kind: 'unnamed', count: 2 }]);
+
+  await backUp();
+  expect(await readAccess()).toMatchObject([{ kind: 'recipient', key: age.recipient, count: 2 }]);
+});
+
 test('an older key does not pass for a damaged newer one, and the next backup stores the keys again', async () => {
   await backUp();
   putSecret(OWN, KEYS.own.text.slice(2));

@@ -101,6 +101,15 @@ async function recover(...more: string[]) {
   ).json();
 }
 
+test('the report names the recipients of the node’s key and files', async () => {
+  await configure([OWN], FILES);
+  await backUp();
+
+  expect((await cli('report')).json()).toMatchObject({
+    report: { access: [{ node: 'chain', of: 'node-files', key: age.recipient, count: 2, opensNewest: true }] },
+  });
+});
+
 const failsWith = (text: string) => ({ exit: 1, stdout: expect.stringContaining(text) });
 
 test.each([
