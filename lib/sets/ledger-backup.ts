@@ -177,6 +177,8 @@ export class LedgerBackup extends Construct {
       place === undefined
         ? undefined
         : new SecondVault(this, 'SecondVault', { storage: this.storage, place, reserved });
+    if (this.secondVault !== undefined)
+      this.watch.topics.explainer.addLogs('SECOND_VAULT_BEHIND', ...this.secondVault.all.map(({ lambda }) => lambda));
     if (props.storage === undefined)
       new ReadBack(this, 'ReadBack', this.storage, toReadBackSettings(props), this.watch.watchdog.scheduleRole);
     const { bucket, bucketKey: key, lock } = this.storage;

@@ -18,7 +18,7 @@ import type { OutsideListings } from '../sets/outside.ts';
 import { withReadCache } from '../verify/read-cache.ts';
 import { listFoundDamage } from '../verify/recorded-damage.ts';
 import { type VerifyReport, verifyVault } from '../verify/verify.ts';
-import { listAccessLimits, listKeyAccess } from './access.ts';
+import { listKeyAccess } from './access.ts';
 import { type ReportedNode, type ReportFacts, readNodeBackups } from './backups.ts';
 import { assessEncryption } from './encryption.ts';
 import { listEvents } from './events.ts';
@@ -95,6 +95,7 @@ export async function buildVaultReport(given: ReportOptions): Promise<Report> {
   const isAssessed = controls.some(({ id, result }) => !PRESENT_CONTROLS.includes(id) && result === 'met');
   const worst = pickWorstResult(controls);
   const { events, limits } = isReadable ? await listEvents(facts) : { events: [], limits: [] };
+  const { access, limits: accessLimits } = await listKeyAccess(facts);
   return {
     format: 'ledgerhold/report/1',
     network: verified.network ?? policy?.network ?? null,
@@ -108,8 +109,8 @@ export async function buildVaultReport(given: ReportOptions): Promise<Report> {
     result: worst === 'not-met' || (worst === 'met' && isAssessed) ? worst : 'unknown',
     controls,
     events,
-    access: listKeyAccess(facts),
-    limits: [...limits, ...listAccessLimits(facts), ...listLimits(verified, policy)],
+    access,
+    limits: [...limits, ...accessLimits, ...listLimits(verified, policy)],
   };
 }
 
