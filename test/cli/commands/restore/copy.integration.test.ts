@@ -2,11 +2,15 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { NetworkName } from '../../../../src/core/names.ts';
-import { COPY_TAG } from '../../../../src/core/restore/database-copy.ts';
+import { COPY_TAG, DATABASE_COPIES_PREFIX } from '../../../../src/core/restore/database-copy.ts';
+import type { Vault } from '../../../../src/core/vault.ts';
 import { RestoreCopyJson } from '../../../../src/features/restore/kinds/rds/copy/copy.ts';
+import { createNetworkStatusReader } from '../../../../src/features/status/network/status.ts';
+import { forwardVault } from '../../../../src/vault/access/forward.ts';
 import { listKeys } from '../../../../src/vault/access/listing.ts';
 import { readCopyHistory, removeDatabaseCopy } from '../../../../src/vault/records/database-copies.ts';
 import { Refusal } from '../../../fakes/snapshots/wire.ts';
+import { loadTestContext } from '../../../support/context.ts';
 import { type CopyStack, startCopyStack } from '../../../support/restore/copy-stack.ts';
 
 const HOUR = 3_600_000;
@@ -161,6 +165,25 @@ describe('a copy beside other things', () => {
 
     expect((await stack.cli('status')).stdout).toContain(`ledgerhold restore remove ${name}`);
     expect(await stack.json('status')).toMatchObject({ otherCopies: [{ name, node: 'bank' }] });
+  });
+
+  test('`status` lists the records of all copies once', async () => {
+    await using stack = await startCopyStack();
+    const { name } = await createCopy(stack);
+    const listed: string[] = [];
+    const vault: Vault = {
+      ...forwardVault(stack.vault),
+      list: (prefix, ...rest) => {
+        listed.push(prefix);
+        return stack.vault.list(prefix, ...rest);
+      },
+    };
+    const ctx = await loadTestContext({ cwd: stack.folder, clock: stack });
+
+    const status = await createNetworkStatusReader({ ...ctx, openVault: async () => vault })();
+
+    expect(status).toMatchObject({ nodes: [{ copies: { answer: [{ name }] } }], otherCopies: { answer: [] } });
+    expect(listed.filter((prefix) => prefix.startsWith(DATABASE_COPIES_PREFIX))).toHaveLength(1);
   });
 
   test('a config cannot name it as a node’s database, which the stack would delete', async () => {
