@@ -51,8 +51,8 @@ describe('a network’s stacks', () => {
     small?.hasResourceProperties('AWS::StepFunctions::StateMachine', { StateMachineName: 'ledgerhold-acme_Backup' });
     const named = Object.values<{ Type: string; Properties?: object }>(small?.toJSON().Resources ?? {}).filter(
       ({ Type, Properties = {} }) =>
-        // The first configures a function that it names by reference. The second is deleted with the stack.
-        !['AWS::Lambda::EventInvokeConfig', 'AWS::KMS::Alias'].includes(Type) &&
+        // The first two name a function by reference. The alias is deleted with the stack.
+        !['AWS::Lambda::EventInvokeConfig', 'AWS::Lambda::Permission', 'AWS::KMS::Alias'].includes(Type) &&
         ['RoleName', 'BucketName', 'FunctionName', 'QueueName', 'AliasName', 'Name'].some((key) => key in Properties),
     );
     expect(named).toEqual([]);
