@@ -58,11 +58,12 @@ export class AlarmExplainer extends StepLambda<typeof explainAlarm> {
     return { network, part: [...part], stack, logs: this.#logs, ownLog: this.lambda.logGroup.logGroupName };
   }
 
-  #allowSearching({ logGroupArn }: ILogGroup): void {
+  #allowSearching({ logGroupArn, logGroupName }: ILogGroup): void {
     addRolePermission(this.role, {
       because: 'It reads the cause of an alarm from a function’s log, and from its own what it has reported.',
       actions: ['logs:FilterLogEvents'],
-      resources: [logGroupArn],
+      // A log group has two ARNs, with and without `:*`.
+      resources: [logGroupArn, formatArn(this, 'logs', `log-group:${logGroupName}`)],
     });
   }
 
