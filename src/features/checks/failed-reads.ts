@@ -1,6 +1,8 @@
+import { NodeUnavailable } from '../../core/chain/chain.ts';
 import type { CheckFinding, CheckResult } from '../../core/checks/results.ts';
 import { VaultUnavailable } from '../../core/vault.ts';
 import { CheckTimedOut } from '../../io/async/time-limit.ts';
+import { RpcRefused } from '../../io/http/json-rpc-errors.ts';
 import { isDatabaseAbsent } from '../../io/postgres/absence.ts';
 import { DatabaseUnavailable, LoginRefused, PostgresToolFailed, WrongPassword } from '../../io/postgres/errors.ts';
 import { isDatabaseGone } from '../../io/postgres/failures.ts';
@@ -13,8 +15,11 @@ const DATABASE_FAILURES = [DatabaseUnavailable, LoginRefused, PostgresToolFailed
 function isFailedRead(error: unknown): boolean {
   if (error instanceof VaultUnavailable) return true;
   if (DATABASE_FAILURES.some((Failure) => error instanceof Failure)) return !isDatabaseAbsent(error);
-  return isServerFailure(error) && !isNodeAbsent(error);
+  return (isServerFailure(error) || error instanceof RpcRefused) && !isNodeAbsent(error);
 }
+
+const isTimeout = (error: unknown): boolean =>
+  error instanceof CheckTimedOut || (error instanceof NodeUnavailable && error.cause instanceof CheckTimedOut);
 
 /** What a run of the checks expects of the running nodes. */
 export interface Expectation {
@@ -38,7 +43,7 @@ function isUnexpectedSilence({ check, subject }: CheckResult, finding: CheckFind
   if (isDatabaseGone(error)) return mustAnswer(concerned.length > 0 ? concerned : expected.nodes);
   if (check.needs !== 'node' || !mustAnswer(concerned)) return false;
 
-  const isLate = error instanceof CheckTimedOut || (error === undefined && finding.problem === 'DATABASE_UNREAD');
+  const isLate = isTimeout(error) || (error === undefined && finding.problem === 'DATABASE_UNREAD');
   return isLate ? expected.isPatient : isNodeAbsent(error) || error instanceof LightningSilent;
 }
 

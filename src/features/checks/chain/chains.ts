@@ -3,20 +3,24 @@ import { describeReplacedFinalBlocks } from '../../../core/chain/observations.ts
 import {
   type CheckFinding,
   catchErrorAsFinding,
+  toErrorFinding,
   toFailFinding,
   toOkFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { LedgerholdError } from '../../../core/errors.ts';
+import { LedgerholdError, tryRead } from '../../../core/errors.ts';
 import { formatSetId } from '../../../core/names.ts';
 import { addSubject } from '../../../core/text/subject.ts';
 import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
 import { BlockMissing, HistoryPruned } from '../../../protocols/ethereum/nodes/errors.ts';
+import { createSource } from '../../../protocols/ethereum/nodes/open-chain-source.ts';
+import { isNodeAbsent } from '../../../protocols/shared/answers.ts';
 import { type FoundEnd, findCanonicalEnd, RECONNECT_REMEDY } from '../../../vault/chain/find-end.ts';
 import { describeDissentingValidators } from '../../backup/chain/run-warnings.ts';
-import { openChainClients, openConfiguredChain } from '../../backup/chain/source.ts';
+import { openChainClients } from '../../backup/chain/source.ts';
 import type { Check, CheckContext } from '../check.ts';
 import { checkGenesis } from './genesis.ts';
+import { askInTime, toFailingNode } from './node-answers.ts';
 
 /** Checks that a chain's nodes share a genesis and agree, and that the monitor has the blocks for the next run. */
 export const chainsCheck: Check = {
@@ -36,27 +40,37 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   const onWarning = (message: string) => ctx.report({ type: 'warning', message });
   const { monitor, validators } = await openChainClients(ctx, node, onWarning);
   const findings: CheckFinding[] = [];
-  const addFindings = async (find: () => Promise<readonly CheckFinding[]>, mayBeDown = false) => {
-    for (const finding of await catchErrorAsFinding(find)) {
-      // An error's message does not name the chain.
-      findings.push({ ...finding, text: addSubject(finding.text, name), mayBeDown });
-    }
+  const add = (...found: readonly CheckFinding[]): void => {
+    // An error's message does not name the chain.
+    for (const finding of found) findings.push({ ...finding, text: addSubject(finding.text, name) });
   };
-  let head: number | undefined;
-  let genesis: string | undefined;
-  await addFindings(async () => {
-    [genesis] = await monitor.fetchHashes([0], signal);
-    head = await monitor.fetchHead(signal);
-    return [toOkFinding(`${name}: ${monitor.name} is at block ${head}`)];
-  });
-  for (const each of validators)
-    await addFindings(() => checkValidator(name, each, { genesis, height: head }, signal), true);
+  const addFindings = async (find: () => Promise<readonly CheckFinding[]>) => add(...(await catchErrorAsFinding(find)));
+
+  const readTip = (each: ChainNode) => tryRead(() => askInTime(each, signal, (own) => fetchTip(each, own)));
+  const [own, others] = await Promise.all([
+    readTip(monitor),
+    Promise.all(validators.map(async (validator) => ({ validator, tip: await readTip(validator) }))),
+  ]);
+
+  const monitorTip = own.failure === undefined ? own.value : undefined;
+  if (own.failure === undefined) add(toOkFinding(`${name}: ${monitor.name} is at block ${own.value.head}`));
+  else add(toErrorFinding(own.failure));
+
+  for (const { validator, tip } of others) {
+    if (tip.failure === undefined) add(...judgeValidator(name, validator, tip.value, monitorTip));
+    // One that is there but gives no answer may be on another branch.
+    else add({ ...toErrorFinding(tip.failure), mayBeDown: isNodeAbsent(tip.failure) });
+  }
   // Without the monitor nothing else can be checked.
-  if (head === undefined) return findings;
-  const height = head;
+  if (monitorTip === undefined) return findings;
+
+  const height = monitorTip.head;
+  const asked = others.map(({ validator, tip }) =>
+    tip.failure === undefined ? validator : toFailingNode(validator, tip.failure),
+  );
   let found: FoundEnd | undefined;
   await addFindings(async () => {
-    const source = await openConfiguredChain(ctx, node, { ...ctx, warn: () => {} });
+    const source = createSource(node, { monitor, validators: asked }, ctx.clock);
     found = await findCanonicalEnd(vault, name, source, signal, ctx.reads.readChainState(name));
     return evaluateValidatorAgreement(name, found, height);
   });
@@ -67,15 +81,19 @@ async function checkChain(ctx: CheckContext, node: EthereumNode): Promise<CheckF
   return findings;
 }
 
-async function checkValidator(
-  name: string,
-  validator: ChainNode,
-  monitor: { readonly genesis: string | undefined; readonly height: number | undefined },
-  signal: AbortSignal,
-): Promise<CheckFinding[]> {
-  const [validatorGenesis] = await validator.fetchHashes([0], signal);
-  const head = await validator.fetchHead(signal);
-  const { genesis, height = head } = monitor;
+interface Tip {
+  readonly genesis: string | undefined;
+  readonly head: number;
+}
+
+async function fetchTip(node: ChainNode, signal: AbortSignal): Promise<Tip> {
+  const [genesis] = await node.fetchHashes([0], signal);
+  return { genesis, head: await node.fetchHead(signal) };
+}
+
+function judgeValidator(name: string, validator: ChainNode, tip: Tip, monitor: Tip = tip): CheckFinding[] {
+  const { genesis: validatorGenesis, head } = tip;
+  const { genesis, head: height } = monitor;
   if (genesis !== undefined && validatorGenesis !== genesis) {
     const text = `${name}: ${validator.name} is on another chain: its genesis is ${validatorGenesis ?? 'missing'}, not ${genesis}`;
     return [

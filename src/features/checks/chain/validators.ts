@@ -9,12 +9,14 @@ import {
   toUnreadFinding,
   toWarnFinding,
 } from '../../../core/checks/results.ts';
-import { fetchHeadsOfRespondingNodes } from '../../../protocols/ethereum/nodes/agreement.ts';
+import { type LedgerholdError, readOrElse } from '../../../core/errors.ts';
+import type { ChainNode } from '../../../protocols/ethereum/nodes/chain-node.ts';
 import type { NodeHead } from '../../../protocols/ethereum/nodes/chain-source.ts';
 import { fetchConsensusHeader } from '../../../protocols/ethereum/nodes/consensus-header.ts';
 import { fetchNodeIds, fetchValidatorTest } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { findSplit } from '../../../protocols/ethereum/nodes/split.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
+import { isNodeAbsent } from '../../../protocols/shared/answers.ts';
 import { openKeySecretProblems } from '../../../vault/chain/key-secrets.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import {
@@ -26,6 +28,7 @@ import {
 } from '../../backup/chain/own-node.ts';
 import { openChainClients } from '../../backup/chain/source.ts';
 import type { Check, CheckContext } from '../check.ts';
+import { askInTime } from './node-answers.ts';
 
 /** Checks that the nodes that answer are on one final branch, and that our own has its key, and the vault too. */
 export const validatorsCheck: Check = {
@@ -35,12 +38,23 @@ export const validatorsCheck: Check = {
   run: async (ctx) => (await Promise.all(ctx.chains.map((chain) => checkValidators(ctx, chain)))).flat(),
 };
 
-/** A silent node must not use up the time of the check. `chainsCheck` reports it. */
-const PATIENCE_MS = 5000;
+/** Leaves out a node that is absent, which `chainsCheck` reports. */
+async function readHeads(nodes: readonly ChainNode[], signal: AbortSignal) {
+  const unanswered: LedgerholdError[] = [];
+  const readHead = (node: ChainNode): Promise<NodeHead[]> =>
+    readOrElse(
+      async () => [{ node, head: await askInTime(node, signal, (own) => node.fetchHead(own)) }],
+      (failure) => {
+        if (!isNodeAbsent(failure)) unanswered.push(failure);
+        return [];
+      },
+    );
+  return { heads: (await Promise.all(nodes.map(readHead))).flat(), unanswered };
+}
 
 async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<CheckFinding[]> {
   const { monitor, validators } = await openChainClients(ctx, chain, () => {});
-  const heads = await fetchHeadsOfRespondingNodes([monitor, ...validators], { ...ctx, patienceMs: PATIENCE_MS });
+  const { heads, unanswered } = await readHeads([monitor, ...validators], ctx.signal);
   const { split, failures } = await findSplit(heads, ctx.signal);
   const ofOwnNode = await catchErrorAsFinding(async () => {
     const own = await readOwnNode(ctx.vault, chain, await ctx.readTrustedKeys());
@@ -53,7 +67,7 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
   });
   const ofNetwork: CheckFinding[] = split
     ? [{ ...toFailFinding('SPLIT', describeSplit(split), SPLIT_REMEDY), alarm: 'BLOCKS_REPLACED', occurrence: 'SPLIT' }]
-    : failures.map((failure) => toUnreadFinding('the branch of a node', failure));
+    : [...unanswered, ...failures].map((failure) => toUnreadFinding('the branch of a node', failure));
   return [...ofNetwork, ...ofOwnNode].map((finding) => ({ ...finding, text: `${chain.name}: ${finding.text}` }));
 }
 

@@ -126,8 +126,9 @@ async function staysBehind({ node, head }: NodeHead, other: NodeHead, clock: Clo
   return answer?.outcome === 'agrees';
 }
 
-function createSource(
-  { client, agreement, confirmations, blocksPerFile, compression }: ChainAddresses,
+/** A source over nodes that are open already. It keeps its monitor. */
+export function createSource(
+  { client, agreement, confirmations, blocksPerFile, compression }: Omit<ChainAddresses, 'monitor' | 'validators'>,
   nodes: { readonly monitor: ChainNode; readonly validators: readonly ChainNode[] },
   clock: Clock,
 ): ChainSource {
