@@ -76,6 +76,8 @@ const RELEASED: readonly Row[] = [
   pin('redo stop-bank', 'yes', loop.DUE_AGAIN, true, 'stop-bank'),
   pin('confirmed down-bank', '0123', loop.ANSWERED_DOUBT, '0123', 'down-bank'),
   pin('unread stop-bank', '0123', loop.SHOWN_FAILURE, '0123', 'stop-bank'),
+  pin('overruled epochs 0123', 'yes', loop.OVERRULED, true, 'epochs 0123'),
+  pin('stood in start-bank', 'yes', loop.DONE_BY_HAND, true, 'start-bank'),
   pin('confirmed down-bank', '', loop.ANSWERED_DOUBT, '', 'down-bank'),
   pin(
     'checkpoint',

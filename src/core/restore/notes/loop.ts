@@ -19,6 +19,12 @@ export const ANSWERED_DOUBT = defineNoteFamily('confirmed ', TEXT);
 /** By step: the digest of the failure of its check that a run has shown. Only then may a person answer for that check. */
 export const SHOWN_FAILURE = defineNoteFamily('unread ', TEXT);
 
+/** By the id of a check and the digest of its subject: a person has overruled it with `--done`. */
+export const OVERRULED = defineNoteFamily('overruled ', FLAG);
+
+/** By step: a person has stood in for its commands, and they have not run since. */
+export const DONE_BY_HAND = defineNoteFamily('stood in ', FLAG);
+
 const Ids = z.array(z.string()).default(() => []);
 
 /**

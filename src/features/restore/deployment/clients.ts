@@ -2,6 +2,7 @@ import { type DatabaseReader } from '../../../core/aws/probe.ts';
 import { cannotTell, DONE, notDone } from '../../../core/restore/steps.ts';
 import type { DatabaseClient } from '../../../io/postgres/servers/clients.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
+import { isOverruled } from '../shared/confirmations.ts';
 
 /** The programs with which a person looks into a restored database. */
 const SQL_CONSOLE = /^(psql|pgcli|pgAdmin|DBeaver|DataGrip|TablePlus)/;
@@ -24,10 +25,10 @@ export const requireNoOtherClients = (
   id,
   title: `no monitoring agent or SQL console blocks the restore of ${node}`,
   read: async (run) => {
-    const clients = run.done?.includes(id) === true ? [] : await listBlocking(run);
+    const clients = await listBlocking(run);
     if (typeof clients === 'string') return run.isDryRun === true ? cannotTell(clients) : DONE;
     const others = clients.filter((client) => !client.ours && !mayBeNode(client));
-    return others.length === 0
+    return others.length === 0 || isOverruled(run, id)
       ? DONE
       : notDone(`its databases are in use by ${others.map(({ text }) => text).join(', ')}`);
   },

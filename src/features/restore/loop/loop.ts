@@ -1,6 +1,12 @@
 import { toInstant } from '../../../core/names.ts';
 import { closeOpenStep, readCheckpoint } from '../../../core/restore/checkpoint.ts';
-import { COMMANDS_STATE, DUE_AGAIN, type LoopCheckpoint } from '../../../core/restore/notes/loop.ts';
+import {
+  COMMANDS_STATE,
+  DONE_BY_HAND,
+  DUE_AGAIN,
+  type LoopCheckpoint,
+  SHOWN_FAILURE,
+} from '../../../core/restore/notes/loop.ts';
 import type { Command } from '../../../core/restore/plan.ts';
 import { findOutcome, type RunRecord, type StepOutcome } from '../../../core/restore/run-record.ts';
 import type { ListedStep, StepCheck } from '../../../core/restore/steps.ts';
@@ -103,6 +109,7 @@ export async function runSteps(
         const { how } = result;
         checkpoint.ended.push(step.id);
         closeOpenStep(checkpoint);
+        noteStandIn(step, turn);
         if (how !== 'earlier') await recordStep(step, how, turn);
         await options.onStep?.({ ...place, type: 'ended', how, milliseconds: clock.now().getTime() - startedAt });
         if (how !== 'earlier') yieldIfDue(run.ctx);
@@ -130,6 +137,12 @@ function createTurns(run: Run, journal: Journal, checkpoint: LoopCheckpoint, opt
       onStep?.({ ...place, step: toListedStep(step), type: 'waiting', detail, isFirst, isConditional });
     },
   });
+}
+
+/** The later steps must know that a person has done this one another way. A word about a failed read does not say so. */
+function noteStandIn({ id, action }: Step, { run, done }: Turn): void {
+  const isStandIn = action === 'commands' && done?.includes(id) === true && !run.notes.has(SHOWN_FAILURE, id);
+  if (isStandIn) run.notes.set(DONE_BY_HAND, id, true);
 }
 
 async function recordStep({ id }: Step, how: StepOutcome, { run, journal, record, checkpoint }: Turn): Promise<void> {
@@ -256,6 +269,7 @@ async function runCommands(
   { id, requires, directions = [] }: Step,
   { run, journal, timeoutSeconds }: Turn,
 ): Promise<void> {
+  run.notes.delete(DONE_BY_HAND, id);
   if (requires !== undefined) {
     run.notes.set(COMMANDS_STATE, id, 'started');
     await journal.save();

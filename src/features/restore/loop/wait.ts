@@ -3,10 +3,10 @@ import { SHOWN_FAILURE } from '../../../core/restore/notes/loop.ts';
 import { DEADLINE_MS, LAST_PROGRESS } from '../../../core/restore/notes/step-memory.ts';
 import type { StepCheck } from '../../../core/restore/steps.ts';
 import { cannotTell, notDone } from '../../../core/restore/steps.ts';
-import { sha256 } from '../../../io/crypto/digest.ts';
 import { pause } from '../../../local/timers.ts';
 import { getStepMemory, yieldIfDue } from '../../shared/system/invocation.ts';
 import type { RunState, Step } from '../contracts/recovery.ts';
+import { digestText } from '../shared/confirmations.ts';
 import { isMisconfigured, isUnread } from '../shared/unread.ts';
 import { endStep, type Obstacle, stopAt, type TurnResult } from './result.ts';
 
@@ -39,8 +39,7 @@ export async function readCheck(check: Step['check'], run: RunState): Promise<[S
 
 export const checkStep = async ({ check }: Step, run: RunState): Promise<StepCheck> => (await readCheck(check, run))[0];
 
-/** Notes are not encrypted, and a detail can quote a command. */
-export const digestDoubt = ({ detail = '' }: StepCheck): string => sha256(Buffer.from(detail)).slice(0, 16);
+export const digestDoubt = ({ detail = '' }: StepCheck): string => digestText(detail);
 
 /** How long a failed read may last where waiting seldom helps: at a person's step, or after a wrong password. */
 const BRIEF_FAILURE_SECONDS = 15;

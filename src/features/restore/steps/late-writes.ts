@@ -25,6 +25,7 @@ import { findInRds } from '../../shared/databases/rds-database.ts';
 import { DatabaseSilent } from '../../shared/logins/database-access.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
+import { isWaived } from '../shared/confirmations.ts';
 import { getSetName } from '../shared/step-ids.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { describeReview, PlanSuperseded } from './points.ts';
@@ -144,7 +145,7 @@ async function readCurrentMark(run: RunState, part: ConfiguredPart): Promise<Wri
     return await readWriteMark(run, part);
   } catch (error) {
     if (!(error instanceof DatabaseSilent)) throw error;
-    if (isLossAccepted(run)) return undefined;
+    if (isWaived(run, ID, part.id)) return undefined;
     throw new DatabaseSilent(`${error.message}. To continue without this check, add --done ${ID}`, error.remedy);
   }
 }

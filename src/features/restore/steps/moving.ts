@@ -9,6 +9,7 @@ import type { RunState, Step } from '../contracts/recovery.ts';
 import { checkDeploymentUp } from '../deployment/control.ts';
 import type { RecoveredNode } from '../deployment/node.ts';
 import { openRestoredDatabases } from '../deployment/node.ts';
+import { isDoneByHand } from '../shared/confirmations.ts';
 import { ignoreOutOfReach } from '../shared/unread.ts';
 import { checkOrdering, withSequencers } from './ordering.ts';
 
@@ -69,10 +70,10 @@ const movesWhenIdle = (part: { readonly role: string }): boolean => isCantonNode
 
 /** Undefined also if a person has started the node another way, which its deployment may not see. */
 export const checkDeployed = async (
-  { ctx, done }: RunState,
+  run: RunState,
   { name, keepsOthersRunning }: RecoveredNode,
 ): Promise<StepCheck | undefined> =>
-  keepsOthersRunning === true || done?.includes(`start-${name}`) === true ? undefined : checkDeploymentUp(ctx, name);
+  keepsOthersRunning === true || isDoneByHand(run, `start-${name}`) ? undefined : checkDeploymentUp(run.ctx, name);
 
 /** The time of the restore, or of the last restart since. `NaN` before the positions were compared. */
 export function getStartTime({ notes }: RunState, { name }: RecoveredNode): number {

@@ -16,6 +16,7 @@ import { parseRestartNotes } from '../../../protocols/canton/orderer/state.ts';
 import type { Context } from '../../shared/context.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
 import { openRestoredDatabases, type RecoveredNode, type RestoredDatabaseReader } from '../deployment/node.ts';
+import { isOverruled } from '../shared/confirmations.ts';
 import { isUnread } from '../shared/unread.ts';
 
 // Whether the restored sequencers deliver blocks again. Their health, and their orderers' blocks, do not show that.
@@ -145,8 +146,7 @@ export function listOrderingConditions(node: RecoveredNode): RunCondition[] {
     const hangs = (await listWaiting(run, node)).flatMap((each) =>
       each.restart.kind === 'hangs' ? describeHang(each.id, each.restart.cause) : [],
     );
-    // The read comes first, so that the loop records a confirmation of its failure.
-    return hangs.length === 0 || run.done?.includes(id) === true ? DONE : notDone(hangs.join('; '));
+    return hangs.length === 0 || isOverruled(run, id) ? DONE : notDone(hangs.join('; '));
   };
   const remedy = `Follow ${CANNOT_START_GUIDE}, or run \`ledgerhold restore run --abandon\` and recover from another backup or to an earlier time. To start it anyway, add --done ${id}.`;
   return [{ id, title: `the sequencer of ${node.name} can deliver blocks`, read, remedy, answeredBy: 'compare' }];

@@ -24,6 +24,7 @@ import { findSetOf, openRestoredDatabases, type RecoveredNode } from '../deploym
 import { comparePositionsAfterFailover } from '../failover/check.ts';
 import { pickAccessBeyondPlan } from '../shared/commands.ts';
 import { START_AGAIN } from '../shared/conditions.ts';
+import { isOverruled } from '../shared/confirmations.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { isUnread } from '../shared/unread.ts';
 import { describeStepsForOutsideMembers, OUTSIDE_MEMBERS_TITLE } from '../shared/wording.ts';
@@ -128,19 +129,20 @@ async function noteRestoredState(run: RunState, nodes: readonly RecoveredNode[])
 
 /** A transaction log also replays the loss of a database, and the identity that the node then made itself. */
 async function assertBackedUpIdentities(
-  { ctx, done }: RunState,
+  run: RunState,
   node: RecoveredNode,
   positions: readonly Position[],
 ): Promise<void> {
   const { name } = node;
-  if (done?.includes(`identity-${name}`) === true) return;
-  const newest = await findNewestManifest(await ctx.openVault(), name);
+  const newest = await findNewestManifest(await run.ctx.openVault(), name);
   for (const { component } of node.parts) {
     const found = positions.find(({ id }) => id === `${name}/${component}`)?.identity ?? '';
     const known = [findSetOf(node, component)?.manifest, newest].flatMap(
       (backup) => backup?.facts[`${component}.identity`] ?? [],
     );
     if (found === '' || known.length === 0 || known.includes(found)) continue;
+    if (isOverruled(run, `identity-${name}`, found)) continue;
+
     throw new ConditionFailed(
       {
         title: `${name} has its own identity`,

@@ -7,6 +7,7 @@ import { isSuperuser, promoteStandby, queryPromotionTime } from '../../../io/pos
 import type { Context } from '../../shared/context.ts';
 import type { RunCondition, RunState, Step } from '../contracts/recovery.ts';
 import { assessStandbys } from '../failover/failover.ts';
+import { isOverruled } from '../shared/confirmations.ts';
 import { createFenceStatement } from '../shared/fence-statement.ts';
 import { ConditionFailed } from '../shared/run-errors.ts';
 import { type OrdererProblem, selectHangs } from '../survey/orderers.ts';
@@ -28,10 +29,10 @@ const listValues = (reading: Reading | undefined) =>
     ?.counters.map(({ value }) => value)
     .toSorted();
 
-function assertSequencersCanStart(orderers: readonly OrdererProblem[], { done = [] }: RunState): void {
+function assertSequencersCanStart(orderers: readonly OrdererProblem[], run: RunState): void {
   for (const { sequencer, text } of selectHangs(orderers)) {
     const id = getOrderingConditionId(sequencer.replace(/\/.*/, ''));
-    if (done.includes(id)) continue;
+    if (isOverruled(run, id)) continue;
 
     const remedy = `Run \`ledgerhold restore failover\`, which lists the alternatives. If this recovery has begun, first run \`ledgerhold restore run --abandon\`. To promote the standbys anyway, add --done ${id}.`;
     throw new ConditionFailed({ title: 'each sequencer can deliver blocks after the promotion', remedy }, text);

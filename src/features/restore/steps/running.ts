@@ -17,6 +17,7 @@ import { checkDeploymentDown, defineStopStep } from '../deployment/control.ts';
 import { findSetOf, listClients, openRestoredDatabases, type RecoveredNode } from '../deployment/node.ts';
 import { describeStopped, listPartialDirections } from '../deployment/partial-stop.ts';
 import { RESTORE_KINDS } from '../kinds/kinds.ts';
+import { isDoneByHand } from '../shared/confirmations.ts';
 import { resolveSourcesWithSuperuserLogin } from '../shared/sources.ts';
 import { ignoreOutOfReach } from '../shared/unread.ts';
 import { assertNoChangesSincePlan } from '../survey/changes.ts';
@@ -145,6 +146,7 @@ export const requireNoOtherCopy = (node: RecoveredNode, start: string): RunCondi
   id: `only-copy-${node.name}`,
   title: `no other copy of ${node.name} runs`,
   read: async (run) => {
+    // Only this command's `--done` counts: without it, the deployment starts its own copy.
     if (run.done?.includes(start) === true || !(await isPartlyRunning(run, node))) return DONE;
 
     const down = await checkDeploymentDown(run.ctx, node.name);
@@ -235,7 +237,7 @@ async function mayBeStarting(run: RunState, node: RecoveredNode, idle: readonly 
   const began = run.notes.getOrSet(GAP_BEGAN_AT, node.name, now).getTime();
   const limit = began - since > START_GAP_MS.min ? Math.min(began - since, START_GAP_MS.max) : START_GAP_MS.min;
   if (now.getTime() - began > limit) return false;
-  if (!run.done?.includes(`start-${node.name}`) && (await checkOwnDeploymentDown(run, node))?.state === 'done')
+  if (!isDoneByHand(run, `start-${node.name}`) && (await checkOwnDeploymentDown(run, node))?.state === 'done')
     return false;
   return !(await readPositions(run.ctx, node)).some(
     ({ id, time = 0 }) => time > since && idle.some((component) => id === `${node.name}/${component}`),

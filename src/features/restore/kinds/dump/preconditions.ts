@@ -10,6 +10,7 @@ import type { Context } from '../../../shared/context.ts';
 import { openDecryption } from '../../../shared/decryption.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { PERMISSIONS_CHECK, type PlannedSet, type RunCondition, type RunState } from '../../contracts/recovery.ts';
+import { isWaived } from '../../shared/confirmations.ts';
 import { LOCKED_OUT, NotReadyToRestore } from '../../shared/errors.ts';
 import { loadSetOfPlan } from '../../shared/planned-set.ts';
 import { LOW_DISK, NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
@@ -33,7 +34,7 @@ export const requireRoomAndRights = (sets: readonly PlannedSet[], accept: readon
       for (const { plan } of sets) for await (const each of openAnsweringServers(run.ctx, plan)) opened.push(each);
       const pending = (await mapConcurrent(opened, (each) => listPending(run.ctx, each))).flat();
       await assertRoom(run.ctx, pending, accept.includes(LOW_DISK));
-      if (run.done?.includes(PERMISSIONS_CHECK) !== true) for (const each of pending) await assertLocales(each);
+      if (!isWaived(run, PERMISSIONS_CHECK)) for (const each of pending) await assertLocales(each);
       for (const each of pending) await assertRights(run, each, accept.includes(LOCKED_OUT));
       const isAllChecked =
         opened.flatMap(({ all }) => all).length === sets.flatMap(({ plan }) => listDumpComponents(plan)).length;

@@ -3,6 +3,7 @@ import { cannotTell, DONE, notDone } from '../../../../core/restore/steps.ts';
 import { listPlacedComponents } from '../../../../core/restore/targets.ts';
 import { openPlanVault } from '../../../shared/vaults.ts';
 import { PERMISSIONS_CHECK, type PlannedSet, type RunState, type Step } from '../../contracts/recovery.ts';
+import { isWaived } from '../../shared/confirmations.ts';
 import { toSqlDirection } from '../../shared/foreseen.ts';
 import { loadSetOfPlan } from '../../shared/planned-set.ts';
 import { listDumpComponents } from './dumps.ts';
@@ -12,8 +13,9 @@ import { predictMissingObjects } from './preflight.ts';
 export function buildSqlSteps({ foreseen }: Pick<DatabasePlan, 'foreseen'>, sets: readonly PlannedSet[]): Step[] {
   const needs = foreseen.filter(({ when }) => when === 'before');
   if (needs.length === 0) return [];
-  const check = async ({ ctx, done }: RunState) => {
-    const acceptsOtherLocale = done?.includes(PERMISSIONS_CHECK) === true;
+  const check = async (run: RunState) => {
+    const { ctx } = run;
+    const acceptsOtherLocale = isWaived(run, PERMISSIONS_CHECK);
     const missing: string[] = [];
     for (const { plan } of sets) {
       const set = await loadSetOfPlan(ctx, await openPlanVault(ctx, plan), plan);

@@ -27,6 +27,7 @@ import {
 } from '../../../../io/postgres/wal/set-aside.ts';
 import { pause } from '../../../../local/timers.ts';
 import type { Run, RunState, TestCopy } from '../../contracts/recovery.ts';
+import { isWaived } from '../../shared/confirmations.ts';
 import { NoRoomToRestore, ROOM_CONDITION } from '../../shared/room.ts';
 import { addMissingStanza, getServerOptions, readStoredNeeds, type ServerPart } from './needs.ts';
 import type { ArchivedServer } from './plan/servers.ts';
@@ -135,7 +136,7 @@ export async function prepareServer(server: Server, run: RunState): Promise<stri
 
 /** The old files stay on the disk. A restore that has begun has taken a part of its room already. */
 async function assertRoom(server: Server, run: RunState, needed: number | undefined): Promise<void> {
-  if (needed === undefined || run.done?.includes(ROOM_CONDITION) === true) return;
+  if (needed === undefined || isWaived(run, ROOM_CONDITION)) return;
   const free = await readFreeBytes(openShell(server, run), server.data);
   if (free === undefined || free >= needed) return;
   const { isInterrupted, isRestored } = await readFolderState(server, run);

@@ -15,6 +15,7 @@ import {
   StartNeedsMissing,
 } from '../../../../io/postgres/wal/start-needs.ts';
 import { PERMISSIONS_CHECK, type RunState } from '../../contracts/recovery.ts';
+import { isWaived } from '../../shared/confirmations.ts';
 
 /** A server that is restored in place, as its shell sees it. */
 export interface StartingServer extends ServerFolders {
@@ -24,16 +25,16 @@ export interface StartingServer extends ServerFolders {
 }
 
 /** Before the stop. Rejects with `StartNeedsMissing`. A check that cannot be made is a warning. */
-export async function assertServerWillStart(server: StartingServer, { ctx, done }: RunState): Promise<void> {
+export async function assertServerWillStart(server: StartingServer, run: RunState): Promise<void> {
   const { stanza } = server;
-  const warn = (message: string) => ctx.report({ type: 'warning', message });
+  const warn = (message: string) => run.ctx.report({ type: 'warning', message });
 
   const read = await tryRead(() => predictStart(server));
   if (read.failure !== undefined)
     return warn(`it is not checked whether the server of ${stanza} will start: ${read.failure.message}`);
 
   const answer = read.value;
-  if (answer.missing.length > 0 && done?.includes(PERMISSIONS_CHECK) !== true)
+  if (answer.missing.length > 0 && !isWaived(run, PERMISSIONS_CHECK))
     throw new StartNeedsMissing(stanza, answer.missing, `--done ${PERMISSIONS_CHECK}`);
 
   if (answer.higher.length > 0)

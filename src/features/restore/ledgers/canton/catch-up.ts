@@ -11,6 +11,7 @@ import { byHand, cannotTell, DONE, notDone } from '../../../../core/restore/step
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { checkAppsDown } from '../../deployment/control.ts';
 import type { RecoveredNode } from '../../deployment/node.ts';
+import { isDoneByHand } from '../../shared/confirmations.ts';
 import { readWaits } from '../../steps/waits.ts';
 import { isWaitPending, type WaitState } from '../../survey/waits.ts';
 
@@ -62,9 +63,9 @@ function requireLateEvent(node: RecoveredNode, getStopTime: (run: RunState) => n
   const { name } = node;
   const restoredBy = [`stop-${name}`, `start-nodes-${name}`];
   const read = async (run: RunState) => {
-    const { ctx, notes, done = [] } = run;
+    const { ctx, notes } = run;
     // What a person has stopped or started is theirs to restart.
-    if (notes.has(RESTARTED_WHEN_IDLE, name) || restoredBy.some((id) => done.includes(id))) return DONE;
+    if (notes.has(RESTARTED_WHEN_IDLE, name) || restoredBy.some((id) => isDoneByHand(run, id))) return DONE;
     if (!notes.has(COMMANDS_STATE, `start-nodes-${name}`)) return DONE;
 
     const since = getStopTime(run);

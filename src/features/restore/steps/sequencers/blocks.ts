@@ -18,6 +18,7 @@ import {
   STOP_FORKED,
 } from '../../../../protocols/canton/orderer/quorum-messages.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
+import { isOverruled } from '../../shared/confirmations.ts';
 import {
   connect,
   findOrdererSource,
@@ -186,8 +187,8 @@ export function listQuorumConditions(synchronizer: RunSynchronizer): RunConditio
     id,
     title: 'the sequencers can catch up with the newest',
     read: async (run) => {
-      const problem = run.done?.includes(id) === true ? undefined : findProblem(run);
-      return problem?.kind === 'too-far-ahead' ? notDone(describeQuorumProblem(problem)) : DONE;
+      const problem = findProblem(run);
+      return problem?.kind !== 'too-far-ahead' || isOverruled(run, id) ? DONE : notDone(describeQuorumProblem(problem));
     },
     remedy: `${OLDER_BACKUPS} To start them anyway, add --done ${id}.`,
   };
