@@ -3,6 +3,7 @@ import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
 import type { StepCheck } from '../../../../src/core/restore/steps.ts';
 import { checkOwnNode } from '../../../../src/features/restore/ledgers/chain/network.ts';
 import { requireRestoredStart } from '../../../../src/features/restore/ledgers/chain/started-node.ts';
+import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
 import { indexBlocks } from '../../../fakes/chain/blocks.ts';
 import { buildValidatorBlocks, KEYS } from '../../../support/chain/validators.ts';
 import { ChainWorld, type FakeNode, HEAD, MAIN } from '../../../support/restore/chain-world.ts';
@@ -54,6 +55,19 @@ test('a node is stopped if one other node shares its branch, and another is on t
 
   expect(await recover(world, change)).toMatchObject({ remedy: expect.stringMatching(/^own was stopped/) });
   expect(world.own.isUp).toBe(false);
+});
+
+test('a node is stopped if one other node shares its branch, and another fails to show its own', async () => {
+  await using world = new ChainWorld('running');
+  const fail = () => {
+    throw new RpcUnavailable('bank-2', 'it answers 500');
+  };
+  const change = () => {
+    for (const node of [world.own, world.peers[0]]) moveToNewChain(node, 4);
+    Object.defineProperty(world.peers[1], 'blocks', { get: fail });
+  };
+
+  expect(await recover(world, change)).toMatchObject({ remedy: expect.stringMatching(/^own was stopped/) });
 });
 
 test.each<[string, Partial<FakeNode>]>([

@@ -1,6 +1,6 @@
 import { createReadStream, existsSync } from 'node:fs';
 import type { BlockRef } from '../../../../core/chain/chain.ts';
-import { getErrorMessage, LedgerholdError, readOrElse } from '../../../../core/errors.ts';
+import { getErrorMessage, LedgerholdError, readEach, readOrElse } from '../../../../core/errors.ts';
 import { DONE, notDone, type StepCheck } from '../../../../core/restore/steps.ts';
 import { pause } from '../../../../local/timers.ts';
 import { toMilliseconds } from '../../../../protocols/ethereum/blocks/timestamp.ts';
@@ -130,21 +130,21 @@ async function readBackedUpHash({ vault, plan }: Job, number: number): Promise<s
   return readOrElse(find, () => undefined);
 }
 
-/** Whether another node has left the backup for the own node's branch, and none that answers is on a different one. */
+/** Whether another node has left the backup for the own node's branch, and each one that runs is seen not to be on a different one. */
 async function isBranchShared(job: Job, differing: number, last: BlockRef): Promise<boolean> {
   const { own, others = [] } = job;
   const readId = (node: Job['own']) => fetchNodeId((method) => tryCall(node, method));
   const ownId = await readId(own);
   const hasNoPeer = Number(await tryCall(own, 'net_peerCount')) === 0;
 
-  const verdicts = others.map(async (node): Promise<boolean | undefined> => {
+  const { values, failures } = await readEach(others, async (node): Promise<boolean | undefined> => {
     // A monitor is often the own node under another address. Geth tells its id only through the `admin` API.
     const hasMonitor = own?.isMonitor === true || node.isMonitor === true;
     const isOwnNode = ownId === undefined ? hasMonitor && hasNoPeer : (await readId(node)) === ownId;
-    const height = Math.min(await readHeight(node), differing);
+    const height = Math.min((await askHeight(node)) ?? -1, differing);
     if (isOwnNode || height < 0) return undefined;
 
-    const [ownHash, otherHash] = await Promise.all([readHash(own, height), readHash(node, height)]);
+    const [ownHash, otherHash] = await Promise.all([askHash(own, height), askHash(node, height)]);
     if (ownHash === undefined || otherHash === undefined) return undefined;
     if (ownHash !== otherHash) return false;
 
@@ -152,8 +152,7 @@ async function isBranchShared(job: Job, differing: number, last: BlockRef): Prom
     return (await findDifferingBlock(job, node, height, last)) === undefined ? undefined : true;
   });
 
-  const seen = await Promise.all(verdicts);
-  return seen.includes(true) && !seen.includes(false);
+  return failures.length === 0 && values.includes(true) && !values.includes(false);
 }
 
 /** Resolves to what has become of the node, as a sentence. */
