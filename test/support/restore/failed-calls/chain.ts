@@ -2,7 +2,7 @@ import type { NamedNode } from '../../../../src/features/restore/ledgers/chain/s
 import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
 import { KEYS } from '../../chain/validators.ts';
 import { ChainWorld, FORK } from '../chain-world.ts';
-import type { FailIfDue, SweptRecovery } from './sweep.ts';
+import { type FailIfDue, interceptVault, type SweptRecovery } from './sweep.ts';
 
 function interceptNode(node: NamedNode, failIfDue: FailIfDue): NamedNode {
   const busy = new RpcUnavailable(node.name, 'it answers 500');
@@ -27,7 +27,8 @@ function interceptNode(node: NamedNode, failIfDue: FailIfDue): NamedNode {
   return { ...node, open };
 }
 
-function intercept(world: ChainWorld, failIfDue: FailIfDue): void {
+async function intercept(world: ChainWorld, failIfDue: FailIfDue): Promise<void> {
+  interceptVault(await world.ctx.openVault(), failIfDue);
   const prepareJob = world.prepareJob.bind(world);
   world.prepareJob = async () => {
     const job = await prepareJob();

@@ -1,7 +1,7 @@
 import { TargetAway } from '../../../../src/features/lightning/errors.ts';
 import { createWorld } from '../lightning-lab.ts';
 import type { LightningWorld } from '../lightning-world.ts';
-import { interceptMethod, type SweptRecovery } from './sweep.ts';
+import { interceptMethod, interceptVault, type SweptRecovery } from './sweep.ts';
 
 const AWAY = new TargetAway('the replica has closed the connection', 'Run this again.');
 
@@ -13,7 +13,8 @@ export const LIGHTNING_RECOVERIES: SweptRecovery<LightningWorld>[] = [
   {
     name: 'a node from its replica',
     create: () => createWorld(),
-    intercept: (world, failIfDue) => {
+    intercept: async (world, failIfDue) => {
+      interceptVault(await world.ctx.openVault(), failIfDue);
       interceptMethod(world, 'connect', () => failIfDue('replica', AWAY));
       interceptMethod(world, 'startForRun', () => started.add(world));
     },

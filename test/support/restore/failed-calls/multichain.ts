@@ -1,14 +1,16 @@
 import { RpcUnavailable } from '../../../../src/io/http/json-rpc-errors.ts';
-import { createWorld } from '../multichain-lab.ts';
+import { createWorld, ctx } from '../multichain-lab.ts';
 import type { MultiChainWorld } from '../multichain-world.ts';
-import { interceptMethod, type SweptRecovery } from './sweep.ts';
+import { interceptMethod, interceptVault, type SweptRecovery } from './sweep.ts';
 
 export const MULTICHAIN_RECOVERIES: SweptRecovery<MultiChainWorld>[] = [
   {
     name: 'the only miner',
     create: createWorld,
-    intercept: (world, failIfDue) =>
-      interceptMethod(world, 'answer', (url) => failIfDue(url, new RpcUnavailable(url, 'its work queue is full'))),
+    intercept: async (world, failIfDue) => {
+      interceptVault(await ctx.openVault(), failIfDue);
+      interceptMethod(world, 'answer', (url) => failIfDue(url, new RpcUnavailable(url, 'its work queue is full')));
+    },
     hasStarted: ({ isRunning }) => isRunning,
     dangers: { 'the old master runs': { happen: (world) => world.startOldMaster() } },
   },

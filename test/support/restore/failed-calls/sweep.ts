@@ -15,7 +15,7 @@ export interface SweptRecovery<W extends World> {
   readonly name: string;
   readonly create: () => W | Promise<W>;
   /** Puts `failIfDue` before the world's outside calls. */
-  readonly intercept: (world: W, failIfDue: FailIfDue) => void;
+  readonly intercept: (world: W, failIfDue: FailIfDue) => unknown;
   readonly hasStarted: (world: W) => boolean;
   /** By description: what makes the start unsafe. */
   readonly dangers: Readonly<Record<string, Danger<W>>>;
@@ -91,7 +91,7 @@ const MAX_COMMANDS = 40;
 async function playHealthy<W extends World>(recovery: SweptRecovery<W>, failure?: Failure): Promise<Play> {
   await using world = toDisposable(await recovery.create());
   const calls = new Calls(failure);
-  recovery.intercept(world, calls.failIfDue);
+  await recovery.intercept(world, calls.failIfDue);
   const asked: string[] = [];
   const told: string[] = [];
   const end = (fault?: string): Play => ({ calls: calls.made, asked, fault });
@@ -130,7 +130,7 @@ async function playRefused<W extends World>(
 ): Promise<Play> {
   await using world = toDisposable(await recovery.create());
   const calls = new Calls(failure);
-  recovery.intercept(world, calls.failIfDue);
+  await recovery.intercept(world, calls.failIfDue);
   let hasHappened = false;
   const happen = async () => {
     hasHappened = true;
@@ -167,19 +167,18 @@ async function playRefused<W extends World>(
 const toDisposable = <W extends World>(world: W): W & AsyncDisposable =>
   Object.assign(world, { [Symbol.asyncDispose]: world[Symbol.asyncDispose] ?? (async () => {}) });
 
+type Choose = (all: Failure[]) => Failure[];
+
 /** Plays once without a failure, and then with each call failing once and for good. Resolves to what went wrong. */
-async function sweep(play: (failure?: Failure) => Promise<Play>, sampleSize: number | undefined): Promise<string[]> {
+async function sweep(play: (failure?: Failure) => Promise<Play>, choose: Choose): Promise<string[]> {
   const { calls, fault } = await play();
   if (fault !== undefined) return [`without a failure: ${fault}`];
   if (calls.length === 0) return ['it makes no outside call'];
 
   const all = calls.flatMap((_, at) => [false, true].map((isLasting) => ({ at, isLasting })));
-  const size = Math.min(sampleSize ?? all.length, all.length);
-  const sample = fc.subarray(all, { minLength: size, maxLength: size });
-  const [chosen = []] = fc.sample(sample, { seed: jest.getSeed(), numRuns: 1, unbiased: true });
 
   const faults: string[] = [];
-  for (const failure of chosen) {
+  for (const failure of choose(all)) {
     const found = (await play(failure)).fault;
     const call = `call ${failure.at} (${calls[failure.at]}) fails ${failure.isLasting ? 'for good' : 'once'}`;
     if (found !== undefined) faults.push(`${call}: ${found}`);
@@ -187,17 +186,37 @@ async function sweep(play: (failure?: Failure) => Promise<Play>, sampleSize: num
   return faults;
 }
 
+function sample(all: Failure[], sampleSize: number): Failure[] {
+  const size = Math.min(sampleSize, all.length);
+  const subset = fc.subarray(all, { minLength: size, maxLength: size });
+  return fc.sample(subset, { seed: jest.getSeed(), numRuns: 1, unbiased: true }).flat();
+}
+
+/** A whole sweep can cost a minute of processor time, which a busy machine stretches to the time limit of a test. */
+const PARTS = 4;
+
+function listParts(sampleSize: number | undefined): [name: string, choose: Choose][] {
+  if (sampleSize !== undefined) return [['a sample', (all) => sample(all, sampleSize)]];
+
+  return Array.from({ length: PARTS }, (_, part) => [
+    `part ${part + 1} of ${PARTS}`,
+    (all) => all.filter(({ at }) => at % PARTS === part),
+  ]);
+}
+
 /** Defines the tests of some recoveries. `sampleSize`: how many failures each test plays. Default: all. */
 export function testFailedCalls<W extends World>(recoveries: readonly SweptRecovery<W>[], sampleSize?: number): void {
+  const testParts = test.each(listParts(sampleSize));
+
   describe.each(recoveries)('if an outside call fails, the recovery of $name', (recovery) => {
-    test('ends recovered after a repeat or a confirmation', async () => {
-      expect(await sweep((failure) => playHealthy(recovery, failure), sampleSize)).toEqual([]);
+    testParts('ends recovered after a repeat or a confirmation (%s)', async (_, choose) => {
+      expect(await sweep((failure) => playHealthy(recovery, failure), choose)).toEqual([]);
     });
 
     for (const [description, danger] of Object.entries(recovery.dangers)) {
-      test(`never starts the node if ${description}`, async () => {
+      testParts(`never starts the node if ${description} (%s)`, async (_, choose) => {
         const { asked } = await playHealthy(recovery);
-        expect(await sweep((failure) => playRefused(recovery, danger, asked, failure), sampleSize)).toEqual([]);
+        expect(await sweep((failure) => playRefused(recovery, danger, asked, failure), choose)).toEqual([]);
       });
     }
   });
@@ -217,11 +236,15 @@ export function interceptMethod<T extends object, Name extends keyof T>(
   Object.assign(owner, { [name]: intercepted });
 }
 
+/** The methods of each vault before it was intercepted, because the plays of some ledgers share one. */
+const ownMethods = new WeakMap<Vault, Pick<Vault, 'get' | 'stat' | 'putOnce' | 'list'>>();
+
 /** A run reads and appends its own log at every step, so the numbers in a key do not make another call. */
 export function interceptVault(vault: Vault, failIfDue: FailIfDue): void {
   const error = new VaultUnavailable('the vault answers with 503', 'Run this again.');
   const fail = (method: string, key: string) => failIfDue('vault', error, `${method} ${key.replace(/\d+/g, 'N')}`);
-  const { get, stat, putOnce, list } = vault;
+  const { get, stat, putOnce, list } = ownMethods.get(vault) ?? vault;
+  ownMethods.set(vault, { get, stat, putOnce, list });
   const failing: Partial<Vault> = {
     get: async (key, ...rest) => {
       fail('get', key);
