@@ -8,6 +8,7 @@ import { MAJORS } from '../support/postgres-versions.ts';
 import { openTurbulentSite } from '../support/restore/turbulent-site.ts';
 
 const COUNT = 'SELECT count(*) FROM payments';
+const CONDITION = 'tablespaces-bank-participant';
 
 /** After its base backup, the server gets a tablespace with 1,000 rows at `at`, and 5,000 others when it stops. */
 async function startSite() {
@@ -21,8 +22,9 @@ async function startSite() {
     `CREATE TABLESPACE gone LOCATION '${folder}/gone'`,
     'DROP TABLESPACE gone',
     `CREATE TABLESPACE more LOCATION '${folder}/new disk'`,
-    'CREATE TABLE payments TABLESPACE more AS SELECT generate_series(1, 1000) n',
   );
+  const creatingFile = await server.sql('SELECT pg_walfile_name(pg_switch_wal())');
+  await server.sql('CREATE TABLE payments TABLESPACE more AS SELECT generate_series(1, 1000) n');
   const at = (Math.ceil(Number(await server.sql('SELECT extract(epoch FROM now())'))) + 30) * 1000;
 
   await server.stepClock(60);
@@ -34,7 +36,7 @@ async function startSite() {
   const site = await openTurbulentSite(server);
   const hashFiles = (pattern: string) => server.shell(`cd ${pattern}; find . -type f -exec cksum {} + | sort`);
   const resources = stack.move();
-  return { server, site, at, hashFiles, [Symbol.asyncDispose]: () => resources.disposeAsync() };
+  return { server, site, at, creatingFile, hashFiles, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 function suite(): void {
@@ -75,6 +77,39 @@ function suite(): void {
     await site.run();
     expect(await server.sql(COUNT)).toBe('1000');
     expect(await hashFiles('"new disk"/PG_*.before-restore-1')).toBe(before);
+  });
+
+  test('may be in a damaged file of the log, so the run waits until that is repaired', async () => {
+    await using started = await startSite();
+    const { server, site, at, creatingFile, hashFiles } = started;
+    const before = await hashFiles('"new disk"/PG_*');
+    await site.reset();
+    await server.shell(`truncate -s 100 repo/archive/main/*/*/${creatingFile}-*`);
+
+    await site.plan(at);
+    const { exit, stdout } = await site.run();
+    expect({ exit, stdout }).toMatchObject({ exit: 3, stdout: expect.stringContaining(creatingFile) });
+    expect(stdout).toContain(`--done ${CONDITION}`);
+    expect(await server.shell(`ls ${server.data}`)).toBe('postmaster.opts');
+
+    await server.shell('rm -r repo; cp -a written repo');
+    await site.run();
+    expect(await server.sql(COUNT)).toBe('1000');
+    expect(await hashFiles('"new disk"/PG_*.before-restore-1')).toBe(before);
+  });
+
+  test('stays unchanged if a person confirms the damaged file, at which the replay then fails', async () => {
+    await using started = await startSite();
+    const { server, site, at, creatingFile, hashFiles } = started;
+    const before = await hashFiles('"new disk"/PG_*');
+    await site.reset();
+    await server.shell(`truncate -s 100 repo/archive/main/*/*/${creatingFile}-*`);
+
+    await site.plan(at);
+    const { stdout, stderr } = await site.run('--done', CONDITION, '--timeout', '1s');
+    expect(stderr).toMatch(/✓ .*Restore main/);
+    expect(stdout + stderr).toMatch(/cannot read the archived log|recovery ended before/);
+    expect(await hashFiles('"new disk"/PG_*')).toBe(before);
   });
 
   test('is kept if an interrupted restore did not know of it', async () => {
