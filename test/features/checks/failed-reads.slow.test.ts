@@ -11,4 +11,4 @@ function sample<T>(all: readonly T[], count: number): T[] {
 /** Only the running database shows this fault. */
 const LIVE_CHECK = 'changes';
 
-describeStatusSweep([...new Set([LIVE_CHECK, ...sample(ALARMING_CHECKS, 3)])], (all) => sample(all, 25));
+describeStatusSweep([...new Set([LIVE_CHECK, ...sample(ALARMING_CHECKS, 3)])], [(all) => sample(all, 25)]);

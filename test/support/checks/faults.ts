@@ -57,6 +57,8 @@ export interface Fault {
   readonly isUnread?: boolean;
   /** `serve` takes the backup that fixes it, and raises no alarm. */
   readonly isMendedByServe?: boolean;
+  /** The fault is that another node runs, so it is over if that node refuses the connection. */
+  readonly endsWithRefusal?: boolean;
   readonly doctorOptions?: readonly string[];
 }
 
@@ -552,6 +554,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
     message: /another running node both have the private key/,
     alarm: 'CHECK_FAILED',
+    endsWithRefusal: true,
   },
   'ledger-copy': {
     cause: (site) => backUpMultiChain(site, []),

@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { DemoNetwork } from '../sets/demo-network.ts';
-import { type Failure, watchOutsideCalls } from './outside-calls.ts';
+import { type Failure, type OutsideCall, watchOutsideCalls } from './outside-calls.ts';
+import type { Site } from './site.ts';
 
 const { FAULTS } = await import('./faults.ts');
 const { openFakeSite } = await import('./site.ts');
@@ -11,8 +12,22 @@ await import('../no-pauses.ts');
 /** The checks whose fault fails `status --check`. */
 export const ALARMING_CHECKS = Object.keys(FAULTS).filter((id) => FAULTS[id]?.alarm !== undefined);
 
-/** Breaks a node for each check, and fails the chosen calls of `status --check` in turn. It must never exit with 0. */
-export function describeStatusSweep(checks: readonly string[], choose: (all: Failure[]) => Failure[]): void {
+export type ChooseFailures = (all: Failure[]) => Failure[];
+
+/** A lasting failure of a call that is made only once is the same as a single one. */
+function listFailures(calls: readonly OutsideCall[]): Failure[] {
+  const repeated = calls.filter(({ nth }) => nth === 2);
+  return [
+    ...calls.map((call) => ({ ...call, isLasting: false })),
+    ...repeated.map(({ name }) => ({ name, nth: 1, isLasting: true })),
+  ];
+}
+
+/**
+ * Breaks a node for each check, and fails the calls of `status --check` in turn. It must never exit with 0. Each of the
+ * `parts` is one test.
+ */
+export function describeStatusSweep(checks: readonly string[], parts: readonly ChooseFailures[]): void {
   describeWithPostgres('`status --check` on a broken node, while one of its outside calls fails', () => {
     let validator: DemoNetwork;
     beforeAll(async () => {
@@ -20,31 +35,34 @@ export function describeStatusSweep(checks: readonly string[], choose: (all: Fai
     });
     afterAll(() => validator.stop());
 
-    test.each(checks)('never passes the fault of the check %s', async (id) => {
-      await using site = await openFakeSite();
-      await FAULTS[id]?.cause(site, validator);
+    describe.each(checks)('never passes the fault of the check %s', (id) => {
+      let site: Site;
+      let failures: Failure[];
       const check = () => site.cli('status', '--check', '--json');
 
-      const { result: first, calls } = await watchOutsideCalls(check);
-      expect([first.exit, first.json()['error']]).toEqual([1, undefined]);
+      beforeAll(async () => {
+        site = await openFakeSite();
+        await FAULTS[id]?.cause(site, validator);
 
-      // A lasting failure of a call that is made only once is the same as a single one.
-      const repeated = calls.filter(({ nth }) => nth === 2);
-      const failures = [
-        ...calls.map((call) => ({ ...call, isLasting: false })),
-        ...repeated.map(({ name }) => ({ name, nth: 1, isLasting: true })),
-      ];
+        const { result, calls } = await watchOutsideCalls(check);
+        expect([result.exit, result.json()['error']]).toEqual([1, undefined]);
+        const isAbsence = ({ name }: OutsideCall) => name === 'connect' && FAULTS[id]?.endsWithRefusal === true;
+        failures = listFailures(calls.filter((call) => !isAbsence(call)));
+      });
+      afterAll(() => site[Symbol.asyncDispose]());
 
-      const passed: Failure[] = [];
-      let failedCalls = 0;
-      for (const failure of choose(failures)) {
-        const { result, failed } = await watchOutsideCalls(check, failure);
-        if (result.exit === 0) passed.push(failure);
-        expect(result.exit === 70 ? result.stdout : '').toBe('');
-        failedCalls += failed;
-      }
-      expect(passed).toEqual([]);
-      expect(failedCalls).toBeGreaterThan(0);
+      test.each(parts.map((choose, at) => [at + 1, choose] as const))('part %i', async (_, choose) => {
+        const passed: Failure[] = [];
+        let failedCalls = 0;
+        for (const failure of choose(failures)) {
+          const { result, failed } = await watchOutsideCalls(check, failure);
+          if (result.exit === 0) passed.push(failure);
+          expect(result.exit === 70 ? result.stdout : '').toBe('');
+          failedCalls += failed;
+        }
+        expect(passed).toEqual([]);
+        expect(failedCalls).toBeGreaterThan(0);
+      });
     });
   });
 }
