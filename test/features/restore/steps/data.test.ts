@@ -1,5 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { type DatabasePlan } from '../../../../src/core/restore/database-plan.ts';
+import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
 import type { PlannedSet, RunState } from '../../../../src/features/restore/contracts/recovery.ts';
 import { replaceExports } from '../../../support/restore/replace-exports.ts';
 
