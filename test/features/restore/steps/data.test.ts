@@ -16,7 +16,7 @@ test('the role of an app that was removed from the config is not reported as mis
     const set = { plan: { components } } as PlannedSet;
     const foreseen = await predictMissingObjects(undefined, set.plan, { proof: { receipts } } as never);
     expect(foreseen).toMatchObject([{ component: 'app', when: 'before' }]);
-    return buildSqlSteps({ ...set.plan, foreseen }, [set])[0]?.check?.({} as RunState);
+    return buildSqlSteps({ ...set.plan, foreseen }, [set])[0]?.check?.({ notes: createNotes() } as RunState);
   };
   expect(await check({ component: 'participant', target: { kind: 'rds' } }, app)).toMatchObject({ state: 'done' });
   expect(await check(app)).toMatchObject({ state: 'unknown' });
