@@ -12,7 +12,7 @@ import { ReplicaStack } from './replica-stack.ts';
 
 new ReplicaStack(new App(), 'LightningReplica', {
   env: { account: '111111111111', region: 'eu-central-1' },
-  package: '../../ledgerhold-0.12.0.tgz',
+  package: '../../ledgerhold-0.13.0.tgz',
   node: { name: 'shop', pin: 'put-the-pin-of-the-node-here' },
   from: '203.0.113.7/32',
   recipient: 'age1-put-your-recipient-here',
