@@ -57,7 +57,9 @@ async function expectProtected(cwd: string, args: string[], env = {}): Promise<s
   ).toMatchObject([{ problem: 'SCHEDULER_STOPPED', level: 'warn' }]);
   const warnings = findings.filter(({ level }: Record<string, string>) => level !== 'ok');
   for (const { text } of warnings)
-    expect(text).toMatch(/is on the node’s own host|is stored next to the backups|auth: unsafe|dead man|has not been running/);
+    expect(text).toMatch(
+      /is on the node’s own host|is stored next to the backups|auth: unsafe|dead man|has not been running/,
+    );
   return init.stdout + init.stderr + (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8'));
 }
 
