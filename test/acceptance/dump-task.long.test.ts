@@ -193,7 +193,7 @@ describeWithPostgres('the program of the dump task', () => {
       expect(await start(order).ended).toMatchObject({ code: 0 });
       expect(await resultOf(order)).toMatchObject({ captured: { notes: { dumpJobs: '4' } } });
 
-      // That attempt has left no manifest.
+      await endLeaseIfHeld(ports, order, 'failed', { name: 'CaptureFailed', message: 'another capture failed' });
       const next = await claimed(orderAt('unfinished', { node }));
       expect(await start(next).ended).toMatchObject({ code: 0 });
       expect(await resultOf(next)).toMatchObject({ captured: { notes: { rangeSetbacks: '1' } } });

@@ -125,7 +125,7 @@ export async function openSavedProgress(ctx: VaultContext, scope: ProgressScope)
   const resumeInFolder: ResumeCheck = async (options, files, subject, check) => {
     const id = hashJson([commandId, getVaultId(options.vault), files, subject]);
     const entry = earlier.get(id);
-    if (entry?.findings === undefined) return checkAndSave(id, check);
+    if (entry?.findings === undefined || !isRecent(entry, ctx.clock.now())) return checkAndSave(id, check);
 
     take(entry);
     const damage: Finding[] = [];
@@ -230,7 +230,7 @@ async function readEntries({ report }: BaseContext, path: string): Promise<Map<s
   }
 }
 
-/** A store can damage an object without changing its stamp, so a result stands only as long as a checkpoint does. */
+/** An object can rot unseen, and a key can stop decrypting, so a result stands only as long as a checkpoint does. */
 function isRecent({ at }: Entry, now: Date): boolean {
   const ageMs = now.getTime() - Date.parse(at);
   return ageMs >= 0 && ageMs < CHECKPOINT_DAYS * DAY_MS;

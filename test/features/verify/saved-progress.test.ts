@@ -180,6 +180,14 @@ describe('the backups in a folder', () => {
     expect(second.skipped.map(({ code }) => code)).not.toContain('SINCE_INTERRUPTION');
   });
 
+  test('are all decoded again after a week', async () => {
+    const { verify, interrupt, time } = await createSite();
+    await interrupt(12);
+    time.now += 7 * DAY_MS;
+
+    expect(await verify()).not.toHaveProperty('continued');
+  });
+
   test('are reported if they have changed without a write', async () => {
     const { verify, interrupt, rot } = await createSite();
     await interrupt(12);

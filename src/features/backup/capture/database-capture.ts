@@ -105,7 +105,7 @@ export async function captureDatabase(
       clock,
       signal,
       jobs,
-      readPlan: () => readDumpPlan(ports.vault, order, progress),
+      readPlan: () => readDumpPlan(ports, order, progress),
       concurrent,
       onProgress: progress,
       ...(opened && { opened }),

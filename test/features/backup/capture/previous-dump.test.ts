@@ -3,7 +3,9 @@ import { expect, jest, test } from '@jest/globals';
 import { ComponentName, Fence, NodeName, Slot } from '../../../../src/core/names.ts';
 import { VaultUnavailable } from '../../../../src/core/vault.ts';
 import { readDumpPlan } from '../../../../src/features/backup/capture/previous-dump.ts';
+import { createLeaseHolderId, markHolderFailed } from '../../../../src/local/holder.ts';
 import { getManifestKey } from '../../../../src/vault/layout/layout.ts';
+import { endLeaseIfHeld } from '../../../../src/vault/records/leases.ts';
 import { MemoryVault } from '../../../fakes/memory-vault.ts';
 import { forgeDocument } from '../../../support/forge.ts';
 import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
@@ -11,6 +13,7 @@ import { buildToyRun, createToySteps, generateKeys, runToyBackup } from '../../.
 const NODE = NodeName.parse('toy-1');
 const SEALED_SLOT = '2026-11-01T00:00:00Z';
 const NEXT_SLOT = '2026-11-01T08:00:00Z';
+const NEXT_CLOCK = { now: () => new Date(NEXT_SLOT) };
 
 /** A vault whose newest backup suggests eight connections. */
 async function createSite(sealedSlot = SEALED_SLOT) {
@@ -23,8 +26,8 @@ async function createSite(sealedSlot = SEALED_SLOT) {
   const facts = { 'app.suggestedJobs': '8' };
   await forgeDocument(vault.objects, fixture.keys.signer, getManifestKey(NODE, 1), () => ({ facts }));
 
-  const begin = (slot: string) =>
-    createToySteps({ ...fixture, isHolderGone: () => true }, buildToyRun(slot)).claim(randomUUID());
+  const begin = (slot: string, at = SEALED_SLOT, holder: string = randomUUID()) =>
+    createToySteps({ ...fixture, now: () => new Date(at), isHolderGone: () => true }, buildToyRun(slot)).claim(holder);
   const readPlan = async (slot = NEXT_SLOT) => {
     const { fence } = await begin(slot);
     const order = {
@@ -33,7 +36,7 @@ async function createSite(sealedSlot = SEALED_SLOT) {
       fence: Fence.parse(fence),
       component: ComponentName.parse('app'),
     };
-    return readDumpPlan(vault, order, report);
+    return readDumpPlan({ vault, clock: NEXT_CLOCK }, order, report);
   };
   return { vault, report, begin, readPlan };
 }
@@ -58,6 +61,28 @@ test.each([
   expect(report).toHaveBeenCalledWith({ bytes: 0, message: expect.stringContaining('did not finish') });
 });
 
+test('an earlier backup counts only once it has failed or its process has ended, and not while it runs', async () => {
+  const slot = '2026-11-01T07:55:00Z';
+  const createOverlap = async () => {
+    const site = await createSite();
+    const holder = createLeaseHolderId();
+    await site.begin(slot, slot, holder);
+    return { ...site, holder };
+  };
+
+  const running = await createOverlap();
+  expect(await running.readPlan()).toMatchObject({ jobs: 8, setbacks: 0 });
+
+  const failed = await createOverlap();
+  const ports = { vault: failed.vault, clock: NEXT_CLOCK, isHolderGone: () => false };
+  await endLeaseIfHeld(ports, { node: NODE, slot: Slot.parse(slot), fence: Fence.parse(1) }, 'failed');
+  expect(await failed.readPlan()).toMatchObject({ jobs: 1, setbacks: 1 });
+
+  const killed = await createOverlap();
+  markHolderFailed(killed.holder);
+  expect(await killed.readPlan()).toMatchObject({ jobs: 1, setbacks: 1 });
+});
+
 test('a backup that failed before the newest one does not count', async () => {
   const { vault, begin, readPlan } = await createSite();
   await begin('before-upgrade');
@@ -75,12 +100,12 @@ test('a first dump uses one connection, and so does one that cannot read the pre
     fence: Fence.parse(1),
     component: ComponentName.parse('app'),
   };
-  expect(await readDumpPlan(vault, order, report)).toMatchObject({ jobs: 1 });
+  expect(await readDumpPlan({ vault, clock: NEXT_CLOCK }, order, report)).toMatchObject({ jobs: 1 });
   expect(report).not.toHaveBeenCalled();
 
   jest.spyOn(vault, 'list').mockImplementation(() => {
     throw new VaultUnavailable('access denied', 'Allow it.');
   });
-  expect(await readDumpPlan(vault, order, report)).toMatchObject({ jobs: 1 });
+  expect(await readDumpPlan({ vault, clock: NEXT_CLOCK }, order, report)).toMatchObject({ jobs: 1 });
   expect(report).toHaveBeenCalledWith({ bytes: 0, message: expect.stringContaining('access denied') });
 });
