@@ -103,6 +103,7 @@ test('the off-site account runs its own hourly retention, and may delete no RDS 
   const { template } = app.synth().getStackByName('Ledgerhold-acme-Second');
   expect(readStepSettings(app, 'prune-copies')).toEqual({ keep: { keepLast: 6, daily: 7 }, timeZone: 'UTC' });
   expect(listProperties(template, 'AWS::Lambda::Function')).toMatchObject([
+    { Environment: { Variables: { ALARM_SITE: expect.anything() } } },
     { Environment: { Variables: { VAULT_BUCKET: expect.anything() } } },
     { Environment: { Variables: { VAULT_LOCK: expect.anything() } } },
     { Environment: { Variables: { NETWORK: 'acme' } } },
