@@ -43,8 +43,8 @@ const NodeField = z.object({ node: z.string() }).optional();
 /** A backup has a `run`, and a restore test is `asked` for. */
 const ExecutionInput = z.object({ run: NodeField, asked: NodeField });
 
-/** The message of such an error comes from a parser, and may quote secret data. */
-const THIRD_PARTY_ERROR = /^(Syntax|Type|Range|Reference|URI|Zod)?Error$/;
+/** The message of such an error comes from Node.js or a library, and may quote secret data. `error` is that of `pg`. */
+const THIRD_PARTY_ERROR = /^(?!UsageError$)([\w$]*(Error|Exception)|error|Runtime\.UnhandledPromiseRejection)$/;
 
 export function toExecutionFailure({ id, status, input, error }: Execution): Cause {
   const { run, asked } = ExecutionInput.safeParse(input).data ?? {};

@@ -25,7 +25,7 @@ import type { Manifest } from '../../src/core/sets/manifest.ts';
 import { isUnanswered } from '../../src/core/sets/unanswered.ts';
 import { SnapshotsUnavailable } from '../../src/core/snapshots/janitor.ts';
 import { isQuotaTight } from '../../src/core/snapshots/quota.ts';
-import { type SnapshotKind, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
+import { type SnapshotKind, type SourceSettings, toRdsRef } from '../../src/core/snapshots/snapshots.ts';
 import type { InputOf, OutputOf } from '../../src/core/step.ts';
 import { findLastCronStart } from '../../src/core/time/cron.ts';
 import { toSlot } from '../../src/core/time/schedule.ts';
@@ -39,6 +39,11 @@ import { compareBackup, mayHideLoss, readBackupAttempts } from '../../src/vault/
 import { findNewestManifest } from '../../src/vault/sets/newest.ts';
 import type { ScheduledChain, ScheduledNode, startMissingBackups } from './contract.ts';
 
+interface InspectedSource {
+  readonly resourceId?: string | undefined;
+  readonly settings?: Pick<SourceSettings, 'serverless'>;
+}
+
 export interface StartMissingBackupsPorts extends LeasePorts {
   readonly journal: Journal;
   readonly machine: Pick<Executions, 'start'>;
@@ -46,7 +51,7 @@ export interface StartMissingBackupsPorts extends LeasePorts {
   /** When the backup workflow was created. */
   readonly fetchDeployedAt: () => Promise<Date>;
   /** Rejects if no snapshot can be taken, even after waiting for a turn. */
-  readonly inspectSource: (kind: SnapshotKind, id: string) => Promise<{ readonly resourceId?: string | undefined }>;
+  readonly inspectSource: (kind: SnapshotKind, id: string) => Promise<InspectedSource>;
   readonly fetchQuotaPercent: () => Promise<number>;
   /** Whether a public server answers at all. Sends no credentials. */
   readonly answers: (url: string) => Promise<boolean>;
@@ -111,7 +116,7 @@ const hasProbe = (scheduled: ScheduledNode | ScheduledChain): scheduled is Sched
 async function listLiveChanges(
   { run: request, captures }: ScheduledNode,
   maintenance: Maintenance | undefined,
-  { vault, clock, journal, queryInventory }: StartMissingBackupsPorts,
+  { vault, clock, journal, inspectSource, queryInventory }: StartMissingBackupsPorts,
 ): Promise<string[]> {
   const { node } = request;
   if (queryInventory === undefined || (maintenance !== undefined && isUnderWay(maintenance, clock.now()))) return [];
@@ -123,7 +128,12 @@ async function listLiveChanges(
   for (const [component, source] of Object.entries(captures)) {
     if (!('rds' in source) || !isKnown(getBackupInventory(newest.facts, component))) continue;
 
-    const read = await tryRead(() => queryInventory(request, component, toRdsRef(source.rds).id));
+    const { kind, id } = toRdsRef(source.rds);
+    const read = await tryRead(async (): Promise<CantonInventory> => {
+      // Aurora pauses after 5 minutes without a login at the earliest, so this step would keep it running and billed.
+      const mayPause = kind === 'cluster' && (await inspectSource(kind, id)).settings?.serverless?.min === 0;
+      return mayPause ? {} : queryInventory(request, component, id);
+    });
     // If the probe keeps failing, the backups raise SET_UNPROVEN.
     if (read.failure !== undefined)
       journal.failure('keys and packages not compared', { node, component }, read.failure);

@@ -141,3 +141,23 @@ test('a secret in the error of an execution does not reach the message', async (
   expect(messages).toHaveLength(2);
   expect(JSON.stringify(messages)).not.toContain(secret);
 });
+
+test.each([
+  ['YAMLParseError', false],
+  ['AssertionError', false],
+  ['$ZodError', false],
+  ['ValidationException', false],
+  ['error', false],
+  ['Runtime.UnhandledPromiseRejection', false],
+  ['UsageError', true],
+  ['Lambda.TooManyRequestsException', true],
+])('the text of an execution’s %s is quoted: %s', async (name, isQuoted) => {
+  const { executions, raise } = startAccount();
+  const errorMessage = randomUUID();
+  const error = { name, cause: JSON.stringify({ errorMessage }) };
+  executions.push({ id: 'one', status: 'failed', startedAt: new Date(0), input: {}, output: undefined, error });
+
+  const [message] = await raise('REASON_UNTOLD');
+  expect(message?.text).toContain(name);
+  expect(message?.text.includes(errorMessage)).toBe(isQuoted);
+});

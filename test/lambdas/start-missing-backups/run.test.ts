@@ -360,3 +360,29 @@ test('a probe that fails is logged, and is asked only after the missed backups o
   expect(await run({ nodes, isRetained: false }, { ...ports, machine, journal })).toEqual({ started: ['toy-2'] });
   expect(world.calls).toEqual(['start toy-2', 'probe ledger ledger', 'keys and packages not compared']);
 });
+
+test.each([
+  [0, []],
+  [0.5, ['probe ledger ledger']],
+])('an Aurora cluster with a minimum capacity of %d gets the logins %j between backups', async (min, logins) => {
+  const { world, ports } = await deployWithProbe();
+  const { slot: _, reason: __, ...request } = world.request;
+  const ofCluster = { ledger: { rds: { cluster: 'ledger' } } };
+  const nodes = [ScheduledNode.parse({ run: request, captures: ofCluster, isProbed: true })];
+  const inspectSource = async () => ({ resourceId: world.resourceId, settings: { serverless: { min, max: 4 } } });
+
+  await run({ nodes, isRetained: false }, { ...ports, inspectSource });
+  expect(world.calls).toEqual(logins);
+});
+
+test('a key that no backup records starts nine backups in an interval, and none while the quota is tight', async () => {
+  const listStarted = async (quotaPercent: number) => {
+    const { world, ports, passUntil } = await deployWithProbe();
+    world.quotaPercent = quotaPercent;
+    Object.assign(ports, { queryInventory: async () => ({ ...INVENTORY, keys: ['1220aa', '1220bb'] }) });
+    return passUntil('08:00');
+  };
+
+  expect(await listStarted(69)).toHaveLength(9);
+  expect(await listStarted(70)).toEqual([]);
+});
