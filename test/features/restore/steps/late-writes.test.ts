@@ -1,10 +1,11 @@
-import { describe, expect, test } from '@jest/globals';
-import { RESTARTED_AT } from '../../../../src/core/restore/notes/databases.ts';
+import { afterEach, describe, expect, test } from '@jest/globals';
+import { RESTARTED_AT, WRITE_MARK, type WriteMark } from '../../../../src/core/restore/notes/databases.ts';
 import { createNotes } from '../../../../src/core/restore/notes/notes.ts';
 import { KNOWN_LOSS, UNMADE_CHECK } from '../../../../src/core/restore/notes/run.ts';
 import { DONE } from '../../../../src/core/restore/steps.ts';
 import type { Recovering } from '../../../../src/features/restore/contracts/kind.ts';
 import type { RunState } from '../../../../src/features/restore/contracts/recovery.ts';
+import { DatabaseSilent } from '../../../../src/features/shared/logins/database-access.ts';
 import { replaceExports } from '../../../support/restore/replace-exports.ts';
 
 const POINT = '2026-11-01T03:00:00Z';
@@ -18,17 +19,21 @@ await replaceExports('features/restore/survey/parts', {
   listConfiguredDatabasesWithInvariants: () => [PART],
   listInvariants: () => [],
 });
-await replaceExports('features/restore/steps/write-marks', { readWriteMark: async () => undefined });
+const readNoMark = async (): Promise<WriteMark | undefined> => undefined;
+let readMark = readNoMark;
+afterEach(() => {
+  readMark = readNoMark;
+});
+await replaceExports('features/restore/steps/write-marks', { readWriteMark: () => readMark() });
 const { listLateWriteConditions } = await import('../../../../src/features/restore/steps/late-writes.ts');
 
 /** The condition before the switch, for a restore to the end of the log. */
-async function readCondition(restartedAt: string | undefined, done: string[] = []) {
+async function readCondition(restartedAt: string | undefined, done: string[] = [], notes = createNotes()) {
   const target = { kind: 'rds', log: { to: POINT }, snapshot: { kind: 'instance' } };
   const plan = { node: 'bank', components: [{ ...PART, target }] };
   const source = { ctx: {}, options: { points: { at: 'latest' } } };
   const [condition] = listLateWriteConditions({ source, plan, sets: [{ plan }] } as unknown as Recovering).unswitched;
 
-  const notes = createNotes();
   if (restartedAt !== undefined) notes.set(RESTARTED_AT, 'bank', new Date(restartedAt));
   return { notes, seen: await condition?.read({ ctx: {}, notes, done } as unknown as RunState) };
 }
@@ -52,4 +57,21 @@ describe('an old database that cannot be read', () => {
     expect([seen, notes.has(KNOWN_LOSS, PART.id)]).toEqual([DONE, false]);
     expect(notes.has(UNMADE_CHECK, `late-writes-${PART.id}`)).toBe(true);
   });
+});
+
+test('`--done` for a silent database does not give up the commits that it shows once it answers', async () => {
+  const notes = createNotes();
+  notes.set(WRITE_MARK, PART.id, { position: '7', rows: 1, eventAt: undefined });
+  const confirm = async () => (await readCondition(undefined, ['late-writes'], notes)).seen;
+
+  readMark = () => Promise.reject(new DatabaseSilent('it is silent', 'Wait.'));
+  await expect(readCondition(undefined, [], notes)).rejects.toThrow('add --done late-writes');
+  expect(await confirm()).toEqual(DONE);
+
+  readMark = async () => ({ position: '8', rows: 2, eventAt: undefined });
+  expect(await confirm()).toMatchObject({ state: 'not-done', detail: expect.stringContaining('has commits after') });
+  expect(notes.has(KNOWN_LOSS, PART.id)).toBe(false);
+
+  expect(await confirm()).toEqual(DONE);
+  expect(notes.has(KNOWN_LOSS, PART.id)).toBe(true);
 });
