@@ -22,7 +22,9 @@ export async function markOwnVault(
   if (ctx.access.vault === undefined || ctx.config.aws !== undefined || namesBackup) return request;
   if (request.at === undefined && !parts.some((part) => findLog(part) !== undefined)) return request;
 
-  const isOwnVault = (await isSecondVault(ctx, request)) || (await hasOwnBackups(ctx, parts));
+  // A run that plans again after its stop has chosen the logs already, and now also names the readers that go back.
+  const isChosen = request.stage === 'stopped';
+  const isOwnVault = isChosen || (await isSecondVault(ctx, request)) || (await hasOwnBackups(ctx, parts));
   return isOwnVault ? { ...request, isOwnVault } : request;
 }
 

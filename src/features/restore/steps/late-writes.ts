@@ -14,6 +14,7 @@ import {
   STOPPED_AT_MS,
   WRITE_MARK,
 } from '../../../core/restore/notes/databases.ts';
+import { SHOWN_FAILURE } from '../../../core/restore/notes/loop.ts';
 import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import { KNOWN_LOSS, UNMADE_CHECK } from '../../../core/restore/notes/run.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
@@ -25,7 +26,7 @@ import { findInRds } from '../../shared/databases/rds-database.ts';
 import { DatabaseSilent } from '../../shared/logins/database-access.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
-import { isWaived } from '../shared/confirmations.ts';
+import { digestText, isWaived } from '../shared/confirmations.ts';
 import { getSetName } from '../shared/step-ids.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { describeReview, PlanSuperseded } from './points.ts';
@@ -126,6 +127,13 @@ const noteUnread = ({ notes }: RunState, { id }: ConfiguredPart, when: string): 
 
 const isLossAccepted = ({ done }: RunState): boolean => done?.includes(ID) === true;
 
+/** A `--done` for a silent database does not give up the commits that it then shows, because nobody has seen them yet. */
+function areCommitsGivenUp(run: RunState, { id }: ConfiguredPart): boolean {
+  const answersSilence = run.notes.has(SHOWN_FAILURE, `${ID}-${id}`);
+  run.notes.delete(SHOWN_FAILURE, `${ID}-${id}`);
+  return !answersSilence && isLossAccepted(run);
+}
+
 const describePoint = ({ at }: OldDatabase): string => `after ${formatIsoSeconds(at)}, to which it is restored`;
 
 /** Leaves out the loss that a person has accepted, and notes it for the result. */
@@ -146,6 +154,8 @@ async function readCurrentMark(run: RunState, part: ConfiguredPart): Promise<Wri
   } catch (error) {
     if (!(error instanceof DatabaseSilent)) throw error;
     if (isWaived(run, ID, part.id)) return undefined;
+
+    run.notes.set(SHOWN_FAILURE, `${ID}-${part.id}`, digestText(error.message));
     throw new DatabaseSilent(`${error.message}. To continue without this check, add --done ${ID}`, error.remedy);
   }
 }
@@ -184,7 +194,7 @@ function judgeByMarks(
   // Whoever skips the wait for the log gives up what it lacks at that time.
   const isGivenUp = (isReviewed && !isCovered) || notes.has(KNOWN_LOSS, part.id);
   const isNewLoss = isWritten || (hasLateEvent && !isGivenUp);
-  if (isNewLoss && !isLossAccepted(run)) {
+  if (isNewLoss && !areCommitsGivenUp(run, part)) {
     const isRecoverable = isCovered && (hasLateEvent || target.snapshot.kind === 'instance');
     return [{ text, isRecoverable }];
   }
