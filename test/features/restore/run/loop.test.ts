@@ -1,6 +1,7 @@
 import { describe, expect, jest, test } from '@jest/globals';
 import { defineError } from '../../../../src/core/errors.ts';
 import { NetworkName } from '../../../../src/core/names.ts';
+import { DONE_BY_HAND } from '../../../../src/core/restore/notes/loop.ts';
 import { openNotes } from '../../../../src/core/restore/notes/notes.ts';
 import type { RunRecord } from '../../../../src/core/restore/run-record.ts';
 import { cannotTell, DONE, notDone, type StepCheck } from '../../../../src/core/restore/steps.ts';
@@ -38,7 +39,7 @@ function begin(steps: Step[], preconditions: RunCondition[] = []) {
   act.mockClear();
   const record = { steps: [], notes: {} } as unknown as RunRecord;
   const ctx = { clock: { now: () => new Date(0) }, signal: AbortSignal.any([]), report() {} };
-  const state = { ctx, notes: openNotes(record) } as unknown as Run;
+  const state = { ctx, notes: openNotes(record), execute: act } as unknown as Run;
   const recovery = { steps, preconditions } as unknown as Recovery;
   const journal = {
     record,
@@ -57,6 +58,18 @@ test('a failed condition is contained and refused, whatever a person confirms', 
   ).rejects.toMatchObject(FAILED);
   expect(contain).toHaveBeenCalledTimes(1);
   expect(act).not.toHaveBeenCalled();
+});
+
+test('a step counts as done by hand only until the run has executed its commands', async () => {
+  const check = answer(DONE, notDone(), DONE).read;
+  const { run, journal } = begin([{ id: 'start', title: 'Start', action: 'commands', check }]);
+  const isByHand = () => openNotes(journal.record).has(DONE_BY_HAND, 'start');
+
+  await run({ done: ['start'] });
+  expect([isByHand(), act.mock.calls.length]).toEqual([true, 0]);
+
+  await run();
+  expect([isByHand(), act.mock.calls.length]).toEqual([false, 1]);
 });
 
 test('a failed precondition refuses the first change, and a dry run', async () => {
