@@ -96,10 +96,10 @@ test.each([
 );
 
 test.each([
-  // The changelog states the one more for the topic of messages.
-  { resources: 125, settings: { aws: { objectLock: { renew: false } } } },
-  // The changelog states these seven more.
-  { resources: 132, settings: {} },
+  // The changelog states the seven more for messages.
+  { resources: 130, settings: { aws: { objectLock: { renew: false } } } },
+  // The changelog also states those for the renewal of locks.
+  { resources: 138, settings: {} },
 ])('a stack with one node has room for all but $resources resources, with $settings', ({ resources, settings }) => {
   const app = new App({ outdir, context: { [UNBUNDLED]: true } });
   const stack = new Stack(app, 'Mine');
