@@ -15,7 +15,7 @@ export interface Symptom
 
 /** What a reader sees as one problem: all symptoms of one cause, or the same symptom on several nodes. */
 export interface Problem<S extends Symptom = Symptom> {
-  /** The worst symptom. Its state, message and remedy stand for all. */
+  /** The symptom whose message and remedy stand for all, with the worst state among them. */
   readonly main: S;
   readonly others: readonly S[];
   /** The nodes that it concerns. If there are none, its subjects. */
@@ -69,10 +69,15 @@ export function groupSymptoms<S extends Symptom>(symptoms: readonly S[]): Proble
   const groups = Map.groupBy(symptoms.toSorted(compareStates), getGroupKey);
 
   return [...groups.values()].flatMap((group) => {
-    const [main, ...others] = group.toSorted(
-      (a, b) => compareStates(a, b) || rankAsExplanation(a) - rankAsExplanation(b),
-    );
-    if (main === undefined) return [];
+    const sorted = group.toSorted((a, b) => compareStates(a, b) || rankAsExplanation(a) - rankAsExplanation(b));
+    const [worst] = sorted;
+    if (worst === undefined) return [];
+
+    // A check that could not run is only an effect, even if it makes the state worse than its cause does.
+    const isEffect = worst.preventedCheck !== undefined;
+    const explanation = (isEffect ? sorted.find((each) => rankAsExplanation(each) <= 1) : undefined) ?? worst;
+    const main = { ...explanation, state: worst.state };
+    const others = sorted.filter((each) => each !== explanation);
 
     const names = group.flatMap(({ nodes, subject }) => (nodes.length === 0 ? subject : nodes));
     // Without a cause, the message itself says what was left out.

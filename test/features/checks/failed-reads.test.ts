@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { toAssessment } from '../../../src/core/checks/assessment.ts';
-import { listProblems } from '../../../src/core/checks/problems.ts';
+import { groupSymptoms, listProblems, type Symptom } from '../../../src/core/checks/problems.ts';
 import { toErrorFinding, toUnreadFinding } from '../../../src/core/checks/results.ts';
 import type { LedgerholdError } from '../../../src/core/errors.ts';
 import { VaultUnavailable } from '../../../src/core/vault.ts';
@@ -53,4 +53,14 @@ test.each([
   expect(assess(error, { reachable: ['bank'] })).toMatchObject({ state: 'unknown', findings: [] });
   expect(assess(error, { reachable: ['bank'], isPatient: false }).state).toBe(atAGlance);
   expect(assess(error).state).toBe('warn');
+});
+
+test('a warning that explains a failed read gives the problem its remedy, and the failed read its state', () => {
+  const shared = { subject: 'bank', nodes: ['bank'], cause: 'NoSuchDatabase', message: 'it is gone' };
+  const unread: Symptom = { ...shared, state: 'unknown', problem: 'DATABASE_UNREAD', preventedCheck: 'schema' };
+  const missing: Symptom = { ...shared, state: 'warn', problem: 'DATABASE_MISSING', remedy: 'Add `--lost`.' };
+
+  expect(groupSymptoms([unread, missing])).toMatchObject([
+    { main: { state: 'unknown', remedy: missing.remedy }, others: [unread], preventedChecks: ['schema'] },
+  ]);
 });
