@@ -30,9 +30,8 @@ export async function checkKmsKeys(
   const kept = await listRetainedSets().catch((error: unknown): RetainedSets => {
     if (!(error instanceof LedgerholdError)) throw error;
     // The deployment's own keys are still checked.
-    unread.push(
-      toUnknownFinding('KMS_KEYS_UNKNOWN', `the keys that backups need are not known: ${error.message}`, error.remedy),
-    );
+    const text = `the keys that backups need are not known: ${error.message}`;
+    unread.push({ ...toUnknownFinding('KMS_KEYS_UNKNOWN', text, error.remedy), failure: error });
     return { all: [], byKey: new Map() };
   });
   const checkKey = async (key: string): Promise<CheckFinding[]> => {

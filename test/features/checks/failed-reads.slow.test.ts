@@ -8,7 +8,7 @@ function sample<T>(all: readonly T[], count: number): T[] {
   return fc.sample(subset, { seed: jest.getSeed(), numRuns: 1 }).flat();
 }
 
-/** Only the running database shows this fault. */
-const LIVE_CHECK = 'changes';
+/** Only the running database shows these faults. */
+const LIVE_CHECKS = ['changes', 'replication'];
 
-describeStatusSweep([...new Set([LIVE_CHECK, ...sample(ALARMING_CHECKS, 3)])], [(all) => sample(all, 25)]);
+describeStatusSweep([...new Set([...LIVE_CHECKS, ...sample(ALARMING_CHECKS, 3)])], [(all) => sample(all, 25)]);

@@ -82,7 +82,8 @@ async function queryPostgresReplication(
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       const text = `${prepared.node.name}/${component}: its replication cannot be read: ${error.message}`;
-      findings.push({ ...toUnknownFinding('REPLICATION_UNREAD', text, error.remedy), cause: getCause(error) });
+      const unread = toUnknownFinding('REPLICATION_UNREAD', text, error.remedy);
+      findings.push({ ...unread, cause: getCause(error), failure: error });
     }
   }
   return { parts, findings };
