@@ -7,7 +7,7 @@ const ROOT = join(import.meta.dirname, '../..');
 /** Faults that the search below misses: an error's class name, and a constant in a file of its own. */
 const OTHER_FAULTS = ['MemberUnavailable', EMPTIED];
 
-/** Words of the same form in those files that are no faults: alarms, an HTTP method, an error code and statuses. */
+/** Words of the same form in those files that are no faults: alarms, findings, an HTTP method, an error code and statuses. */
 const NO_FAULTS = [
   'BACKFILL_STALLED',
   'CHECKED',
@@ -15,9 +15,12 @@ const NO_FAULTS = [
   'CHECK_FAILED',
   'DELETE',
   'DELIVERED',
+  'DELIVERY_BEHIND',
   'ENOTFOUND',
+  'INVITATION_OPEN',
   'MEMBER_LAGS',
   'MEMBER_SUSPENDED',
+  'MEMBER_UNREADABLE',
   'NOBODY_TO_DELIVER_TO',
   'STARTED',
 ];
