@@ -23,7 +23,7 @@ import { runCheckJob } from '../../src/vault/checks/run.ts';
 import { addWaits, createWaitPorts, type WaitPorts } from '../../src/vault/checks/waits.ts';
 import { resolveTrustedKeys, type Trust } from '../../src/vault/logs/trust.ts';
 import type { watchdog } from './contract.ts';
-import { createMeasurer, type Measurer, toUnmeasuredFinding } from './measurer.ts';
+import { createMeasurer, type Measurer, toMeasuredFinding, toUnmeasuredFinding } from './measurer.ts';
 import {
   emitBackupAge,
   emitDrillOutcome,
@@ -121,7 +121,14 @@ async function watch(input: InputOf<typeof watchdog>, given: WatchdogPorts): Pro
 
   // Every gauge is out by now, so a message cannot delay or hide an alarm.
   const observation = observeProblems(network, findings, measurer, { isBlind, isSilent });
-  await ports.messenger?.sendNewProblems({ ...observation, network, schedule: nameSchedule(input), setup });
+  const problems = [...observation.findings, ...assessments.flatMap(listUncheckedSecrets)];
+  await ports.messenger?.sendNewProblems({
+    ...observation,
+    findings: problems,
+    network,
+    schedule: nameSchedule(input),
+    setup,
+  });
 
   measurer.throwUnexpectedError();
   return { watched, unreadable };
@@ -165,6 +172,20 @@ function observeProblems(
   // An outage of the checks of the whole vault also hides what they had found for single nodes.
   const isVaultUnchecked = isBlind || undecided.some((each) => each.subject === network && isOutage(each));
   return { findings, isUnchecked: (subject) => isVaultUnchecked || unchecked.has(subject) };
+}
+
+/** Secrets that cannot be inspected raise their alarm without a finding, unless an outage explains it. */
+function listUncheckedSecrets({ findings, notChecked }: Assessment): MessageFinding[] {
+  if (findings.some(isOutage)) return [];
+
+  return notChecked
+    .filter(({ id }) => id === 'secrets')
+    .map(({ subject = '', reason, remedy, problem }) => {
+      const text = `its secrets cannot be checked: ${reason}`;
+      const finding = toMeasuredFinding('IDENTITY_UNREADABLE', subject, { text, remedy });
+      // The reason may have the id of the failed request, so it differs each time.
+      return { ...finding, nodes: [subject], severity: 'unknown', cause: `${problem} ${subject}` };
+    });
 }
 
 /** Whether the vault is unreadable because of a key that pages by itself. Any other endangered key must hide nothing. */
