@@ -32,11 +32,12 @@ const NOTE_FIELDS = ['backup', 'by', 'reason', 'from', 'backups', 'until', 'text
 export function toLoggedNote(entry: unknown): Cause {
   const fields: Readonly<Record<string, unknown>> = Object(entry);
   const given = NOTE_FIELDS.filter((name) => fields[name] !== undefined);
-  const text = given.map((name) => (name === 'text' ? fields[name] : `${name}: ${fields[name]}`)).join('; ');
+  const text = given.map((name) => (name === 'text' ? fields[name] : `${name}: ${String(fields[name])}`)).join('; ');
 
   const { node, backup, until } = fields;
   const subject = node ?? backup;
-  return { node: typeof subject === 'string' ? subject.split('/')[0] : undefined, code: `${until ?? text}`, text };
+  const code = typeof until === 'string' || typeof until === 'number' ? String(until) : text;
+  return { node: typeof subject === 'string' ? subject.split('/')[0] : undefined, code, text };
 }
 
 const NodeField = z.object({ node: z.string() }).optional();

@@ -160,9 +160,12 @@ async function listReportedProblems({ explanation, event }: RaisedAlarm, ports: 
   const since = subtractHours(event, explanation.returnsWithinHours ?? RETRY_HOURS);
   const entries = await readOrElse(
     () => ports.readLog(ports.site.ownLog, [REPORTED], since),
-    (failure) => void ports.journal.failure('sent messages not read', {}, failure),
+    (failure) => {
+      ports.journal.failure('sent messages not read', {}, failure);
+      return [];
+    },
   );
-  return (entries ?? []).map((entry): unknown => Object(entry).problem);
+  return entries.map((entry): unknown => Object(entry).problem);
 }
 
 function formatMessage(alarm: RaisedAlarm, main: Cause, causes: readonly Cause[], { network, stack }: AlarmSite) {
