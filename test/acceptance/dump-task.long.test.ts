@@ -199,6 +199,8 @@ describeWithPostgres('the program of the dump task', () => {
       expect(await resultOf(next)).toMatchObject({ captured: { notes: { rangeSetbacks: '1' } } });
       expect(await resultOf(next)).not.toHaveProperty('captured.notes.dumpJobs');
     } finally {
+      // Another test verifies this vault, with its own key.
+      for (const key of s3.memory.objects.keys()) if (key.includes(`/${node}/`)) s3.memory.objects.delete(key);
       await database.query('DROP TABLE large');
       await database.end();
     }

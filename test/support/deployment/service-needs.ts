@@ -16,7 +16,9 @@ export const listServiceNeeds = (resources: readonly Resource[]): Need[] =>
       case 'AWS::Scheduler::Schedule':
         return listTargetNeeds(properties['Target']);
       case 'AWS::Events::Rule':
-        return properties['Targets'].filter((each: Properties) => 'RoleArn' in each).flatMap(listTargetNeeds);
+        return properties['Targets']
+          .filter((each: Properties) => each['RoleArn'] !== undefined)
+          .flatMap(listTargetNeeds);
       case 'AWS::StepFunctions::StateMachine':
         return makeCallsAs(
           properties['RoleArn'],
