@@ -21,10 +21,14 @@ export function isWaived({ done, notes }: Confirmed, id: string, subject = ''): 
  * failure. A `--done` that answers such a failure accepts nothing, because nobody has seen the finding yet.
  */
 export function isOverruled(run: Confirmed, id: string, finding = ''): boolean {
-  const { notes } = run;
-  const answersFailure = notes.has(SHOWN_FAILURE, id);
+  return isWaived(takeShownFailure(run, id) ? { notes: run.notes } : run, id, finding);
+}
+
+/** Whether the last thing that a person has seen of `id` is a failed read. It is true once for each failure. */
+export function takeShownFailure({ notes }: Confirmed, id: string): boolean {
+  const wasShown = notes.has(SHOWN_FAILURE, id);
   notes.delete(SHOWN_FAILURE, id);
-  return isWaived(answersFailure ? { notes } : run, id, finding);
+  return wasShown;
 }
 
 /** Whether a person has stood in for the commands of a step. */

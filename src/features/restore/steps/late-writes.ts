@@ -26,7 +26,7 @@ import { findInRds } from '../../shared/databases/rds-database.ts';
 import { DatabaseSilent } from '../../shared/logins/database-access.ts';
 import type { Recovering } from '../contracts/kind.ts';
 import type { RunCondition, RunState } from '../contracts/recovery.ts';
-import { digestText, isWaived } from '../shared/confirmations.ts';
+import { digestText, isWaived, takeShownFailure } from '../shared/confirmations.ts';
 import { getSetName } from '../shared/step-ids.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants, listInvariants } from '../survey/parts.ts';
 import { describeReview, PlanSuperseded } from './points.ts';
@@ -128,11 +128,8 @@ const noteUnread = ({ notes }: RunState, { id }: ConfiguredPart, when: string): 
 const isLossAccepted = ({ done }: RunState): boolean => done?.includes(ID) === true;
 
 /** A `--done` for a silent database does not give up the commits that it then shows, because nobody has seen them yet. */
-function areCommitsGivenUp(run: RunState, { id }: ConfiguredPart): boolean {
-  const answersSilence = run.notes.has(SHOWN_FAILURE, `${ID}-${id}`);
-  run.notes.delete(SHOWN_FAILURE, `${ID}-${id}`);
-  return !answersSilence && isLossAccepted(run);
-}
+const areCommitsGivenUp = (run: RunState, { id }: ConfiguredPart): boolean =>
+  !takeShownFailure(run, `${ID}-${id}`) && isLossAccepted(run);
 
 const describePoint = ({ at }: OldDatabase): string => `after ${formatIsoSeconds(at)}, to which it is restored`;
 
