@@ -3,6 +3,7 @@ import type { Digest } from '../canonical.ts';
 import { defineError } from '../errors.ts';
 import { Instant, MULTI_AZ_CLUSTER_LENGTH, NetworkName, NodeName, Sha256 } from '../names.ts';
 import { SnapshotKind } from '../snapshots/snapshots.ts';
+import { DAY_MS } from '../time/day.ts';
 import { COPY_NAME_PATTERN, COPY_NAME_PREFIX } from './copy-names.ts';
 import { shortenToDigest } from './rds-names.ts';
 
@@ -75,7 +76,7 @@ export const isCopyOverdue = ({ until }: Pick<DatabaseCopy, 'until'>, now: Date)
   Date.parse(until) + OVERDUE_MS < now.getTime();
 
 /** This outlasts a sleeping laptop, and days on which the stack cannot delete. */
-const SWEEP_MS = 7 * 86_400_000;
+const SWEEP_MS = 7 * DAY_MS;
 
 /** A `restore copy` that has not yet seen the removal may create a database after it, and may then be killed. */
 export const mayHaveLateParts = (removedAt: Date, now: Date): boolean => now.getTime() - removedAt.getTime() < SWEEP_MS;
