@@ -9,8 +9,8 @@ export const copyVault = defineStep({
   name: 'copy-vault',
   env: [...LOCKING_VAULT_ENV, 'SECOND_BUCKET', 'SECOND_PREFIX', 'SECOND_ACCOUNT', 'SECOND_REGION'],
   input: z.strictObject({
-    /** When the run began. */
-    startedAt: z.iso.datetime({ offset: true }),
+    /** When the run began. Default: now. */
+    startedAt: z.iso.datetime({ offset: true }).optional(),
   }),
   output: z.strictObject({
     /** Whether the second vault is complete. */

@@ -69,7 +69,7 @@ export async function run(
   const [firstError] = failed.values();
   if (firstError !== undefined && snapshots.length === 0) throw firstError;
 
-  const lookUntil = addMinutes(new Date(startedAt), WORK_MINUTES);
+  const lookUntil = addMinutes(new Date(startedAt ?? clock.now()), WORK_MINUTES);
   return { done, ...copied, snapshots, lookUntil, failedNodes: [...failed.keys()] };
 }
 

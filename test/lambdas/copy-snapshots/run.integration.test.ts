@@ -104,13 +104,11 @@ describe('the copies of a backup’s snapshots', () => {
     const { vault, second, now } = fixture;
     const journal = { note: () => {}, failure: () => {} };
     const large = { atLeast: Number.POSITIVE_INFINITY, copy: async () => undefined };
-    const taken = (milliseconds: number) =>
-      turn(
-        { startedAt: '2026-10-31T23:50:00Z' },
-        { vault, second, large, journal, clock: { now }, timeBudgetMs: milliseconds },
-      );
-    expect(await taken(0)).toMatchObject({ done: false, snapshots: [] });
-    const { done, snapshots, lookUntil } = await taken(60_000);
+    const taken = (milliseconds: number, input = {}) =>
+      turn(input, { vault, second, large, journal, clock: { now }, timeBudgetMs: milliseconds });
+    const in57Minutes = new Date(now().getTime() + 57 * 60_000).toISOString();
+    expect(await taken(0)).toMatchObject({ done: false, snapshots: [], lookUntil: in57Minutes });
+    const { done, snapshots, lookUntil } = await taken(60_000, { startedAt: '2026-10-31T23:50:00Z' });
     expect({ done, lookUntil }).toEqual({ done: true, lookUntil: '2026-11-01T00:47:00.000Z' });
     expect(snapshots.map(({ node, seq, component }) => `${node}/${seq} ${component}`)).toEqual([
       'toy-1/1 app',
