@@ -157,8 +157,8 @@ describeWithPostgres('init with an address', () => {
       const lines = `${stderr}${stdout}`
         .split('\n')
         .filter((line) => line !== '' && !/in progress|, [\d.]+ .?B stored/.test(line));
-      // Nothing is scheduled here, so `status` adds a warning and its remedy.
-      const limit = command === 'status' ? 7 : 5;
+      // Nothing is scheduled here, so `status` adds a warning and its remedy. It also notes the missing second vault.
+      const limit = command === 'status' ? 8 : 5;
       const tooLong = lines.length > limit ? lines : [];
       expect({ command, status, tooLong }).toEqual({ command, status: 0, tooLong: [] });
     }
