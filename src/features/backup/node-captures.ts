@@ -2,14 +2,16 @@ import { omitSecretVariables } from '../../config/secrets.ts';
 import { countConcurrentDumps } from '../../config/sets/concurrent-dumps.ts';
 import type { DatabaseReader } from '../../core/aws/probe.ts';
 import { toCanonicalBytes } from '../../core/canonical.ts';
-import { LedgerholdError } from '../../core/errors.ts';
+import { LedgerholdError, readOrElse } from '../../core/errors.ts';
 import { buildEncryptionNote } from '../../core/rotation/node-keys.ts';
 import type { ChunkSizes } from '../../core/sets/chunks.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../core/sets/volumes.ts';
 import { sha256 } from '../../io/crypto/digest.ts';
 import { formatSourceWithoutCredentials, type PostgresSource, parseConnection } from '../../io/postgres/connection.ts';
+import { toReasonNote } from '../../io/postgres/dumps/dump.ts';
 import { assertCompatiblePgDumpIfReachable } from '../../io/postgres/dumps/tool.ts';
 import { openSnapshotWithoutNotes } from '../../io/postgres/sessions/snapshot.ts';
+import { queryServerMark } from '../../io/postgres/wal/server-mark.ts';
 import { toByteStream } from '../../io/streams/chunks.ts';
 import type { Fetched } from '../../protocols/contracts/fetched.ts';
 import { createDirectReader } from '../../protocols/readers/database-reader.ts';
@@ -84,7 +86,9 @@ export function createComponentCaptureFactory(
   return (component) => {
     const database = databases.get(component);
     if (database !== undefined) {
-      const capture = createCaptureOfDatabase(component, database);
+      const isArchived = new Map(Object.entries(node.components)).get(component)?.postgres?.pgbackrest !== undefined;
+      const plain = createCaptureOfDatabase(component, database);
+      const capture = isArchived && ports.dumper === undefined ? withServerMark(plain, database, env) : plain;
       if (node.chain !== undefined) return withChainHeadNote(node.chain.name, ports.vault, capture);
       const reader = createDirectReader(database, prepared.protocol, env);
       return ports.dumper === undefined ? withCommitmentsNote(capture, reader, ports) : capture;
@@ -236,6 +240,20 @@ async function tryReadIdentityFromDatabase(
     throw error;
   }
 }
+
+/** Notes which server was captured, so that a plan can tell its archived log from that of another. */
+const withServerMark = (capture: LocalCapture, source: PostgresSource, env: CapturePorts['env']): LocalCapture => ({
+  ...capture,
+  take: async (order, control) => {
+    const captured = await capture.take(order, control);
+    // Without the mark, a plan compares the server's age with the backup's.
+    const mark = await readOrElse(
+      () => queryServerMark(source, { environment: env }),
+      ({ message }): Record<string, string> => ({ systemIdUnread: toReasonNote(message) }),
+    );
+    return { ...captured, notes: { ...captured.notes, ...mark } };
+  },
+});
 
 /** Reads the commitments after the capture, when a node that was stopped for it runs again. */
 const withCommitmentsNote = (

@@ -22,6 +22,8 @@ export interface FakeArchive {
   readonly segmentsStoredAt?: Readonly<Record<string, number>>;
   /** There is a second repository, and its folder is gone. */
   readonly hasLostRepo?: boolean;
+  /** When its server was created. Default: `info` names no server. */
+  readonly createdAt?: number;
   /** Replaces what `info` answers. */
   readonly info?: unknown;
 }
@@ -66,7 +68,7 @@ export async function writeFakeBackrest(folder: string, archive: FakeArchive): P
         { key: 2, status: { code: 1, message: 'missing stanza path' } },
       ],
     }),
-    db: [{ ...database, version: '15' }],
+    db: [{ ...database, version: '15', 'system-id': archive.createdAt && (archive.createdAt / 1000) * 2 ** 32 }],
     archive: [{ id: '15-1', database, max: Object.keys(archive.segments).map(formatSegmentName).at(-1) ?? null }],
     backup: archive.backups.map(({ segment, stop, error = false }) => ({
       label: `backup-${segment}`,

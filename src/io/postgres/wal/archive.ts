@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ArchivedTimeline } from '../../../core/restore/live-timeline.ts';
 import { parseLsn } from '../../../core/restore/lsn.ts';
+import type { ArchivingServer } from '../../../core/restore/server-lineage.ts';
 import type { ServerRecovery } from '../../../core/restore/server-steps.ts';
 import type { ArchiveListing } from './archive-listing.ts';
 import { ArchiveLost, type Backrest, type Info, type LogFolder } from './backrest.ts';
@@ -35,6 +36,8 @@ export interface Span {
 export interface Archive {
   /** Major version of the server. */
   readonly major: number;
+  /** The server of the last span. Undefined if pgBackRest does not name it. */
+  readonly server?: ArchivingServer | undefined;
   /** Sorted by end time, oldest first. There is at least one. Spans of different repositories may overlap. */
   readonly spans: readonly Span[];
   /** The end of the last span. */
@@ -104,6 +107,7 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
     last;
   return {
     major,
+    server: findArchivingServer(info, logs, last.repo),
     spans: spans.map(({ from, to, missing, unread, unreadUntil }) => ({ from, to, missing, unread, unreadUntil })),
     to: last.to,
     completeUntil: last.completeUntil,
@@ -122,6 +126,16 @@ export async function readArchiveRecoverableSpans(backrest: Backrest, chosenTime
     planLastStop: (time) => chooseLastStop(findSpan(time), time),
     findLaterCommitInBackup: ({ backup }, time) => findLaterCommitInBackup(findSpan(time), backup, time),
   };
+}
+
+/** `logs`: the WAL archives that have segments, oldest first. */
+function findArchivingServer({ db }: Info, logs: Info['archive'], repo: number): ArchivingServer | undefined {
+  const [log, earlier] = logs.filter(({ database }) => database['repo-key'] === repo).toReversed();
+  const systemId = db.find((each) => each['repo-key'] === repo && each.id === log?.database.id)?.['system-id'];
+  if (log === undefined || systemId === undefined) return undefined;
+
+  const major = Number.parseInt(log.id, 10);
+  return { systemId, major, firstSegment: log.min ?? undefined, predecessorSegment: earlier?.max ?? undefined };
 }
 
 /** The segments that a recovery can replay, from its base backup to the end of the archive or to a gap. */

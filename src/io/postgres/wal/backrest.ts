@@ -38,8 +38,10 @@ const Status = z.object({ code: z.number(), message: z.string() });
 const Info = z.object({
   status: Status,
   repo: z.array(z.object({ key: z.number(), status: Status })).default([]),
-  db: z.array(Database.extend({ version: z.string() })),
-  archive: z.array(z.object({ id: z.string(), database: Database, max: z.string().nullable() })),
+  db: z.array(Database.extend({ version: z.string(), 'system-id': z.number().optional() })),
+  archive: z.array(
+    z.object({ id: z.string(), database: Database, min: z.string().nullish(), max: z.string().nullable() }),
+  ),
   backup: z.array(
     z.object({
       label: z.string(),

@@ -101,6 +101,29 @@ test('a run keeps the log if the planner would pass over that backup for an olde
   });
 });
 
+/** The log is newer than both backups. */
+const archiveServer = (createdAt: number) =>
+  writeFakeBackrest(join(cwd, 'bin'), {
+    createdAt,
+    backups: [{ segment: '1:1', stop: NOW - HOUR / 4 }],
+    segments: { '1:1': [], '1:2': [NOW - 60_000] },
+  });
+
+test('a run takes the log only if its server is older than the newest backup that has data', async () => {
+  await archiveServer(NOW - 2 * HOUR);
+  expect(await planRun()).toMatchObject({ plan: { parts: [{ choice: { kind: 'time' } }] } });
+
+  await archiveServer(NOW - HOUR / 2);
+  const stderr = expect.stringContaining('it is of another server than toy-1/2');
+  expect(await planRun()).toMatchObject({ stderr, plan: { set: 'toy-1/2' } });
+
+  const components = Run.shape.components.parse([{ component: 'participant', role: 'participant' }]);
+  const fixture = { vault: openVault(), keys, protocol: canton, now: () => new Date(NOW - HOUR / 3) };
+  const empty = { participant: { status: 'unknown', reason: 'it has no position' } } as const;
+  await runToyBackup(fixture, 'after-the-loss', { protocol: 'canton', components }, empty);
+  expect(await planRun()).toMatchObject({ stderr });
+});
+
 test('`restore --only` names the failed test of the backup that it reads', async () => {
   await failTestOfNewest();
   const { exit, stderr } = await cli('--only', 'participant', '--to', 'participant.bin');

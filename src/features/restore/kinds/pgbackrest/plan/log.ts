@@ -16,17 +16,21 @@ import type { Context } from '../../../../shared/context.ts';
 import { resolvePostgresSource } from '../../../../shared/nodes.ts';
 import type { TransactionLog } from '../../../contracts/logs.ts';
 import type { ConfiguredPart } from '../../../survey/parts.ts';
+import { explainOtherServer } from './other-server.ts';
 import { type ArchivedServer, getServerKey } from './servers.ts';
 import { readSoundArchive } from './sound-archive.ts';
 
-/** Reads a server's archive along the chosen timeline, or else the one that was live at `time`. */
+/**
+ * Reads a server's archive along the chosen timeline, or else the one that was live at `time`. Resolves to the reason if
+ * it is of another server. Whoever chooses a timeline vouches for its server too.
+ */
 export async function readArchivedLog(
   ctx: Context,
   part: ConfiguredPart,
   server: ArchivedServer,
   time: number | 'latest',
   chosenTimeline: number | undefined,
-): Promise<TransactionLog> {
+): Promise<TransactionLog | string> {
   const warn = memoize((message: string) => ctx.report({ type: 'warning', message }));
   const read = (timeline?: number) => readSoundArchive(ctx, part.node, server, { timeline, findsVanished: true, warn });
   const [archive, clock] = await Promise.all([
@@ -38,6 +42,9 @@ export async function readArchivedLog(
       },
     ),
   ]);
+  const otherServer = chosenTimeline === undefined ? await explainOtherServer(ctx, server, archive, time) : undefined;
+  if (otherServer !== undefined) return otherServer;
+
   for (const repo of archive.unusable) warn(`${part.id}: pgBackRest cannot restore from ${repo}, so it is left out`);
   for (const name of archive.spans.flatMap(({ unread = [] }) => unread))
     warn(`${part.id}: the end of its archived log is not known, because ${name} cannot be read`);
