@@ -1,8 +1,10 @@
+import { ignoreError } from '../../../core/errors.ts';
 import { formatIsoSeconds } from '../../../core/names.ts';
 import { OutsideLog } from '../../../core/restore/points.ts';
 import { getSourceIds, isReplacementRecorded } from '../../../core/restore/source-ids.ts';
 import type { Manifest } from '../../../core/sets/manifest.ts';
 import { type PositionDrop, SOURCE_COUNTER } from '../../../core/sets/rollback.ts';
+import { SourceUnusable } from '../../../core/snapshots/rds.ts';
 import { formatRdsAddress } from '../../../core/snapshots/snapshots.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { readReplacementsAfter } from '../../../vault/sets/rollbacks.ts';
@@ -64,7 +66,13 @@ export async function checkSourceInUseAt(
   ctx.report({ type: 'warning', message: `not checked: ${doubt}. ${harm}. ${advice}` });
 }
 
+/** The id of the database that has the source's name, or else of the deleted one whose retained log that name leads to. */
 async function fetchResourceId(ctx: Context, source: SnapshotSource): Promise<string | undefined> {
-  const rds = (await import('../../../aws/snapshots/open.ts')).openSnapshotRestorer(ctx.config.aws?.region);
-  return (await rds.find({ beside: source.id, snapshot: source }))?.resourceId;
+  const { openSnapshotRestorer, fetchRdsRestoreWindow } = await import('../../../aws/snapshots/open.ts');
+  const region = ctx.config.aws?.region;
+  const found = await openSnapshotRestorer(region).find({ beside: source.id, snapshot: source });
+  if (found !== undefined) return found.resourceId;
+
+  const retained = fetchRdsRestoreWindow({ kind: source.kind, id: source.id, region });
+  return (await retained.catch(ignoreError(SourceUnusable)))?.deleted;
 }

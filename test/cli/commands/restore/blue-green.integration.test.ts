@@ -144,3 +144,26 @@ test('`accept-rollback` only warns if RDS does not say whether a database was re
   expect(stdout).toContain('no rollback to accept');
   expect(stderr).toContain('not checked');
 });
+
+test('the retained log of a deleted replacement does not pass for that of the database before it', async () => {
+  await using stack = await startStack();
+  const deleteInstance = (resourceId: string) => {
+    const { instances, retained } = stack.rds.state;
+    const gone = instances.get('ledger');
+    if (gone === undefined) throw new Error('there is one');
+    instances.delete('ledger');
+    retained.set(resourceId, { ...gone, name: 'ledger', deletedAt: stack.now().getTime() });
+  };
+  stack.rds.state.subnetGroups.add('private');
+  stack.shiftClock(-600_000);
+  deleteInstance('db-FIRST');
+  stack.shiftClock(600_000);
+  expect(await isLogOpen(stack)).toBe(true);
+
+  switchOver(stack);
+  deleteInstance('db-GREEN');
+  expect(await isLogOpen(stack)).toBe(false);
+
+  await stack.json('accept-rollback');
+  expect(await isLogOpen(stack)).toBe(true);
+});
