@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { CreateSnapshotCommand } from '@aws-sdk/client-ec2';
-import { type CheckFinding, toUnreadFinding, toWarnFinding } from '../../core/checks/results.ts';
+import { type CheckFinding, toUnreadFinding } from '../../core/checks/results.ts';
 import { tryRead } from '../../core/errors.ts';
 import type {
   ManagedVolumeSnapshot,
@@ -9,6 +9,7 @@ import type {
   VolumeSnapshotContext,
 } from '../../core/sets/volumes.ts';
 import { TAG } from '../../core/snapshots/snapshots.ts';
+import { WrongVolume } from '../../io/volumes/errors.ts';
 import { translateAwsError } from '../clients/translate-error.ts';
 import { createEc2Deps, type Ec2Deps } from './deps.ts';
 import { fetchAttachedVolumes, findInstanceByAddress, listInstanceVolumes } from './describe.ts';
@@ -25,8 +26,8 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
   return {
     /**
      * Checks that a volume can be snapshotted. Rejects with `Ec2Refused` if it does not exist or permission is missing,
-     * with `VolumeDetached` if it is not attached, and with `BootVolume` if its instance boots from it.
-     * Resolves to the doubts whether it is the volume of the database at `serverAddress`.
+     * with `VolumeDetached` if it is not attached, with `BootVolume` if its instance boots from it, and with
+     * `WrongVolume` if `serverAddress` is that of another instance. Resolves to what could not be checked.
      */
     look: async ({ ebs, region }: RegionalVolume, serverAddress?: string): Promise<CheckFinding[]> => {
       const deps = createDeps(region);
@@ -66,7 +67,7 @@ export function createEbsSnapshotOperations(createDeps: (region: string) => Ec2D
   };
 }
 
-/** Rejects with `BootVolume` if `instance` boots from the volume. Warns if the server seems to be elsewhere. */
+/** Rejects with `BootVolume` if `instance` boots from the volume, and with `WrongVolume` if the server is elsewhere. */
 async function checkInstance(
   ebs: string,
   instance: string,
@@ -86,8 +87,8 @@ async function checkInstance(
   const server = found.value;
   if (server === undefined || server.id === instance || server.volumes.includes(ebs)) return [];
 
-  // No refusal: a container's address can equal that of an instance, and a volume can be shared over the network.
-  const text = `${ebs} is attached to ${instance}, but the database answers from ${serverAddress}, an address of ${server.id}`;
-  const remedy = `If PostgreSQL runs on ${server.id}, the backups lack its data: set \`ebs\` to the volume that has its data folder.`;
-  return [toWarnFinding('VOLUME_OF_OTHER_INSTANCE', text, remedy)];
+  throw new WrongVolume(
+    `${ebs} is attached to ${instance}, but the database answers from ${serverAddress}, an address of ${server.id}`,
+    `Set \`ebs\` to the volume that has its data folder. A failover changes it. If a container on ${instance} has that address too, grant the login \`pg_execute_server_program\`, so that the server can name its volume.`,
+  );
 }

@@ -41,3 +41,6 @@ export const VolumeNotWhole = defineCaptureFailure('VolumeNotWhole', 'refused', 
   `a snapshot of the volume of ${component} would not be complete: ${why}`,
   'Change that, or remove `volume` from the config: then the database is dumped.',
 ]);
+
+/** Its snapshots would pair other data with the database's positions. */
+export const WrongVolume = defineCaptureFailure('WrongVolume', 'refused');

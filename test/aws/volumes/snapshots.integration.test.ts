@@ -194,10 +194,11 @@ describe('checking an EC2 volume before the writers stop', () => {
     return ec2;
   }
 
-  test('an EBS volume gets a warning if its database answers from another instance', async () => {
-    expect(await look(createInstances(), PARTICIPANT, '10.0.0.2')).toMatchObject([
-      { level: 'warn', problem: 'VOLUME_OF_OTHER_INSTANCE', text: expect.stringMatching(/i-00000001, .* i-00000002$/) },
-    ]);
+  test('an EBS volume is refused if its database answers from another instance', async () => {
+    await expect(look(createInstances(), PARTICIPANT, '10.0.0.2')).rejects.toMatchObject({
+      name: 'WrongVolume',
+      message: expect.stringMatching(/i-00000001, .* i-00000002$/),
+    });
   });
 
   test.each([

@@ -1,10 +1,10 @@
 import { toInstant } from '../../../core/names.ts';
 import { buildEncryptionNote } from '../../../core/rotation/node-keys.ts';
-import { type Captured, CaptureFailed } from '../../../core/sets/receipts.ts';
+import type { Captured } from '../../../core/sets/receipts.ts';
 import type { PendingSnapshot, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
 import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { isLogOnDataVolume } from '../../../io/postgres/sessions/data-device.ts';
 import { openSession, queryRequiredValue } from '../../../io/postgres/sessions/session.ts';
-import type { Session } from '../../../io/postgres/sessions/session-port.ts';
 import { extractVersion } from '../../../io/postgres/tool-folder.ts';
 import type { ToolOptions } from '../../../io/postgres/tools.ts';
 import { toByteStream } from '../../../io/streams/chunks.ts';
@@ -95,28 +95,9 @@ export async function inspectPostgresForSnapshot(
   if ((await queryRequiredValue(session, elsewhere)) !== '0') {
     throw new VolumeNotWhole(component, 'its server has tablespaces, which are stored outside its data folder');
   }
-  const isLogElsewhere = await isLogOnAnotherVolume(session);
-  if (isLogElsewhere === true) {
+  const hasLog = await isLogOnDataVolume(session);
+  if (hasLog === false) {
     throw new VolumeNotWhole(component, 'its server has `pg_wal` on another volume than its data folder');
   }
-  return { address, isWalUnchecked: isLogElsewhere === undefined };
-}
-
-/**
- * SQL does not show links or mounts, so the server's shell compares the devices. Undefined if this user may not run
- * programs there, or the server has no `stat`. The session cannot be used afterwards.
- */
-async function isLogOnAnotherVolume(session: Session): Promise<boolean | undefined> {
-  if ((await queryRequiredValue(session, "SELECT pg_has_role('pg_execute_server_program', 'USAGE')")) !== 't')
-    return undefined;
-  const compare = 'a=$(stat -Lc %d .) && b=$(stat -Lc %d pg_wal) || exit 1; [ $a = $b ] || exit 42';
-  try {
-    await session.run(`COPY (SELECT WHERE false) TO PROGRAM '${compare}'`);
-    return false;
-  } catch (error) {
-    if (!(error instanceof CaptureFailed)) throw error;
-    // Over TCP, the exit code is in the detail of the server's error, in the server's language.
-    const { detail = error.message } = (error.cause ?? {}) as { readonly detail?: string };
-    return /\b42$/m.test(detail) || undefined;
-  }
+  return { address, isWalUnchecked: hasLog === undefined };
 }

@@ -1,8 +1,11 @@
-import type { CheckFinding } from '../../../core/checks/results.ts';
+import { type CheckFinding, toFailFinding } from '../../../core/checks/results.ts';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { PendingSnapshot, VolumeFile, VolumeSnapshotContext } from '../../../core/sets/volumes.ts';
 import type { Vault } from '../../../core/vault.ts';
-import type { PostgresSource } from '../../../io/postgres/connection.ts';
+import { type PostgresSource, parseConnection } from '../../../io/postgres/connection.ts';
+import { isDataOnEbsVolume } from '../../../io/postgres/sessions/data-device.ts';
+import { openSession } from '../../../io/postgres/sessions/session.ts';
+import { WrongVolume } from '../../../io/volumes/errors.ts';
 import { createKubectl } from '../../../io/volumes/kubectl.ts';
 import { assertClaimCanBeSnapshotted, type InspectedServer } from '../../../io/volumes/preflight.ts';
 import type { ClaimedVolume, ConfiguredEbs, Volume } from '../../../protocols/schema/volumes.ts';
@@ -36,7 +39,26 @@ export async function checkDatabaseVolume(
 ): Promise<InspectedServer & { readonly risks: readonly CheckFinding[] }> {
   const found = await inspectPostgresForSnapshot(component, source, options);
   const server = { ...found, isWalUnchecked: found.isWalUnchecked && volume.hasWal !== true };
-  return { ...server, risks: await assertVolumeCanBeSnapshotted(volume, options, server) };
+  if (!('ebs' in volume)) return { ...server, risks: await assertVolumeCanBeSnapshotted(volume, options, server) };
+
+  await using session = await openSession(parseConnection(source), options);
+  const hasData = await isDataOnEbsVolume(session, volume.ebs);
+  if (hasData === false)
+    throw new WrongVolume(
+      `the data folder of ${component} is not on ${volume.ebs}, or is on other volumes too`,
+      'Set `ebs` to the one volume that `lsblk -o +SERIAL` shows for it on the server, or remove `volume` from the config to get dumps.',
+    );
+
+  // The server's own answer counts more than its address.
+  const risks = await assertVolumeCanBeSnapshotted(volume, options, hasData ? undefined : server);
+  if (hasData || volume.hasWal === true) return { ...server, risks };
+
+  const unconfirmed = toFailFinding(
+    'VOLUME_UNCONFIRMED',
+    `${component}: this login cannot see whether the database is on ${volume.ebs}, so its backups may have other data`,
+    'Check with `lsblk -o +SERIAL` on the server that this volume has the data folder and `pg_wal`. Then add `hasWal: true` to `volume`.',
+  );
+  return { ...server, isWalUnchecked: false, risks: [unconfirmed, ...risks] };
 }
 
 /** Takes a snapshot of each volume, by component. Resolves when the volumes may change again. */

@@ -117,6 +117,16 @@ nodes:
     await rm(folder, { recursive: true, force: true });
   });
 
+  test('`doctor` fails until a person has confirmed a volume that the server cannot name', async () => {
+    expect(JSON.stringify((await cli('doctor')).json)).toContain('VOLUME_UNCONFIRMED');
+
+    const config = await readFile(join(folder, 'ledgerhold.yaml'), 'utf8');
+    await writeFile(join(folder, 'confirmed.yaml'), config.replaceAll('volume: {', 'volume: { hasWal: true,'));
+    const confirmed = JSON.stringify((await cli('doctor', '--config', 'confirmed.yaml')).json);
+    expect(confirmed).toContain('backed up by snapshots');
+    expect(confirmed).not.toContain('VOLUME_UNCONFIRMED');
+  });
+
   test('EBS volumes are snapshotted together, and recovered with the commands that `restore run` prints', async () => {
     const earlier = (await snapshots()).map(({ id }) => id);
     expect(await cli('backup')).toMatchObject({ exit: 0, json: { verdict: 'proven' } });
