@@ -265,8 +265,9 @@ describe('Kubernetes', () => {
     const metadata = { name: 'node', labels: { 'helm.toolkit.fluxcd.io/name': 'sv' } };
     standIn('kubectl', { 'get pods': { items: [] }, 'get deployment/node': { metadata } }, '(NotFound)');
     expect(await describeObstacles({ kubernetes: { ...kubernetes, postgres: ['pg'] } })).toMatch(
-      /^fail.*may not scale.*\nwarn.*flux suspend helmrelease sv.*\nfail.*has no statefulset\/pg/,
+      /^fail.*may not scale.*\nfail.*flux suspend helmrelease sv.*\nfail.*has no statefulset\/pg/,
     );
+    expect(await describeObstacles({ kubernetes: { ...kubernetes, replicasIgnored: true } })).not.toMatch(/Flux/);
   });
 });
 

@@ -1,11 +1,11 @@
-import { toWarnFinding } from '../../../core/checks/results.ts';
+import { toFailFinding, toWarnFinding } from '../../../core/checks/results.ts';
 import { type KubernetesWorkloads, toWorkloadScope } from '../../../core/restore/deployments.ts';
 import type { Manager, WorkloadAccess, Workloads } from '../../../core/restore/workloads.ts';
 import { getReplicas, listManagers } from '../../../io/kubernetes/resources.ts';
 import { createWorkloads } from '../../../io/kubernetes/workloads.ts';
 import { type Asker, type LiveDeployment, type Obstacle, toLocalObstacle } from './deployment.ts';
 import { createKubectlApi, KUBECTL_ACCESS, type KubectlApi } from './kubectl.ts';
-import { askCluster, listReplicaCautions, toMissingObstacle, toServices } from './workloads.ts';
+import { askCluster, INSTALL_BLOCK, listReplicaCautions, toMissingObstacle, toServices } from './workloads.ts';
 
 export const openKubectlWorkloads = (ctx: Asker, node: KubernetesWorkloads): Workloads =>
   createWorkloads(createKubectlApi(ctx, node), toWorkloadScope(node));
@@ -38,9 +38,7 @@ function judgeDeployment(node: KubernetesWorkloads, access: WorkloadAccess): Obs
   if (access.scaleRefusal !== undefined)
     found.push(toLocalObstacle(`this account may not scale ${id}: ${access.scaleRefusal}`, KUBECTL_ACCESS));
 
-  const alternative = 'install the start block with `ledgerhold start-block manifest`';
-  if (node.replicasIgnored !== true)
-    found.push(...access.managers.map((manager) => toManagedCaution(id, manager, `, or ${alternative}`)));
+  if (node.replicasIgnored !== true) found.push(...access.managers.map((manager) => toManagedObstacle(id, manager)));
   return [...found, ...listReplicaCautions(id, access.replicas)];
 }
 
@@ -58,11 +56,23 @@ async function checkStatefulSet(api: KubectlApi, node: KubernetesWorkloads, name
   ];
 }
 
-function toManagedCaution(id: string, { tool, suspend }: Manager, alternative = ''): Obstacle {
-  const action = suspend === undefined ? 'suspend it' : `run \`${suspend}\``;
+const describeSuspension = ({ suspend }: Manager): string =>
+  suspend === undefined ? 'suspend it' : `run \`${suspend}\``;
+
+/** A node that starts on half-restored databases can fork. */
+function toManagedObstacle(id: string, manager: Manager): Obstacle {
+  return toFailFinding(
+    'WORKLOAD_MANAGED',
+    `${manager.tool} manages ${id}, and no start block keeps it from starting the node during a recovery`,
+    `${INSTALL_BLOCK} Or set \`replicasIgnored: true\` in \`deployment.kubernetes\`, and unless ${manager.tool} ignores the replicas, ${describeSuspension(manager)} before a recovery. See docs/stop-and-start.md.`,
+  );
+}
+
+/** The start block does not cover PostgreSQL. */
+function toManagedCaution(id: string, manager: Manager): Obstacle {
   return toWarnFinding(
     'WORKLOAD_MANAGED',
-    `${tool} manages ${id}, and can start it during a recovery`,
-    `Before a recovery, ${action}${alternative}. See docs/stop-and-start.md.`,
+    `${manager.tool} manages ${id}, and can start it during a recovery`,
+    `Before a recovery, ${describeSuspension(manager)}. See docs/stop-and-start.md.`,
   );
 }

@@ -126,7 +126,8 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
       }
       const own = await loadAccountContext('scaler');
 
-      expect(await listDeploymentObstacles(own, 'bank')).not.toContainEqual(expect.objectContaining({ level: 'fail' }));
+      const failures = (await listDeploymentObstacles(own, 'bank')).filter(({ level }) => level === 'fail');
+      expect(failures.filter(({ problem }) => problem !== 'WORKLOAD_MANAGED')).toEqual([]);
       cluster.state.heals = false;
       await openKubectlWorkloads(own, SCOPE).stop(DEPLOYMENTS);
       await cluster.waitForPods([]);
@@ -143,7 +144,7 @@ describeWithPrograms(CLUSTER_PROGRAMS, 'the start block, at a real API server', 
 
     test('a stop under self-heal names the controller', async () => {
       expect(await listDeploymentObstacles(ctx, 'bank')).toContainEqual(
-        expect.objectContaining({ level: 'warn', problem: 'WORKLOAD_MANAGED' }),
+        expect.objectContaining({ level: 'fail', problem: 'WORKLOAD_MANAGED' }),
       );
       await execute(control.stop.slice(0, 1));
       await pollUntilDefined(async () => cluster.state.starts[1], 'the healing', 200);
