@@ -22,6 +22,7 @@ export const UNSEEN = [
   'restore-bank-1',
   'restore-bank-1-log',
   'compare',
+  'other-databases',
   'answers-bank',
   'additions-bank',
   'start-bank',

@@ -115,6 +115,9 @@ function requireNoNeighbors(servers: readonly WholeServer[], remedy: string): Ru
     const failures = found.flatMap(({ failure }) => failure ?? []);
     if (text === '' && failures.length > 0) return reportUnlisted(run, failures);
 
+    const unlisted = found.flatMap((each) => each.unlisted ?? []);
+    if (text === '' && unlisted.length > 0) return askBeforeSwap(unlisted);
+
     const isUnchecked = servers.some((server) => !run.notes.has(SEEN_NEIGHBORS, server.name));
     if (text === '') return { ...DONE, isUnchecked };
 
@@ -123,6 +126,12 @@ function requireNoNeighbors(servers: readonly WholeServer[], remedy: string): Ru
   };
   return servers.length === 0 ? [] : [{ id: OTHER_DATABASES, title: NO_NEIGHBORS_TITLE, remedy, read }];
 }
+
+/** An instance that is out of our reach may still serve other applications. */
+const askBeforeSwap = (servers: readonly string[]): StepCheck =>
+  cannotTell(
+    `the databases on ${servers.join(', ')} could not be listed, and all of them go back with the swap of names. Confirm that there are no others. To leave them as they are, continue with --new-names instead`,
+  );
 
 /** A wait helps only if the failure can end by itself. */
 function reportUnlisted({ isDryRun }: RunState, failures: readonly LedgerholdError[]): StepCheck {
@@ -147,6 +156,8 @@ interface Unaccepted {
   readonly neighbors?: string;
   /** Why a server that answers has not listed its databases. */
   readonly failure?: LedgerholdError;
+  /** The name of a server that would lose that name, although nothing has shown its databases. */
+  readonly unlisted?: string;
 }
 
 const getCheckId = ({ name }: WholeServer): string => `${OTHER_DATABASES}-${name}`;
@@ -165,7 +176,8 @@ async function findUnaccepted(run: RunState, server: WholeServer): Promise<Unacc
   notes.set(UNMADE_CHECK, getCheckId(server), names === undefined ? unchecked : '');
   if (names === undefined) {
     const { failure } = found;
-    return failure !== undefined && isServerInUse(failure) ? { failure } : {};
+    if (failure !== undefined && isServerInUse(failure)) return { failure };
+    return found.isCopyUnlisted === true ? { unlisted: server.name } : {};
   }
 
   if (run.done?.includes(OTHER_DATABASES) === true) notes.set(ACCEPTED_NEIGHBORS, server.name, names);

@@ -38,6 +38,8 @@ export interface Neighbors {
   readonly failure?: LedgerholdError | undefined;
   /** RDS has no such server. */
   readonly isAbsent?: boolean;
+  /** The server still exists, and neither it nor its restored copy has listed its databases. */
+  readonly isCopyUnlisted?: boolean;
   /** False on a new or emptied server, which says nothing about the databases in the backup. */
   readonly hasNodeData?: boolean;
 }

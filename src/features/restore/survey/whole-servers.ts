@@ -76,5 +76,7 @@ async function queryBeforeSwap(
   const names = [...new Set([...old.names, ...copy.names])];
   if (names.length > 0) return { names };
   if (copy.isAbsent === true) return old;
+  if (holder === 'old' && old.unknown !== undefined && copy.unknown !== undefined)
+    return { ...copy, isCopyUnlisted: true };
   return holder === 'none' || copy.unknown !== undefined ? copy : old;
 }

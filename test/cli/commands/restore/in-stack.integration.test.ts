@@ -365,7 +365,7 @@ describe('`restore run --stack` with databases in RDS', () => {
 
   test('without a login, the node starts only when a person has seen its database answer under the final name', async () => {
     await using stack = await startStack();
-    const others = ['stop-bank', 'restore-bank-1', 'compare', 'additions-bank', 'moving-bank'];
+    const others = ['stop-bank', 'restore-bank-1', 'compare', 'other-databases', 'additions-bank', 'moving-bank'];
     const argv = ['restore', 'run', '--fenced', '--set', '1', '--done', ...others];
     expect(await stack.json(...argv)).toMatchObject({
       step: { id: 'answers-bank', state: 'unknown', detail: expect.stringContaining('try ledger.') },

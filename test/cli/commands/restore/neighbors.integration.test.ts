@@ -64,6 +64,23 @@ describe('a recovery on a shared RDS instance', () => {
     expect(world.live).toBeUndefined();
   });
 
+  test('asks before the swap if neither the instance nor its copy can be listed, and can keep the new name', async () => {
+    await using world = await RdsParticipant.create();
+    world.neighbors = ['globex'];
+    world.isProbeOld = true;
+
+    const waiting = await follow(world, BACKUP, 'other-databases');
+    expect(waiting).toMatchObject({
+      status: 'WAITING',
+      instructions: expect.arrayContaining([expect.stringMatching(/--new-names/)]),
+    });
+    expect(world.live).toBe(world.old);
+
+    const kept = await follow(world, { ...waiting?.next, done: [], newNames: true }, 'retain-bank');
+    expect(kept?.message).toContain('step retain-bank');
+    expect(world.live).toBe(world.old);
+  });
+
   test('works with a probe that cannot list databases, and says what it has not checked', async () => {
     await using world = await RdsParticipant.create();
     world.isProbeOld = true;
@@ -76,7 +93,8 @@ describe('a recovery on a shared RDS instance', () => {
     const { stdout } = await runCli(approve, { cwd: world.stack.folder, now: world.stack.now });
     expect(stdout.replaceAll(/\s+/g, ' ')).toMatch(UNCHECKED);
 
-    expect(await follow(world, checked?.next ?? {})).toMatchObject({
+    const waiting = await follow(world, checked?.next ?? {}, 'other-databases');
+    expect(await follow(world, { ...waiting?.next, ...ACCEPTED })).toMatchObject({
       status: 'RECOVERED',
       outcome: 'confirmed',
       unchecked: expect.arrayContaining([expect.objectContaining({ id: 'other-databases-ledger' })]),
