@@ -76,7 +76,9 @@ async function queryBeforeSwap(
   const names = [...new Set([...old.names, ...copy.names])];
   if (names.length > 0) return { names };
   if (copy.isAbsent === true) return old;
-  if (holder === 'old' && old.unknown !== undefined && copy.unknown !== undefined)
-    return { ...copy, isCopyUnlisted: true };
+
+  // A run that an earlier release has planned goes on as it was confirmed, and that plan states the loss.
+  const isUnlisted = holder === 'old' && old.unknown !== undefined && copy.unknown !== undefined;
+  if (isUnlisted && server.plan.isConverted !== true) return { ...copy, isCopyUnlisted: true };
   return holder === 'none' || copy.unknown !== undefined ? copy : old;
 }
