@@ -404,7 +404,7 @@ test('RDS: a machine that cannot reach the databases says so first, and finishes
     'access-bank-participant unknown',
   ]);
   expect(attempts).toBe(1);
-  for (const id of ['compare', 'answers-bank', 'start-bank', 'moving-bank']) {
+  for (const id of ['compare', 'other-databases', 'answers-bank', 'start-bank', 'moving-bank']) {
     expect((await world.run()).pending).toMatchObject({ state: 'unknown', step: { id } });
     expect((await world.run({ done: [id] })).status).toBe(id === 'moving-bank' ? 'RECOVERED' : 'WAITING');
   }
