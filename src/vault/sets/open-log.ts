@@ -4,13 +4,12 @@ import type { RetentionSummary } from '../../core/sets/summary.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoize } from '../../io/async/memoize.ts';
-import { getAttemptPrefix, getChunksPrefix, getLeaseKey } from '../layout/layout.ts';
+import { getAttemptPrefix, getChunksPrefix } from '../layout/layout.ts';
 import { parseKey } from '../layout/parse-key.ts';
 import { listManifestSeqsNewestFirst, readManifestIfIntact, type StoredManifest } from '../logs/manifests.ts';
 import {
   findTombstonesAfter,
   type LogEntry,
-  readOrAddFinding,
   type VerifiedLog,
   type VerifyContext,
   verifyLogEntry,
@@ -18,9 +17,8 @@ import {
   verifyManifestLog,
   withoutAcceptedGaps,
 } from '../logs/verify-log.ts';
-import { readLease } from '../records/leases.ts';
 import { listOpenSeqs } from './kept.ts';
-import type { TwinFinder } from './repeated-slots.ts';
+import { readHeadAtFirstLease, type TwinFinder } from './repeated-slots.ts';
 import { EXPIRED_PER_SUMMARY } from './summary.ts';
 
 /**
@@ -120,7 +118,7 @@ async function findEarlierSeal(
   read: ManifestReader,
   twins: ReadonlySet<number>,
 ): Promise<number | undefined> {
-  const headAtFirstLease = fence === 1 ? ownSeq : await readHeadAtFirstLease(vault, node, slot);
+  const headAtFirstLease = fence === 1 ? ownSeq : ((await readHeadAtFirstLease(vault, node, slot)) ?? 0);
   const findAmong = async (seqs: AsyncIterable<number> | number[]): Promise<number | 'none' | undefined> => {
     for await (const seq of seqs) {
       const other = seq < ownSeq ? (await read(seq))?.value.slot : undefined;
@@ -137,13 +135,6 @@ async function findEarlierSeal(
 }
 
 const UNLISTED_PREDECESSORS = 8;
-
-/** The number of the newest manifest when a slot was first claimed; 0 if its lease does not say. */
-async function readHeadAtFirstLease(vault: Vault, node: string, slot: string): Promise<number> {
-  const key = getLeaseKey(node, slot, 1);
-  const lease = (await readOrAddFinding([], key, () => readLease(vault, key)))?.value;
-  return lease?.fence === 1 ? lease.head : 0;
-}
 
 /** What a listing shows of a node's objects. */
 export interface SetObjects {

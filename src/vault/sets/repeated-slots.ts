@@ -1,10 +1,13 @@
 import { ignoreError } from '../../core/errors.ts';
+import { Instant } from '../../core/names.ts';
 import { ColdObject, type Vault } from '../../core/vault.ts';
 import { mapConcurrent } from '../../io/async/map-concurrent.ts';
 import { memoizeSuccesses } from '../../io/async/memoize.ts';
 import { findFirstIndex } from '../access/listing.ts';
+import { getLeaseKey } from '../layout/layout.ts';
 import { readManifestIfIntact } from '../logs/manifests.ts';
-import type { LogEntry } from '../logs/verify-log.ts';
+import { type LogEntry, readOrAddFinding } from '../logs/verify-log.ts';
+import { readLease } from '../records/leases.ts';
 
 /** Maps the number of each entry that repeats a slot to the number of the first backup with that slot. */
 export type TwinFinder = (entries: readonly LogEntry[]) => Promise<ReadonlyMap<number, number>>;
@@ -12,11 +15,22 @@ export type TwinFinder = (entries: readonly LogEntry[]) => Promise<ReadonlyMap<n
 /** Resolves to the slot at an index of the log, or to undefined if its manifest cannot be read. */
 type SlotReader = (index: number) => Promise<string | undefined>;
 
+/** How many backups may have been sealed between a slot's first lease and its own. */
+const OVERLAPPING_BACKUPS = 8;
+
+/** The number of the newest manifest when a slot was first claimed. Undefined if its lease does not say. */
+export async function readHeadAtFirstLease(vault: Vault, node: string, slot: string): Promise<number | undefined> {
+  const key = getLeaseKey(node, slot, 1);
+  const lease = (await readOrAddFinding([], key, () => readLease(vault, key)))?.value;
+  return lease?.fence === 1 ? lease.head : undefined;
+}
+
 /**
  * Creates a search for old manifests that were signed again, among these ascending numbers. It takes samples, and
- * compares all slots once a sample has shown a repeated one.
+ * compares all slots once a sample has shown a repeated one. Samples rely on ascending slots. With `readsLeases`, it also
+ * looks where the first lease places the backup of the newest entry, and of each whose slot is a name.
  */
-export function createTwinFinder(vault: Vault, node: string, seqs: readonly number[]): TwinFinder {
+export function createTwinFinder(vault: Vault, node: string, seqs: readonly number[], readsLeases = false): TwinFinder {
   const given = new Map<number, string | undefined>();
   const readSlotOfSeq = memoizeSuccesses(async (seq: number) => {
     if (given.has(seq)) return given.get(seq);
@@ -24,6 +38,14 @@ export function createTwinFinder(vault: Vault, node: string, seqs: readonly numb
   });
   const readSlot: SlotReader = (index) => readSlotOfSeq(seqs[index] ?? 0);
   let hasRepeat = false;
+
+  const isSealedAfterLease = async ({ seq, slot }: { seq: number; slot: string }): Promise<boolean> => {
+    const head = await readHeadAtFirstLease(vault, node, slot);
+    if (head === undefined) return false;
+
+    const next = seqs.filter((each) => each > head && each < seq).slice(0, OVERLAPPING_BACKUPS);
+    return (await mapConcurrent(next, readSlotOfSeq)).includes(slot);
+  };
 
   return async (entries) => {
     for (const { seq, manifest } of entries) given.set(seq, manifest?.value.slot);
@@ -33,6 +55,10 @@ export function createTwinFinder(vault: Vault, node: string, seqs: readonly numb
       const index = findFirstIndex(seqs, (each) => each >= seq);
       hasRepeat ||= await isSlotBefore(readSlot, index, slot);
     }
+    // A lease for each entry would be too many requests. After one repeat, all slots are compared anyway.
+    const asked = readable.filter((each) => each === readable.at(-1) || !Instant.safeParse(each.slot).success);
+    if (readsLeases) hasRepeat ||= (await mapConcurrent(asked, isSealedAfterLease)).includes(true);
+
     const twins = new Map<number, number>();
     if (!hasRepeat) return twins;
 

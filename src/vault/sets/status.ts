@@ -90,7 +90,7 @@ export interface StoredSets {
 export async function openStoredSets(
   vault: Vault,
   node: string,
-  { trust, lookupProtocol }: Omit<SetStatusOptions, 'network'>,
+  { trust, lookupProtocol, readsLeases }: Omit<SetStatusOptions, 'network'> & { readonly readsLeases?: boolean },
 ): Promise<StoredSets> {
   const findings: Finding[] = [];
   const network = (await readOrAddFinding(findings, FORMAT_KEY, () => readVaultFormat(vault)))?.network;
@@ -99,7 +99,7 @@ export async function openStoredSets(
   const seqs = isReadable ? await listLogSeqs(vault, node, summary) : [];
 
   const context = { vault, node, network, trust };
-  const findTwins = createTwinFinder(vault, node, seqs);
+  const findTwins = createTwinFinder(vault, node, seqs, readsLeases);
   const listed = new Set(seqs);
   const isInLog = (seq: number) => listed.has(seq) || (seq > 0 && seq <= (summary?.seq ?? 0));
   return {

@@ -53,6 +53,7 @@ export async function openCandidates(node: string, options: CandidateOptions): P
   const sets = await openStoredSets(vault, node, {
     trust: await resolveTrustedKeys(vault, publicKeys),
     lookupProtocol,
+    readsLeases: true,
   });
   return {
     node,

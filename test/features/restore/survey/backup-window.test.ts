@@ -34,11 +34,17 @@ function buildReading(role: 'sequencer' | 'participant', hour: number, scope = '
   return { status: 'known', role, identity: role, counters };
 }
 
-async function backUp(vault: CountingVault, node: string, hour: number, reading: KnownReading): Promise<void> {
+async function backUp(
+  vault: CountingVault,
+  node: string,
+  hour: number,
+  reading: KnownReading,
+  slot?: string,
+): Promise<void> {
   const { role } = reading;
   await runToyBackup(
     { vault, keys, protocol: canton, now: () => toTime(hour) },
-    toSlot(toTime(hour)),
+    slot ?? toSlot(toTime(hour)),
     { node: NodeName.parse(node), protocol: 'canton', components: [{ component: ComponentName.parse(role), role }] },
     { [role]: reading },
   );
@@ -141,8 +147,7 @@ describe('a plan in a vault with many backups', () => {
     expect((await plan(vault, { to: toTime(17).toISOString() })).set).toBe('bank/17');
   });
 
-  async function sealAgain(seqs: readonly number[]): Promise<CountingVault> {
-    const vault = large.copy();
+  async function sealAgain(seqs: readonly number[], vault = large.copy()): Promise<CountingVault> {
     for (const [index, seq] of seqs.entries()) {
       const [old, newest] = await Promise.all([seq, HOURS + index].map((each) => readManifest(vault, 'bank', each)));
       const twin = { ...old?.value, seq: HOURS + index + 1, previous: newest?.sha256 };
@@ -167,6 +172,23 @@ describe('a plan in a vault with many backups', () => {
       await expect(plan(await sealAgain(seqs), { set, accept: ['old'] })).rejects.toThrow('was stored twice');
     });
     await fc.assert(check, { numRuns: 20 });
+  });
+
+  test('refuses backups that were sealed again in a mixed order', async () => {
+    // The two samples around the originals of the last four have ascending and earlier slots.
+    const seqs = [...listHours(74, 190), ...listHours(1, 73), ...listHours(195, 198)];
+    const request = { set: `bank/${HOURS + seqs.length}`, accept: ['old'] } satisfies RestorePlanRequest;
+    await expect(plan(await sealAgain(seqs), request)).rejects.toThrow('was stored twice');
+  });
+
+  test('refuses a backup with a named slot that was sealed again', async () => {
+    const vault = new CountingVault();
+    for (let hour = 1; hour <= HOURS; hour += 1)
+      await backUp(vault, 'bank', hour, buildReading('participant', hour), hour === 37 ? 'before-upgrade' : undefined);
+
+    const { set, requests } = await plan(vault, {});
+    expect([set, requests <= 250]).toEqual([`bank/${HOURS}`, true]);
+    expect((await plan(await sealAgain([37], vault), {})).set).toBe(`bank/${HOURS}`);
   });
 
   test('does not read all backups because some slots were sealed out of order', async () => {
