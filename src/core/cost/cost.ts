@@ -19,6 +19,8 @@ export interface NodeLoad extends SnapshotLoad {
   readonly edges: number;
   /** Whether a run reads and writes secrets: the node's identities and its client's. */
   readonly hasSecrets: boolean;
+  /** Number of databases that a probe asks for new keys and packages between backups. */
+  readonly probedDatabases?: number;
   /** Size of one set in the vault. */
   readonly storedBytes: number;
   /** Number of sets that retention keeps. */
@@ -160,9 +162,26 @@ function estimateOperatingCosts(
         prices.dashboardPerMonth +
         ((calls * COST_ASSUMPTIONS.logBytes) / GIGABYTE) * prices.logsPerGigabyte,
     ),
+    ...estimateProbeCosts(nodes, prices),
     ...estimateSnapshotCosts(nodes, prices),
     ...estimateDrillCosts(nodes, prices),
   ];
+}
+
+/** The schedule of the step that starts missing backups. */
+const PROBE_EVERY_SECONDS = 240;
+
+function estimateProbeCosts(nodes: readonly NodeLoad[], prices: Prices): CostLine[] {
+  const logins = (sum(nodes, ({ probedDatabases = 0 }) => probedDatabases) * MONTH_SECONDS) / PROBE_EVERY_SECONDS;
+  if (logins === 0) return [];
+
+  // The step that calls the probe is billed while it waits.
+  const gibibyteSeconds = 2 * COST_ASSUMPTIONS.lambdaSeconds * LAMBDA_GIBIBYTES;
+  const lambda = prices.lambdaPerMillionCalls / 1e6 + gibibyteSeconds * prices.lambdaPerGibibyteSecond;
+  const secret = prices.secretsPer10000Calls / 1e4;
+  const logs = (COST_ASSUMPTIONS.logBytes / GIGABYTE) * prices.logsPerGigabyte;
+  const how = `${formatRounded(logins)} logins of ${COST_ASSUMPTIONS.lambdaSeconds} s that look for new keys and packages`;
+  return [createCostLine('Probe', how, logins * (lambda + secret + logs))];
 }
 
 /** KMS rotates a key each year, and bills each of its first two rotations like another key. */

@@ -171,6 +171,7 @@ async function estimateNodeCostInputs(
     waves: plan.waves.map((wave) => wave.length),
     edges: Object.values(plan.predecessors).reduce((sum, before) => sum + before.length, 0),
     hasSecrets: onAws && (getSetLedger(node.protocol).secretsOnAws ?? 0) > 0,
+    probedDatabases: countProbedDatabases(prepared),
     storedBytes: newest === undefined ? assumed.dumpBytes : sumArtifactBytes(newest),
     snapshotGibibytes: snapshots.map(({ size }) => size),
     auroraGibibytes: snapshots.filter(({ isAurora }) => isAurora).map(({ size }) => size),
@@ -187,6 +188,15 @@ async function estimateNodeCostInputs(
       config.aws?.drills?.oldestEvery,
     ),
   });
+}
+
+/** Only Canton's own nodes have keys and packages. */
+function countProbedDatabases({ node, components }: PreparedNode): number {
+  if (node.probe === undefined) return 0;
+
+  const inRds = listSnapshotSources(node).map(({ component }) => component);
+  const cantonRoles: readonly string[] = ['participant', 'sequencer', 'mediator'];
+  return components.filter(({ component, role }) => inRds.includes(component) && cantonRoles.includes(role)).length;
 }
 
 /** The mean time between two tests of a node, of its newest or its oldest backup. Undefined if it is not among `tested`. */

@@ -104,6 +104,20 @@ describe('the cost that plan prints', () => {
     expect(stdout).toMatch(/A month on AWS {2}about \$\d+\.\d\d; of it the runs themselves \$0\.\d\d/);
   });
 
+  test('the cost estimate has the probe’s search for new keys, which is no part of the runs', async () => {
+    const before = await planned();
+    const secret = 'arn:aws:secretsmanager:eu-central-1:111111111111:secret:ledger-AbCdEf';
+    const login = `positions: { url: { secretsManager: '${secret}' }, databaseName: participant }`;
+    const probe = '    probe: { subnets: [subnet-0a1b2c3d], securityGroups: [sg-0a1b2c3d] }\n';
+    await editConfig((text) => text.replace('role: participant', `role: participant, ${login}`) + probe);
+
+    const cost = await planned();
+    const line = lineOf(cost, 'Probe');
+    expect(line?.how).toMatch(/^10,?800 logins/);
+    expect(line?.dollars).toBeGreaterThan(0.1);
+    expect(cost.orchestration).toBe(before.orchestration);
+  });
+
   test('the cost estimate uses the newest backup’s database sizes, the retention and the schedule', async () => {
     await setOf(400);
     await editConfig((text) => `${text}retention: { keepLast: 1 }\n`);
