@@ -168,13 +168,18 @@ async function listReportedProblems({ explanation, event }: RaisedAlarm, ports: 
   return entries.map((entry): unknown => Object(entry).problem);
 }
 
+/** Its own check pages, because it is the only one that outlives the first account. A copy's failed test does not. */
+const LEVELS_IN_SECOND_ACCOUNT: Partial<Record<AlarmName, Alarm['level']>> = {
+  SECOND_VAULT_BEHIND: 'page',
+  DRILL_FAILED: 'notify',
+};
+
 function formatMessage(alarm: RaisedAlarm, main: Cause, causes: readonly Cause[], { network, stack }: AlarmSite) {
   const { name, explanation } = alarm;
   const isSecondAccount = stack === undefined;
   const setup: Setup = isSecondAccount ? { ...PLAIN_SETUP, isOnAws: true } : createStackSetup(stack, network);
   const place = isSecondAccount ? ' This is in the account of the second vault.' : '';
-  // The second account's own check pages, because it is the only one that outlives the first account.
-  const level = isSecondAccount && name === 'SECOND_VAULT_BEHIND' ? 'page' : ALARMS[name].level;
+  const level = (isSecondAccount ? LEVELS_IN_SECOND_ACCOUNT[name] : undefined) ?? ALARMS[name].level;
 
   const names = [...new Set(causes.map(({ node }) => node ?? alarm.node ?? network))];
   const finding = {

@@ -128,6 +128,11 @@ test('the second account names a released backup, and gives the whole command th
   expect(lost?.text).toMatch(/second vault.*bank\/3 is gone.*act now/s);
 });
 
+test('a failed restore test in the second account does not page, and its message says so', async () => {
+  const [message] = await startAccount(SECOND).raise('Second_DRILL_FAILED');
+  expect(message?.text).toContain('act within one business day');
+});
+
 test('a secret in the error of an execution does not reach the message', async () => {
   const { executions, raise } = startAccount();
   const secret = randomUUID();
