@@ -17,6 +17,12 @@ export const StateFolderUnwritable = defineError(
   ],
 );
 
+export const StateUnreadable = defineError('StateUnreadable', 'unknown', (folder: string, cause: unknown) => [
+  `a note in the state folder ${folder} cannot be read: ${getErrorMessage(cause)}`,
+  'Check the disk of that folder, and run this as a user who may read it. If the file is damaged, delete it.',
+  { cause },
+]);
+
 /** What Ledgerhold remembers on this machine, outside the vault. */
 export interface StateFolders {
   /** Where new state is written. */

@@ -12,6 +12,7 @@ import type { Vault } from '../../../core/vault.ts';
 import { mapConcurrent } from '../../../io/async/map-concurrent.ts';
 import { memoizeSuccesses } from '../../../io/async/memoize.ts';
 import { createLeaseHolderId } from '../../../local/holder.ts';
+import { StateUnreadable } from '../../../local/state/state-folder.ts';
 import { getRestoreKey } from '../../../vault/layout/layout.ts';
 import { readIfIntact } from '../../../vault/logs/documents.ts';
 import { isSignedByTrustedKey, resolveTrustedKeys } from '../../../vault/logs/trust.ts';
@@ -19,7 +20,7 @@ import { appendRestoreEntry } from '../../../vault/records/restores.ts';
 import { readRestoreLog } from '../../../vault/sets/backup-guard.ts';
 import { openSigner } from '../../shared/config.ts';
 import type { Context } from '../../shared/context.ts';
-import { createStateStore } from '../../shared/state.ts';
+import { createStateStore, findConfigStateFolders } from '../../shared/state.ts';
 import { formatActorWithHostname } from '../shared/fence-statement.ts';
 import { RecoveryConflict, RecoveryRunning } from '../shared/run-errors.ts';
 import { readUnlessVaultLost } from '../shared/unread.ts';
@@ -44,7 +45,11 @@ async function readRunEntries(vault: Vault, node: string): Promise<(RestoreEntry
 /** The newest record in a node's log. A run of several nodes is in the log of the first. */
 export async function readLastRun(ctx: Context, node: string): Promise<RunEntry | undefined> {
   const stored = (await readRunEntries(await ctx.openVault(), node)).at(-1);
-  const local = await openLocalStore(ctx, node).read();
+  const local = await openLocalStore(ctx, node)
+    .read()
+    .catch((cause: unknown) => {
+      throw new StateUnreadable(findConfigStateFolders(ctx).current, cause);
+    });
   return local !== undefined && local.run.turn > (stored?.run.turn ?? 0) ? local : stored;
 }
 
