@@ -16,6 +16,17 @@ export const getRole = (name: NodeName): string => {
   return name === 'mediator' ? name : 'participant';
 };
 
+/** The orderers that have a database of their own, on their sequencer's server. */
+const OWN_ORDERERS: Partial<Record<NodeName, string>> = { sequencer1: 'orderer1', sequencer2: 'orderer2' };
+
+/** The database that has the orderer's tables. */
+export const getOrdererDatabase = (name: Sequencer): string => OWN_ORDERERS[name] ?? name;
+
+export function listDatabases(name: NodeName): string[] {
+  const orderer = OWN_ORDERERS[name];
+  return orderer === undefined ? [name] : [name, orderer];
+}
+
 /** The ports are fixed, because the databases store the sequencers' addresses. */
 const FIRST_PORT = 10200;
 
@@ -36,11 +47,16 @@ export const formatConfig = (getLogin: (name: NodeName) => Login): string =>
 
 const formatAddress = (port: number): string => `address = "127.0.0.1", port = ${port}`;
 
-function formatNode(name: NodeName, { port, user, password }: Login): string {
+const formatDatabase = (database: string, { port, user, password }: Login): string =>
+  formatStorage(
+    `portNumber = ${port}, databaseName = ${database}, user = ${user}, password = ${JSON.stringify(password)}`,
+  );
+
+function formatNode(name: NodeName, login: Login): string {
   const ports = getPorts(name);
-  const login = `portNumber = ${port}, databaseName = ${name}, user = ${user}, password = ${JSON.stringify(password)}`;
+  const orderer = OWN_ORDERERS[name];
   const settings = [
-    `storage ${formatStorage(login)}`,
+    `storage ${formatDatabase(name, login)}`,
     `admin-api { ${formatAddress(ports.admin)} }`,
     `monitoring.http-health-server { ${formatAddress(ports.health)} }`,
   ];
@@ -49,6 +65,7 @@ function formatNode(name: NodeName, { port, user, password }: Login): string {
     settings.push(`ledger-api { ${formatAddress(ports.api)} }`, 'http-ledger-api.enabled = false');
   if (isSequencer(name))
     settings.push(`public-api { ${formatAddress(ports.api)} }`, 'sequencer.type = BFT', formatPeers(name));
+  if (orderer !== undefined) settings.push(`sequencer.config.storage ${formatDatabase(orderer, login)}`);
 
   return `canton.${getRole(name)}s.${name} {\n  ${settings.join('\n  ')}\n}`;
 }

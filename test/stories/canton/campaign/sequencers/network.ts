@@ -11,7 +11,16 @@ import { PARTICIPANTS } from '../canton-config.ts';
 import { type CantonConsole, startConsole } from '../console.ts';
 import { createDatabase, dumpDatabase, loadDatabase } from '../database-server.ts';
 import { CANTON, SAVED_NETWORKS } from '../founding.ts';
-import { formatConfig, getPorts, isSequencer, MEMBERS, NODES, type NodeName, SEQUENCERS } from './config.ts';
+import {
+  formatConfig,
+  getPorts,
+  isSequencer,
+  listDatabases,
+  MEMBERS,
+  NODES,
+  type NodeName,
+  SEQUENCERS,
+} from './config.ts';
 
 /** A synchronizer with four sequencers, each on a server of its own, and its members on a fifth. */
 export interface Network extends AsyncDisposable {
@@ -121,17 +130,21 @@ function openProcesses(configFile: string, folder: string): Omit<Network, 'host'
   };
 }
 
-export async function connectParticipants(network: Pick<Network, 'insist'>): Promise<void> {
+async function connectParticipants(network: Network): Promise<void> {
   await Promise.all(PARTICIPANTS.map((name) => network.insist(() => `reconnect ${name}`)));
 }
 
+const listAllDatabases = ({ getServer }: Network) =>
+  NODES.flatMap((name) => listDatabases(name).map((database) => ({ server: getServer(name), database })));
+
 async function found(network: Network): Promise<void> {
-  const { getServer, ask, insist } = network;
-  for (const name of NODES) await createDatabase(getServer(name), name);
+  const { ask, insist } = network;
+  const databases = listAllDatabases(network);
+  for (const { server, database } of databases) await createDatabase(server, database);
 
   const saved = SAVED_NETWORKS && join(SAVED_NETWORKS, 'four-sequencers');
   if (saved && existsSync(saved)) {
-    for (const name of NODES) await loadDatabase(getServer(name), name, join(saved, name));
+    for (const { server, database } of databases) await loadDatabase(server, database, join(saved, database));
   } else {
     await network.start(NODES);
     await ask(`found mediator ${SEQUENCERS.join(' ')}`);
@@ -151,7 +164,8 @@ async function save(network: Network, folder: string): Promise<void> {
 
   await mkdir(dirname(folder), { recursive: true });
   const partial = await mkdtemp(`${folder}-`);
-  for (const name of NODES) await dumpDatabase(network.getServer(name), name, join(partial, name));
+  for (const { server, database } of listAllDatabases(network))
+    await dumpDatabase(server, database, join(partial, database));
   await rename(partial, folder);
 }
 

@@ -7,7 +7,7 @@ import { type Activity, backUpAtRandomMoment, runDuring } from '../../../campaig
 import { expectToComeBack } from '../../../campaign/report.ts';
 import { playRound, type Subject } from '../../../campaign/rounds.ts';
 import { PARTICIPANTS } from '../canton-config.ts';
-import { isSequencer, type NodeName, SEQUENCERS, type Sequencer } from './config.ts';
+import { getOrdererDatabase, isSequencer, type NodeName, SEQUENCERS, type Sequencer } from './config.ts';
 import { type Network, restartCrashedSequencers } from './network.ts';
 import type { Site } from './site.ts';
 
@@ -30,7 +30,7 @@ const createLoad =
 const createMarker = ({ insist }: Network, label: string) => insist(() => `create participant counterparty ${label}`);
 
 const readEpoch = async ({ getServer }: Network, name: Sequencer): Promise<number> =>
-  Number(await getServer(name).sql(name, 'SELECT max(epoch_number) FROM ord_epochs'));
+  Number(await getServer(name).sql(getOrdererDatabase(name), 'SELECT max(epoch_number) FROM ord_epochs'));
 
 async function waitForEpochs(network: Network, count: number): Promise<void> {
   const wanted = (await readEpoch(network, 'sequencer4')) + count;
@@ -100,15 +100,15 @@ async function checkLedger({ ask, insist }: Network, round: string, keepsEveryth
 
 /** All four have every block that any of them has now, with the same time. */
 async function checkBlocks({ getServer }: Network): Promise<void> {
-  const askAll = (query: string) => Promise.all(SEQUENCERS.map((name) => getServer(name).sql(name, query)));
-  const readHeights = async () => (await askAll('SELECT max(height) FROM seq_block_height')).map(Number);
+  const readHeight = async (name: Sequencer) =>
+    Number(await getServer(name).sql(name, 'SELECT max(height) FROM seq_block_height'));
+  const readHeights = () => Promise.all(SEQUENCERS.map(readHeight));
 
   const last = Math.max(...(await readHeights()));
   const haveCaughtUp = async () => Math.min(...(await readHeights())) >= last || undefined;
   await pollUntilDefined(haveCaughtUp, `block ${last} in all four sequencers`, 1000);
 
-  const digests = await askAll(
-    `SELECT count(*) || ' ' || md5(string_agg(bft_ts::text, ',' ORDER BY block_number)) FROM ord_metadata_output_blocks WHERE block_number <= ${last}`,
-  );
+  const query = `SELECT count(*) || ' ' || md5(string_agg(bft_ts::text, ',' ORDER BY block_number)) FROM ord_metadata_output_blocks WHERE block_number <= ${last}`;
+  const digests = await Promise.all(SEQUENCERS.map((name) => getServer(name).sql(getOrdererDatabase(name), query)));
   expect(digests).toEqual(SEQUENCERS.map(() => digests[0]));
 }

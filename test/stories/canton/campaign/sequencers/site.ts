@@ -12,17 +12,27 @@ import type { SeededRandom } from '../../../../support/seeded-random.ts';
 import type { Backup } from '../../../campaign/rounds.ts';
 import { formatNodeScript, installPrograms } from '../by-hand.ts';
 import { KUBECTL } from '../storage/volumes.ts';
-import { getRole, isSequencer, NODES, type NodeName, SEQUENCERS } from './config.ts';
-import { connectParticipants, type Network } from './network.ts';
+import { getRole, isSequencer, listDatabases, NODES, type NodeName, SEQUENCERS } from './config.ts';
+import type { Network } from './network.ts';
 
 /**
  * - `nodes`: each is a node of the config, and Ledgerhold starts and stops the sequencers.
  * - `one`: all are one node, as `init` writes it, and the operator starts and stops them.
- * - `volumes`: the same, with a volume snapshot of each server.
+ * - `volumes`: the same, with a volume snapshot of each server. A node can have only one server with a sequencer and its
+ *   orderer's own database, so the second such sequencer is a separate node.
  */
 export type Layout = 'nodes' | 'one' | 'volumes';
 
 const WHOLE = 'site';
+
+/** The node of the config that has a Canton node's databases. */
+function getConfiguredNode(name: NodeName, layout: Layout): string {
+  const isSeparate = layout === 'nodes' || (layout === 'volumes' && name === 'sequencer2');
+  return isSeparate ? name : WHOLE;
+}
+
+const groupByConfiguredNode = (names: readonly NodeName[], layout: Layout): Map<string, NodeName[]> =>
+  Map.groupBy(names, (name) => getConfiguredNode(name, layout));
 
 /** The nodes advance for up to this long between the backups of two sequencers. */
 const MAX_SPREAD_MS = 8000;
@@ -30,7 +40,7 @@ const MAX_SPREAD_MS = 8000;
 const MAX_MANUAL_STEPS = 40;
 
 export interface Site extends AsyncDisposable {
-  /** Members first. `names` counts only if each is a node of the config. */
+  /** Backs up the nodes of the config that have these. Members come first. */
   backUp(names?: readonly NodeName[]): Promise<Backup>;
   /** Destroys their databases. They must be dead. */
   lose(names: readonly NodeName[]): Promise<void>;
@@ -61,7 +71,7 @@ export async function createSite(network: Network, layout: Layout, random: Seede
     return SetBackupJson.parse(JSON.parse(stdout));
   }
 
-  async function backUpEach(names: readonly NodeName[]) {
+  async function backUpEach(names: readonly string[]) {
     const ofMembers = await Promise.all(names.filter((name) => !isSequencer(name)).map(backUpNode));
     const later = (name: string) => sleep(random.below(MAX_SPREAD_MS)).then(() => backUpNode(name));
     return [...ofMembers, ...(await Promise.all(names.filter(isSequencer).map(later)))];
@@ -70,7 +80,7 @@ export async function createSite(network: Network, layout: Layout, random: Seede
   return {
     async backUp(names = NODES) {
       const startedAt = performance.now();
-      const results = layout === 'nodes' ? await backUpEach(names) : [await backUpNode(WHOLE)];
+      const results = await backUpEach([...groupByConfiguredNode(names, layout).keys()]);
       return {
         set: results.map(({ set }) => set).join(' '),
         verdict: results.find(({ verdict }) => verdict !== 'proven')?.verdict ?? 'proven',
@@ -81,7 +91,8 @@ export async function createSite(network: Network, layout: Layout, random: Seede
 
     async lose(names) {
       for (const name of layout === 'volumes' ? [] : names)
-        await network.getServer(name).sql('postgres', `DROP DATABASE ${name} WITH (FORCE)`);
+        for (const database of listDatabases(name))
+          await network.getServer(name).sql('postgres', `DROP DATABASE ${database} WITH (FORCE)`);
 
       for (const server of new Set(layout === 'volumes' ? names.map(network.getServer) : [])) {
         await server.crash();
@@ -90,7 +101,7 @@ export async function createSite(network: Network, layout: Layout, random: Seede
     },
 
     async recover(names, note) {
-      const lost = layout === 'nodes' ? names : names.map((name) => `${WHOLE}/${name}`);
+      const lost = names.map((name) => (getConfiguredNode(name, layout) === WHOLE ? `${WHOLE}/${name}` : name));
       const args = ['restore', 'run', '--lost', ...lost, '--timeout', '6 minutes', '--stay', '1 second'];
       starts.length = 0;
 
@@ -104,7 +115,7 @@ export async function createSite(network: Network, layout: Layout, random: Seede
 
         const step = output?.step ?? undefined;
         if (step?.by !== 'person') throw new Error(`restore run exited with ${exit}:\n${stdout}\n${stderr}`);
-        await doManualStep(network, step, starts);
+        await doManualStep(network, layout, step, starts);
         done = ['--done', step.id];
       }
       throw new Error('the recovery asks for manual steps without end');
@@ -115,16 +126,19 @@ export async function createSite(network: Network, layout: Layout, random: Seede
 }
 
 function buildConfig({ getServer }: Network, layout: Layout, supervisor: string): object {
-  const toComponent = (name: NodeName) => {
+  const toComponents = (name: NodeName) => {
     const server = getServer(name);
     const volume = layout === 'volumes' ? { namespace: 'canton', claim: server.name } : undefined;
-    return [name, { role: getRole(name), postgres: { url: server.url(name), volume } }] as const;
+    return listDatabases(name).map((database) => {
+      const kind = database === name ? { role: getRole(name) } : { role: 'cantonbft', reads: name };
+      return [database, { ...kind, postgres: { url: server.url(database), volume } }] as const;
+    });
   };
   const toCommand = (verb: string, name: string) => `curl -fsS --noproxy 127.0.0.1 ${supervisor}/${verb}/${name}`;
   const toNode = (name: string, names: readonly NodeName[]) => ({
     name,
     protocol: 'canton',
-    components: Object.fromEntries(names.map(toComponent)),
+    components: Object.fromEntries(names.flatMap(toComponents)),
     deployment: isSequencer(name)
       ? { commands: { start: toCommand('start', name), stop: toCommand('stop', name) } }
       : undefined,
@@ -135,7 +149,7 @@ function buildConfig({ getServer }: Network, layout: Layout, supervisor: string)
     vault: { folder: './vault' },
     encryption: 'none',
     signing: { keyFile: './signing-key.pem' },
-    nodes: layout === 'nodes' ? NODES.map((name) => toNode(name, [name])) : [toNode(WHOLE, NODES)],
+    nodes: [...groupByConfiguredNode(NODES, layout)].map(([name, names]) => toNode(name, names)),
   };
 }
 
@@ -168,13 +182,14 @@ const listNamed = (text = ''): NodeName[] =>
   [...new Set(text.match(/\w+/g))].flatMap((word) => NODES.filter((name) => name === word));
 
 /** The operator knows only what the step says. No DAR or key is ever added, so none is added again. */
-async function doManualStep(network: Network, { id, detail, directions }: ManualStep, starts: string[]): Promise<void> {
+async function doManualStep(network: Network, layout: Layout, step: ManualStep, starts: string[]): Promise<void> {
+  const { id, detail, directions } = step;
   const [first] = directions;
   const start = async (names: readonly NodeName[]) => {
     starts.push(names.join(' + '));
     await network.start(names);
   };
-  const ofNode = id.endsWith(`-${WHOLE}`) ? NODES : listNamed(id);
+  const ofNode = NODES.filter((name) => id.endsWith(`-${getConfiguredNode(name, layout)}`));
   const concerned = first?.run.includes(' only ') === true && id.endsWith(`-${WHOLE}`) ? listNamed(first.run) : ofNode;
 
   if (/^(additions-|offline-|outside-members$)/.test(id)) return;
@@ -188,13 +203,10 @@ async function doManualStep(network: Network, { id, detail, directions }: Manual
       await start([name]);
     }
   } else if (id.startsWith('postgres-')) {
-    await rm(join(network.host.folder, 'no-pod'));
-    for (const server of new Set(NODES.map(network.getServer))) await server.start();
+    await rm(join(network.host.folder, 'no-pod'), { force: true });
+    for (const server of new Set(ofNode.map(network.getServer))) await server.start();
   } else if (id.startsWith('start-')) {
     await start(concerned);
-    if (concerned.length === NODES.length) await connectParticipants(network);
-    else
-      for (const name of concerned)
-        if (getRole(name) === 'participant') await network.insist(() => `reconnect ${name}`);
+    for (const name of concerned) if (getRole(name) === 'participant') await network.insist(() => `reconnect ${name}`);
   } else throw new Error(`an unexpected step: ${id}: ${detail}`);
 }
