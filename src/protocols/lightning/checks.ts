@@ -14,6 +14,7 @@ import { createLightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { deriveNodeId, detectSecretFormat } from './secret.ts';
 import { SETTINGS_FILE } from './settings.ts';
+import { readNodeOptions } from './socket.ts';
 
 /** Checks that the `hsm_secret` in the node's folder belongs to the running node. */
 export const secretCheck: NodeCheck<LightningNode> = {
@@ -51,7 +52,7 @@ export const databaseCheck: NodeCheck<LightningNode> = {
     const file = join(folder, SETTINGS_FILE);
     const current = identifyReplica((await readFile(file, 'utf8').catch(ignoreMissingOrThrowUnreadable(file))) ?? '');
     const newest = await newestSet();
-    if (newest === undefined) return findOptionalPlugin(node, signal);
+    if (newest === undefined) return checkRunningPlugin(node, signal);
 
     const stored = parseReplicaFacts(newest.facts);
     if (isReplicaChanged(stored, current)) {
@@ -65,7 +66,7 @@ export const databaseCheck: NodeCheck<LightningNode> = {
       return [{ ...finding, endsWithBackup: true }];
     }
 
-    if (stored.wentBackTo === undefined) return findOptionalPlugin(node, signal);
+    if (stored.wentBackTo === undefined) return checkRunningPlugin(node, signal);
     return [
       toFailFinding(
         'DATABASE_WENT_BACK',
@@ -76,13 +77,26 @@ export const databaseCheck: NodeCheck<LightningNode> = {
   },
 };
 
-async function findOptionalPlugin({ name, folder }: LightningNode, signal: AbortSignal): Promise<CheckFinding[]> {
+/** Only a plugin that ends lightningd when it dies defines this option. */
+const REQUIRED_OPTION = 'ledgerhold-plugin-required';
+
+async function checkRunningPlugin({ name, folder }: LightningNode, signal: AbortSignal): Promise<CheckFinding[]> {
   const options = await readOptions(createLightningRpc({ folder }, signal));
   const names = options.filter(({ value = '' }) => PLUGIN_FILE.test(value)).map((option) => option.name);
-  if (names.includes('important-plugin') || !names.includes('plugin')) return [];
+  if (names.includes('plugin') && !names.includes('important-plugin')) {
+    const text = `${name}: it would continue without its replica: the plugin is set with plugin=, not important-plugin=`;
+    return [toWarnFinding('PLUGIN_OPTIONAL', text, 'Run `ledgerhold lightning setup`, and restart the node.')];
+  }
 
-  const text = `${name}: it would continue without its replica: the plugin is set with plugin=, not important-plugin=`;
-  return [toWarnFinding('PLUGIN_OPTIONAL', text, 'Run `ledgerhold lightning setup`, and restart the node.')];
+  const isDefined = options.some((option) => option.name === REQUIRED_OPTION);
+  if (isDefined || !names.includes('important-plugin')) return [];
+
+  // Without the line, the replica's check has the warning, and `setup` comes before the restart.
+  const configured = (await readNodeOptions(folder)) ?? [];
+  if (!configured.some((option) => option.name === REQUIRED_OPTION)) return [];
+
+  const text = `${name}: lightningd still runs an older plugin. If that is killed, lightningd may commit changes that its replica lacks`;
+  return [toWarnFinding('PLUGIN_OUTDATED', text, 'Restart lightningd.')];
 }
 
 /** Checks that the newest backup could close every channel. That matters only if the database is lost, replica included. */

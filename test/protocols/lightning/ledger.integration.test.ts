@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Assessment } from '../../../src/core/checks/findings.ts';
 import { generatePrivateKey } from '../../../src/features/lightning/identity.ts';
+import { REQUIRED_OPTION } from '../../../src/features/lightning/plugin/required-option.ts';
 import { readSettings, writeSettings } from '../../../src/features/lightning/plugin/settings.ts';
 import { Spool } from '../../../src/features/lightning/plugin/spool.ts';
 import { generateAgeIdentity } from '../../../src/io/crypto/age.ts';
@@ -151,6 +152,23 @@ describe('a Core Lightning node', () => {
     if (listconfigs !== undefined) Object.assign(node.answers, { listconfigs });
     expect(stdout.replace(/\s+/g, ' ')).toContain(text);
     expect(stdout).not.toContain('not-to-be-shown');
+  });
+
+  test('`status` warns until lightningd has restarted with the plugin that its config requires', async () => {
+    const configs = { 'important-plugin': { values_str: [PLUGIN], sources: ['config:1'] } };
+    await using own = await startLightningRpc({ ...node.answers, listconfigs: { result: { configs } } });
+    const file = join(cwd, 'restarted.yaml');
+    await writeFile(file, (await readFile(join(cwd, 'ledgerhold.yaml'), 'utf8')).replace(node.folder, own.folder));
+    await writeFile(join(own.folder, 'hsm_secret'), secret);
+    await writeFile(join(own.folder, 'config'), `important-plugin=${PLUGIN}\n${REQUIRED_OPTION}\n`);
+    const listProblems = async () =>
+      Assessment.parse((await json('status', '--config', file))['assessment']).findings.map(({ problem }) => problem);
+
+    expect(await listProblems()).toContain('PLUGIN_OUTDATED');
+
+    const defined = { [REQUIRED_OPTION]: { set: true, source: 'config:2', plugin: PLUGIN } };
+    own.answers['listconfigs'] = { result: { configs: { ...configs, ...defined } } };
+    expect(await listProblems()).not.toContain('PLUGIN_OUTDATED');
   });
 
   test('a warning appears if a Lightning config adds the backup plugin and another line disables it', async () => {

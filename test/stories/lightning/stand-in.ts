@@ -275,6 +275,7 @@ class MockLightningd implements Lightningd {
       listconfigs: () => ({
         configs: {
           'important-plugin': { values_str: plugins },
+          ...(plugins.length > 0 && { [REQUIRED_OPTION]: { set: this.#config.includes(REQUIRED_OPTION) } }),
           rescan: { value_int: this.rescan },
           'disable-dns': { set: true, source: 'cmdline' },
         },
