@@ -40,6 +40,10 @@ export async function listRecoveryGaps(config: Config, vault: Vault, name: strin
     snapshots.map(({ component }) => [component, '']),
   );
   const keys = listSetKmsKeys(facts).filter((key) => !key.includes(`:${region}:${account}:`));
+  const hasRecipients = config.encryption !== 'none' && config.encryption.recipients !== undefined;
+  const keyRemedy = hasRecipients
+    ? `Run \`ledgerhold backup --node ${name}\`, because the recipients open only later backups.`
+    : 'Set `encryption.recipients`.';
   // An app that creates the databases is taken to create the node's secrets and network too.
   const values = Object.values(components).some(({ inApp }) => inApp)
     ? []
@@ -66,7 +70,7 @@ export async function listRecoveryGaps(config: Config, vault: Vault, name: strin
       'the master password of',
       'Keep it offline, or create a secret there for --use secret=ARN.',
     ),
-    ...toGap(keys, 'the KMS key', 'Set `encryption.recipients`. If it is the node’s own key, keep a replica there.'),
+    ...toGap(keys, 'the KMS key', `${keyRemedy} If it is the node’s own key, keep a replica there.`),
     ...toGap(values, 'replacements for', 'Create these secrets and networks there, unless your app does.'),
     ...toGap(
       prefix.replace(/\/$/, '') === config.network ? [] : [config.network],
