@@ -176,17 +176,7 @@ export const memberCopiesCheck: Check = {
     const members = readable.filter(
       ({ destination }) => destination?.kind === 'folder' || (isProbing && config.aws === undefined),
     );
-    const skipped =
-      isProbing || members.length === readable.length
-        ? []
-        : [
-            toSkippedFinding(
-              'MEMBER_COPIES_UNCOMPARED',
-              'deliveries compare the copies in buckets',
-              'Run `ledgerhold deliver`.',
-            ),
-          ];
-    if (members.length === 0) return skipped;
+    if (members.length === 0) return [];
     const openDestination = await createDestinationOpener(ctx, clock);
     const compare = async (member: Member) => {
       const error = await findRunsOnlyAtMember(vault, member, openDestination(member), signal);
@@ -195,6 +185,6 @@ export const memberCopiesCheck: Check = {
     const found = await mapConcurrent(members, (member) =>
       checkUnlessUnread(`the copy of ${member.member}`, () => compare(member)),
     );
-    return [...found.flat(), ...skipped];
+    return found.flat();
   },
 };
