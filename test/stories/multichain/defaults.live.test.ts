@@ -55,3 +55,42 @@ testOnLan(
     await master.run('ledgerhold status');
   },
 );
+
+testOnLan(
+  'a new MultiChain master with default settings does not mine while the old one runs, even with `--fenced`',
+  'LEDGERHOLD_MULTICHAIND',
+  async (lan) => {
+    const master = await lan.addHost('master');
+    const peer = await lan.addHost('peer');
+    const heir = await lan.addHost('heir');
+    await master.run(`multichain-util create ${CHAIN}`);
+    master.supervise(DAEMON);
+    await master.until(`[ $(${CLI} getblockcount) -gt 0 ]`);
+    const address = await joinChain(peer, master);
+    await master.until(`${CLI} getpeerinfo | grep ${address}`);
+    await master.run(`ledgerhold init ${FOLDER} --vault ${lan.shared}/vault && ledgerhold backup`);
+
+    await heir.run(`cp ${master.home}/{identity.txt,ledgerhold-recovery.txt} .`);
+    const [init = '', restore = ''] = readRecoveryPage(heir);
+    await heir.run(`${init} && sed -i 's|${master.home}|${heir.home}|' ledgerhold.yaml`);
+    const start = () => {
+      heir.supervise(DAEMON);
+      return heir.until(`${CLI} getinfo`);
+    };
+    const recoverHeir = () =>
+      recover((args) => heir.attempt(`ledgerhold ${args.join(' ')}`), restore.split(' ').slice(3), {
+        [`start-${CHAIN}`]: start,
+      });
+
+    // The old node's address in the config is the new machine's loopback, so only the chain's own connections show it.
+    await expect(recoverHeir()).rejects.toThrow('the new node is connected to the old node');
+    expect(JSON.parse(await call(heir, 'getinfo'))).toMatchObject({ miningpaused: true });
+
+    const { handshakelocal } = JSON.parse(await call(master, 'getruntimeparams')) as { handshakelocal: string };
+    await master.lose();
+    await heir.until(`[ $(${CLI} getpeerinfo | grep -c '"handshake" : "${handshakelocal}"') = 0 ]`);
+    await recoverHeir();
+    const issue = await call(heir, `issue ${address} EUR 1000`);
+    await peer.until(`${CLI} getrawtransaction ${issue} 1 | grep blockhash`);
+  },
+);
