@@ -57,7 +57,7 @@ export interface Fault {
   readonly isUnread?: boolean;
   /** `serve` takes the backup that fixes it, and raises no alarm. */
   readonly isMendedByServe?: boolean;
-  /** The fault is that another node runs, so it is over if that node refuses the connection. */
+  /** The fault is that another node runs, so it is over if that node refuses the connection. `cause` resolves to its port. */
   readonly endsWithRefusal?: boolean;
   readonly doctorOptions?: readonly string[];
 }
@@ -550,7 +550,9 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'multichain-twin': {
     cause: async (site) => {
       const { start, extend } = await backUpMultiChain(site);
-      await extend(`replaces: { rpc: '${(await start()).origin}', ${AUTH} }`);
+      const { origin } = await start();
+      await extend(`replaces: { rpc: '${origin}', ${AUTH} }`);
+      return Number(new URL(origin).port);
     },
     message: /another running node both have the private key/,
     alarm: 'CHECK_FAILED',

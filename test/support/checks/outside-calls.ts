@@ -10,6 +10,8 @@ import * as reads from '../../../src/local/folder/folder-read.ts';
 export interface OutsideCall {
   readonly name: string;
   readonly nth: number;
+  /** Of a connection. */
+  readonly port?: number | undefined;
 }
 
 export interface Failure extends OutsideCall {
@@ -22,12 +24,12 @@ const inCommand = new AsyncLocalStorage<true>();
 
 let watch: { readonly calls: OutsideCall[]; readonly failure: Failure | undefined; failed: number } | undefined;
 
-function shouldFail(name: string): boolean {
+function shouldFail(name: string, port?: number): boolean {
   if (watch === undefined) return false;
 
   const { calls, failure } = watch;
   const nth = calls.filter((each) => each.name === name).length + 1;
-  calls.push({ name, nth });
+  calls.push({ name, nth, port });
 
   const fails = name === failure?.name && (failure.isLasting ? nth >= failure.nth : nth === failure.nth);
   if (fails) watch.failed += 1;
@@ -84,7 +86,9 @@ export async function watchOutsideCalls<T>(work: () => Promise<T>, failure?: Fai
   };
 
   Socket.prototype.connect = function (this: Socket, ...args: unknown[]): Socket {
-    if (!inCommand.getStore() || !shouldFail('connect')) return Reflect.apply(connect, this, args);
+    const [target] = args.flat() as (number | { readonly port?: number | string })[];
+    const port = Number(typeof target === 'object' ? target.port : target);
+    if (!inCommand.getStore() || !shouldFail('connect', port)) return Reflect.apply(connect, this, args);
 
     const refusal = Object.assign(new Error('connect ECONNREFUSED 127.0.0.1'), { code: 'ECONNREFUSED' });
     Reflect.set(this, 'connecting', true);

@@ -42,11 +42,11 @@ export function describeStatusSweep(checks: readonly string[], parts: readonly C
 
       beforeAll(async () => {
         site = await openFakeSite();
-        await FAULTS[id]?.cause(site, validator);
+        const caused = await FAULTS[id]?.cause(site, validator);
 
         const { result, calls } = await watchOutsideCalls(check);
         expect([result.exit, result.json()['error']]).toEqual([1, undefined]);
-        const isAbsence = ({ name }: OutsideCall) => name === 'connect' && FAULTS[id]?.endsWithRefusal === true;
+        const isAbsence = ({ port }: OutsideCall) => FAULTS[id]?.endsWithRefusal === true && port === caused;
         failures = listFailures(calls.filter((call) => !isAbsence(call)));
       });
       afterAll(() => site[Symbol.asyncDispose]());
