@@ -37,6 +37,15 @@ export function continuesBackup(server: ArchivingServer, backup: Backup, compone
   return isSame || isUpgraded(server, backup, component);
 }
 
+/**
+ * Whether the node has left this server for a later one, and its log, which ends at `logEnd`, has nothing from after the
+ * backup. Such a log still has the last commits if the later server is the empty one.
+ */
+export function precedesBackup(server: ArchivingServer, logEnd: number, backup: Backup, component: string): boolean {
+  const noted = backup.facts[`${component}.${SYSTEM_ID_NOTE}`];
+  return noted !== undefined && server.systemId < Number(noted) && logEnd <= Date.parse(backup.sealedAt);
+}
+
 /** The digits of a segment's name that follow its timeline. */
 const getPosition = (segment: string): string => segment.slice(8);
 

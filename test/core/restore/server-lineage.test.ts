@@ -1,6 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { toInstant } from '../../../src/core/names.ts';
-import { type ArchivingServer, continuesBackup, isFilledByRestore } from '../../../src/core/restore/server-lineage.ts';
+import {
+  type ArchivingServer,
+  continuesBackup,
+  isFilledByRestore,
+  precedesBackup,
+} from '../../../src/core/restore/server-lineage.ts';
 
 const HOUR = 3_600_000;
 const SEALED = Date.parse('2026-11-02T00:00:00Z');
@@ -51,4 +56,12 @@ test.each([
 test('a restore from before the backup says nothing about another server', () => {
   const restores = [{ set: 'bank/1', at: SEALED - HOUR }];
   expect(isFilledByRestore(buildServer(SEALED - 2 * HOUR), LATER, MARKED, restores)).toBe(false);
+});
+
+test.each([
+  ['an earlier server that was lost before the backup', SEALED - 99 * HOUR, SEALED - HOUR, true],
+  ['an earlier server that goes on', SEALED - 99 * HOUR, LATER, false],
+  ['a later server', SEALED - 2 * HOUR, SEALED - HOUR, false],
+])('the log of %s is compared with the backup of another one', (_, createdAt, logEnd, precedes) => {
+  expect(precedesBackup(buildServer(createdAt), logEnd, MARKED, 'db')).toBe(precedes);
 });

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,13 +7,23 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { toInstant } from '../../../../src/core/names.ts';
 import { DrillRecord } from '../../../../src/core/sets/drill.ts';
 import { Run } from '../../../../src/core/sets/run.ts';
+import { explainOtherServer } from '../../../../src/features/restore/kinds/pgbackrest/plan/other-server.ts';
+import type { Archive } from '../../../../src/io/postgres/wal/archive.ts';
 import { createFolderVault } from '../../../../src/local/folder/folder-vault.ts';
 import { canton } from '../../../../src/protocols/canton/canton.ts';
 import { readManifest } from '../../../../src/vault/logs/manifests.ts';
 import { recordDrill } from '../../../../src/vault/sets/drills.ts';
+import { CountingVault } from '../../../fakes/counting-vault.ts';
 import { runCli } from '../../../support/cli/cli.ts';
+import { loadTestContext } from '../../../support/context.ts';
 import { writeFakeBackrest } from '../../../support/postgres/fake-backrest.ts';
-import { buildReading, generateKeys, runToyBackup } from '../../../support/sets/toy-sets.ts';
+import {
+  buildReading,
+  buildToyRun,
+  createToySteps,
+  generateKeys,
+  runToyBackup,
+} from '../../../support/sets/toy-sets.ts';
 
 const HOUR = 3_600_000;
 const NOW = Date.parse('2026-11-02T00:00:00Z');
@@ -82,6 +92,8 @@ async function failTestOfNewest(): Promise<void> {
 async function planRun() {
   const out = join(cwd, randomUUID());
   const { stderr } = await cli('run', '--dry-run', '--out', out);
+  if (!existsSync(out)) throw new Error(`no plan: ${stderr}`);
+
   const file = statSync(out).isDirectory() ? join(out, 'network.json') : out;
   return { stderr, plan: JSON.parse(readFileSync(file, 'utf8')) };
 }
@@ -122,6 +134,55 @@ test('a run takes the log only if its server is older than the newest backup tha
   const empty = { participant: { status: 'unknown', reason: 'it has no position' } } as const;
   await runToyBackup(fixture, 'after-the-loss', { protocol: 'canton', components }, empty);
   expect(await planRun()).toMatchObject({ stderr });
+});
+
+/** Backs up the node as if its server had been created at `createdAt`. */
+async function backUpServer(at: number, createdAt: number, position: number): Promise<void> {
+  const components = Run.shape.components.parse([{ component: 'participant', role: 'participant' }]);
+  const notes = { systemId: String(BigInt(createdAt / 1000) << 32n) };
+  const fixture = { vault: openVault(), keys, protocol: canton, now: () => new Date(at) };
+  const run = buildToyRun('on-another-server', { protocol: 'canton', components });
+  const steps = createToySteps(fixture, run, { participant: buildReading('participant', 'ledger-end', position) });
+  const { finish } = steps.ports.captures;
+  steps.ports.captures = {
+    ...steps.ports.captures,
+    finish: async (...args) => ({ ...(await finish(...args)), notes }),
+  };
+  await steps.claim();
+  await steps.capture();
+  await steps.seal();
+}
+
+test('the log of a lost server still counts if the node has begun anew on an empty one, and was backed up there', async () => {
+  await archiveServer(NOW - 48 * HOUR);
+  await backUpServer(NOW - 10_000, NOW - 30_000, 1);
+  const { stderr } = await cli('run', '--dry-run', '--out', randomUUID());
+  expect(stderr).not.toContain('another server');
+  expect((await cli('plan', '--at', 'latest')).stderr).toContain('`--at 2026-11-01T23:59:00Z` for the log’s end');
+});
+
+test('a run does not take the log of an earlier server that goes on after the node has left it', async () => {
+  await archiveServer(NOW - 48 * HOUR);
+  await backUpServer(NOW - HOUR / 2, NOW - HOUR, 8);
+  expect(await planRun()).toMatchObject({ plan: { set: 'toy-1/3' } });
+});
+
+test('a database without positions costs few requests while it stays on its server', async () => {
+  const vault = new CountingVault();
+  const components = Run.shape.components.parse([{ component: 'participant', role: 'participant' }]);
+  const unknown = { participant: { status: 'unknown', reason: 'it has no position' } } as const;
+  for (let hours = 30; hours > 0; hours -= 1) {
+    const fixture = { vault, keys, protocol: canton, now: () => new Date(NOW - hours * HOUR) };
+    await runToyBackup(fixture, `hours-${hours}`, { protocol: 'canton', components }, unknown);
+  }
+  const ctx = { ...(await loadTestContext({ cwd })), openVault: async () => vault };
+  const stanza = { stanza: 'bank', via: [] };
+  const archive = { server: { systemId: ((NOW - 48 * HOUR) / 1000) * 2 ** 32 }, to: NOW } as Archive;
+  const before = vault.requests;
+
+  expect(await explainOtherServer(ctx, stanza, archive, 'latest')).toBeUndefined();
+  expect(vault.requests - before).toBeGreaterThan(0);
+  expect(vault.requests - before).toBeLessThanOrEqual(10);
 });
 
 test('`restore --only` names the failed test of the backup that it reads', async () => {

@@ -1,6 +1,12 @@
 import { formatIsoSeconds, formatSetId } from '../../../../../core/names.ts';
 import { listComponentRestores } from '../../../../../core/restore/restore-log.ts';
-import { continuesBackup, getCreationTime, isFilledByRestore } from '../../../../../core/restore/server-lineage.ts';
+import {
+  type ArchivingServer,
+  continuesBackup,
+  getCreationTime,
+  isFilledByRestore,
+  precedesBackup,
+} from '../../../../../core/restore/server-lineage.ts';
 import type { Manifest } from '../../../../../core/sets/manifest.ts';
 import { getReadingIfKnown } from '../../../../../core/sets/positions.ts';
 import { EndReceipt } from '../../../../../core/sets/receipts.ts';
@@ -9,7 +15,7 @@ import type { Archive } from '../../../../../io/postgres/wal/archive.ts';
 import type { Stanza } from '../../../../../io/postgres/wal/backrest.ts';
 import { readIfCited } from '../../../../../vault/logs/documents.ts';
 import { readRestoreLog } from '../../../../../vault/sets/backup-guard.ts';
-import { readManifestsNewestFirst } from '../../../../../vault/sets/newest.ts';
+import { findNewestManifest, readManifestsNewestFirst } from '../../../../../vault/sets/newest.ts';
 import type { Context } from '../../../../shared/context.ts';
 import { readUnlessVaultLost } from '../../../shared/unread.ts';
 import { type ConfiguredPart, listConfiguredDatabasesWithInvariants } from '../../../survey/parts.ts';
@@ -51,8 +57,11 @@ async function findUntiedBackup(
   { server, to }: Archive,
   time: number | 'latest',
 ): Promise<Manifest | undefined> {
+  if (server === undefined || (await hasStayedOnServer(vault, part, server))) return undefined;
+
   const isTied = async (backup: Manifest | undefined): Promise<boolean> => {
-    if (backup === undefined || server === undefined || continuesBackup(server, backup, part.component)) return true;
+    if (backup === undefined || continuesBackup(server, backup, part.component)) return true;
+    if (precedesBackup(server, to, backup, part.component)) return true;
 
     const restores = listComponentRestores(part.component, await readRestoreLog(vault, part.node));
     return isFilledByRestore(server, to, backup, restores);
@@ -68,6 +77,17 @@ async function findUntiedBackup(
 
 /** Limits the requests for a database whose positions no backup could read. */
 const MAX_BACKUPS_WITHOUT_DATA = 50;
+
+/** Whether the backups that a search for data would read begin and end on this server, so that it is needless. */
+async function hasStayedOnServer(vault: Vault, part: ConfiguredPart, server: ArchivingServer): Promise<boolean> {
+  const newest = await findNewestManifest(vault, part.node);
+  if (newest === undefined) return true;
+  if (!continuesBackup(server, newest, part.component)) return false;
+
+  const upTo = Math.max(1, newest.seq - MAX_BACKUPS_WITHOUT_DATA + 1);
+  const { value: oldest } = await readManifestsNewestFirst(vault, part.node, [], upTo).next();
+  return oldest !== undefined && continuesBackup(server, oldest.value, part.component);
+}
 
 /** The newest backup up to `time` that has a position of the part, because the schedule also backs up an empty server. */
 async function findBackupWithData(
