@@ -34,8 +34,8 @@ export const ERROR_NAMES_BY_KIND = {
   unknown: `
     BackupExpired BlockNotRebuilt DatabaseUnseen DumpTaskUnknown GenesisUnconfirmed HashRuleUnclear
     HealthAddressInUse KeptSettingMissing NoNewBlock NodeNotStarted NotADump OptionsLeftOut PositionUnread
-    RestoreUntested RowCountDiffers SetNotProven SignerUnknown TablespaceNotMoved TestStopped TestUnfinished
-    TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
+    RestoreUntested RowCountDiffers SetNotProven SignerUnknown StateUnreadable TablespaceNotMoved TestStopped
+    TestUnfinished TimesNotShown UnknownFormat UnknownStatus UnsupportedDump ValidatorsUnknown WindowTooLarge`,
   refused: `
     ActionNotAllowed AddressRefused AncientFolderNotEmpty AnotherChain ApprovalMissing ArchiveTargetMissing
     BootVolume CannotStop ChainNotSealed ChannelsLost ClaimNotReplaced ClockOff ClockSteppedBack ClocksApart
@@ -53,5 +53,5 @@ export const ERROR_NAMES_BY_KIND = {
     SetShrunk SignInRefused SourceReplaced StaleFence StandbyActive StandbyFrozen StandbyOutOfStep StartNeedsMissing
     StateTooLarge StepsDoNotFit StoppedTooOften SurvivorAhead SurvivorForked TargetInUse TimelinesDiverged
     TooManyActs VaultBehind VaultReadOnly VaultUnfit VolumeDetached VolumeNotBack VolumeNotWhole VolumeShared
-    WriteRefused`,
+    WriteRefused WrongVolume`,
 };
