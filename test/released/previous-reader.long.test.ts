@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -8,17 +8,14 @@ import { createFolderVault } from '../../src/local/folder/folder-vault.ts';
 import { readManifest } from '../../src/vault/logs/manifests.ts';
 import { expireSet } from '../../src/vault/sets/expire.ts';
 import { placeUserHold } from '../../src/vault/sets/user-holds.ts';
-import { LAST_RELEASE } from '../support/released.ts';
+import { buildPreviousRelease, hasPreviousRelease } from '../support/previous-release.ts';
 import { createBftSite } from '../support/sets/bft-site.ts';
 import { generateKeys, runToyBackup } from '../support/sets/toy-sets.ts';
 
-/** Members and second accounts upgrade late, so this release must read what today's code writes. */
-const PREVIOUS_RELEASE = LAST_RELEASE.commit;
-
 const ROOT = join(import.meta.dirname, '../..');
-const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd: ROOT }).status === 0;
 
-(hasHistory ? describe : describe.skip)('the previous release, built from the git history', () => {
+// Members and second accounts upgrade late, so the previous release must read what today's code writes.
+(hasPreviousRelease ? describe : describe.skip)('the previous release, built from the git history', () => {
   let cwd: string;
   let previous: string;
   const run = (program: string, ...args: string[]) => {
@@ -30,12 +27,7 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', PREVIOUS_RELEASE], { cwd:
 
   beforeAll(() => {
     cwd = mkdtempSync(join(tmpdir(), 'ledgerhold-previous-'));
-    previous = join(cwd, 'previous');
-    mkdirSync(previous);
-    execFileSync('git', ['archive', '--output', join(cwd, 'source.tar'), PREVIOUS_RELEASE], { cwd: ROOT });
-    execFileSync('tar', ['-xf', join(cwd, 'source.tar'), '-C', previous]);
-    symlinkSync(join(ROOT, 'node_modules'), join(previous, 'node_modules'));
-    execFileSync(process.execPath, ['scripts/build.ts'], { cwd: previous });
+    previous = buildPreviousRelease(cwd);
   });
   afterAll(() => rmSync(cwd, { recursive: true, force: true }));
 

@@ -73,9 +73,9 @@ export class ExampleApp {
     return this.app.cdk(...args, '--app', `node --input-type=module-typescript < ${file}`);
   }
 
-  /** Deploys `source`, and assumes the on-call role, which is new if the stack is. */
-  async deploy(): Promise<void> {
-    await this.runCdk('deploy', '--all', '--require-approval', 'never');
+  /** Deploys the stacks of `source`, and assumes the on-call role, which is new if the stack is. */
+  async deploy(stacks = '--all'): Promise<void> {
+    await this.runCdk('deploy', stacks, '--require-approval', 'never');
     const { ministack } = this;
     const { connection, env } = ministack;
     const name = await this.findResource('IAM::Role', /^OnCall/);
