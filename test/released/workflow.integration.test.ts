@@ -2,6 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { CONFIRMED_AS_CONVERTED } from '../../src/core/restore/notes/databases.ts';
 import { startFaultyS3 } from '../fakes/aws/faulty-s3.ts';
 import type { S3Memory } from '../fakes/aws/s3-memory.ts';
 import { type FakeService, startFakeEcs } from '../fakes/ecs.ts';
@@ -153,6 +154,7 @@ test.each(POINTS)(
     expect(listOutcomes(after)).toEqual(listOutcomes(released.record));
 
     // A note whose key has changed is not read, and stays in the record beside the new one.
-    expect(Object.keys(after.notes)).toEqual(Object.keys(released.record.notes));
+    const keys = Object.keys(after.notes).filter((key) => key !== CONFIRMED_AS_CONVERTED.toKey());
+    expect(keys).toEqual(Object.keys(released.record.notes));
   },
 );

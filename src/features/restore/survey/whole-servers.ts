@@ -1,4 +1,5 @@
-import { RENAMING } from '../../../core/restore/notes/databases.ts';
+import { CONFIRMED_AS_CONVERTED, RENAMING } from '../../../core/restore/notes/databases.ts';
+import type { RunNotes } from '../../../core/restore/notes/notes.ts';
 import type { RestorePlan } from '../../../core/restore/plan.ts';
 import { listRdsTargets, type RdsTarget } from '../../../core/restore/rds.ts';
 import type { Context } from '../../shared/context.ts';
@@ -34,7 +35,7 @@ export const listReplacedServers = (plan: RestorePlan, owner: Owner): WholeServe
   listRenamed(plan, owner).map((server) => ({
     name: server.replaces.id,
     mayKeepName: true,
-    queryNeighbors: ({ ctx, notes }) => queryBeforeSwap(ctx, server, notes.has(RENAMING, plan.node)),
+    queryNeighbors: ({ ctx, notes }) => queryBeforeSwap(ctx, server, notes),
   }));
 
 /** The restored instances and clusters that an undo takes the names from. */
@@ -59,13 +60,9 @@ async function findNameHolder(
   return found.resourceId === replaces.resourceId ? 'old' : 'other';
 }
 
-async function queryBeforeSwap(
-  ctx: Context,
-  server: RenamedServer,
-  isRenaming: boolean,
-): Promise<Neighbors | undefined> {
+async function queryBeforeSwap(ctx: Context, server: RenamedServer, notes: RunNotes): Promise<Neighbors | undefined> {
   const holder = await findNameHolder(ctx, server);
-  const hasSwapBegun = holder === 'none' ? isRenaming : holder !== 'old';
+  const hasSwapBegun = holder === 'none' ? notes.has(RENAMING, server.plan.node) : holder !== 'old';
   if (hasSwapBegun) return undefined;
 
   const old = await queryRdsNeighbors(ctx, server, { identifier: server.replaces.id });
@@ -79,6 +76,7 @@ async function queryBeforeSwap(
 
   // A run that an earlier release has planned goes on as it was confirmed, and that plan states the loss.
   const isUnlisted = holder === 'old' && old.unknown !== undefined && copy.unknown !== undefined;
-  if (isUnlisted && server.plan.isConverted !== true) return { ...copy, isCopyUnlisted: true };
+  const isConfirmed = server.plan.isConverted === true || notes.has(CONFIRMED_AS_CONVERTED);
+  if (isUnlisted && !isConfirmed) return { ...copy, isCopyUnlisted: true };
   return holder === 'none' || copy.unknown !== undefined ? copy : old;
 }
