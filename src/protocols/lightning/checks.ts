@@ -10,6 +10,7 @@ import { describeNewFundings } from './channel-backups.ts';
 import { HsmSecretUnusable } from './errors.ts';
 import { PLUGIN_FILE, readOptions } from './options.ts';
 import { identifyReplica, isReplicaChanged, parseReplicaFacts } from './replica-facts.ts';
+import { REQUIRED_OPTION } from './required-option.ts';
 import { createLightningRpc } from './rpc.ts';
 import type { LightningNode } from './schema.ts';
 import { deriveNodeId, detectSecretFormat } from './secret.ts';
@@ -77,9 +78,6 @@ export const databaseCheck: NodeCheck<LightningNode> = {
   },
 };
 
-/** Only a plugin that ends lightningd when it dies defines this option. */
-const REQUIRED_OPTION = 'ledgerhold-plugin-required';
-
 async function checkRunningPlugin({ name, folder }: LightningNode, signal: AbortSignal): Promise<CheckFinding[]> {
   const options = await readOptions(createLightningRpc({ folder }, signal));
   const names = options.filter(({ value = '' }) => PLUGIN_FILE.test(value)).map((option) => option.name);
@@ -88,6 +86,7 @@ async function checkRunningPlugin({ name, folder }: LightningNode, signal: Abort
     return [toWarnFinding('PLUGIN_OPTIONAL', text, 'Run `ledgerhold lightning setup`, and restart the node.')];
   }
 
+  // Only a plugin that ends lightningd when it dies defines this option.
   const isDefined = options.some((option) => option.name === REQUIRED_OPTION);
   if (isDefined || !names.includes('important-plugin')) return [];
 

@@ -1,6 +1,7 @@
 import type { Readable, Writable } from 'node:stream';
 import { getErrorMessage } from '../../../core/errors.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
+import { REQUIRED_OPTION } from '../../../protocols/lightning/required-option.ts';
 import { MAX_FRAME_BYTES } from '../wire.ts';
 import { freeGrownBytes } from './growing-buffer.ts';
 import {
@@ -12,7 +13,6 @@ import {
   serializeMessage,
 } from './messages.ts';
 import { parseRequestWithoutStatements } from './parse-request.ts';
-import { REQUIRED_OPTION } from './required-option.ts';
 
 /** A process that answers `db_write`. */
 export interface Worker {

@@ -6,7 +6,7 @@ import {
   type LightningdConfig,
   type LightningdOption,
 } from '../../../protocols/lightning/lightningd-config.ts';
-import { REQUIRED_OPTION } from '../plugin/required-option.ts';
+import { REQUIRED_OPTION } from '../../../protocols/lightning/required-option.ts';
 import { probePlugin } from './probe.ts';
 
 const isLedgerholdPlugin = ({ value }: LightningdOption): boolean =>

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { getErrorMessage } from '../../../core/errors.ts';
 import type { CommandContext } from '../../../io/process/command.ts';
+import { REQUIRED_OPTION } from '../../../protocols/lightning/required-option.ts';
 import { createMessageSplitter, serializeMessage } from '../plugin/messages.ts';
-import { REQUIRED_OPTION } from '../plugin/required-option.ts';
 import { PROBE_ID } from '../plugin/supervisor.ts';
 
 /** Matches how long lightningd waits for a plugin's manifest. */

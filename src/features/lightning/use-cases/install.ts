@@ -12,13 +12,13 @@ import {
   type LightningdOption,
 } from '../../../protocols/lightning/lightningd-config.ts';
 import { PLUGIN_FILE, readOptions } from '../../../protocols/lightning/options.ts';
+import { REQUIRED_OPTION } from '../../../protocols/lightning/required-option.ts';
 import { createLightningRpc, MethodMissing } from '../../../protocols/lightning/rpc.ts';
 import { findSocket } from '../../../protocols/lightning/socket.ts';
 import type { BaseContext } from '../../shared/context.ts';
 import { FileNotWritten } from '../../shared/system/new-file.ts';
 import { UsageError } from '../../shared/usage-error.ts';
 import { assertNodeStopped } from '../node-running.ts';
-import { REQUIRED_OPTION } from '../plugin/required-option.ts';
 import { checkBeforeStart } from './check.ts';
 import { loadConfiguredNode, loadLightningdConfig } from './local-node.ts';
 import { readStatusOnce } from './replica-copy.ts';

@@ -2,8 +2,8 @@ import { appendFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { LightningdConfig } from '../../../protocols/lightning/lightningd-config.ts';
 import { PLUGIN_FILE } from '../../../protocols/lightning/options.ts';
+import { REQUIRED_OPTION } from '../../../protocols/lightning/required-option.ts';
 import type { Environment } from '../../shared/context.ts';
-import { REQUIRED_OPTION } from '../plugin/required-option.ts';
 import { probePlugin } from '../start/probe.ts';
 
 const LINES = `

@@ -19,11 +19,11 @@ import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/
 import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
-import { REQUIRED_OPTION } from '../../../../src/features/lightning/plugin/required-option.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import { findPluginPath } from '../../../../src/features/lightning/use-cases/setup.ts';
+import { REQUIRED_OPTION } from '../../../../src/protocols/lightning/required-option.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
 import { OtherDisk } from '../../../fakes/lightning/other-disk.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';

@@ -3,8 +3,8 @@ import { CLOSING_ASKED, WALLET_FIRST_BLOCK } from '../../../../core/restore/note
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../../core/restore/steps.ts';
 import { getDatabasePath } from '../../../../protocols/lightning/lightningd-config.ts';
 import { readOptions } from '../../../../protocols/lightning/options.ts';
+import { REQUIRED_OPTION } from '../../../../protocols/lightning/required-option.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
-import { REQUIRED_OPTION } from '../../../lightning/plugin/required-option.ts';
 import { findProcessUsing } from '../../../lightning/start/local-database.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';
 import { buildSyncStep } from './bitcoind.ts';

@@ -16,6 +16,7 @@ import { type LedgerCopy, parseCopyNotes } from '../../../../core/sets/ledger-co
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { getDatabasePath, getLastOptionValue } from '../../../../protocols/lightning/lightningd-config.ts';
 import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
+import { REQUIRED_OPTION } from '../../../../protocols/lightning/required-option.ts';
 import { deriveNodeId } from '../../../../protocols/lightning/secret.ts';
 import { CERTIFICATES } from '../../../../protocols/lightning/settings.ts';
 import { type NodeFiles, readNodeFiles } from '../../../../protocols/shared/node-files.ts';
@@ -23,7 +24,6 @@ import { findNewestManifest } from '../../../../vault/sets/newest.ts';
 import { tryReadDatabaseVars } from '../../../lightning/database-vars.ts';
 import { TargetAway, WriteRefused } from '../../../lightning/errors.ts';
 import { generatePrivateKey } from '../../../lightning/identity.ts';
-import { REQUIRED_OPTION } from '../../../lightning/plugin/required-option.ts';
 import { SETTINGS_FILE, writeSettings } from '../../../lightning/plugin/settings.ts';
 import { readWithoutLock } from '../../../lightning/read-database.ts';
 import { SIDE_FILE_SUFFIXES } from '../../../lightning/start/local-database.ts';
