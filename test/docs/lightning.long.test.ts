@@ -44,7 +44,8 @@ beforeEach(() => {
   symlinkSync(join(ROOT, 'dist/ledgerhold.js'), join(folder, 'bin/ledgerhold'));
 });
 afterEach(async () => {
-  for (const process of running.splice(0)) await stop(process);
+  // The plugin ignores SIGTERM, and a failed test leaves it running.
+  for (const process of running.splice(0)) await stop(process, 'SIGKILL');
   rmSync(folder, { recursive: true });
 });
 
@@ -72,9 +73,9 @@ async function type(machine: string, command: string): Promise<string> {
   return printed();
 }
 
-async function stop(child: ChildProcess): Promise<void> {
+async function stop(child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
-  child.kill('SIGTERM');
+  child.kill(signal);
   await once(child, 'close');
 }
 
@@ -112,8 +113,10 @@ async function startNode(machine: string): Promise<ModelNode> {
   return node;
 }
 
-const addLine = (machine: string, printed: string) =>
-  appendFileSync(join(folder, machine, '.lightning/bitcoin/config'), `${found(printed, /(important-plugin=.+)/)}\n`);
+function addLines(machine: string, printed: string): void {
+  const lines = [found(printed, /(important-plugin=.+)/), found(printed, /^\s*(ledgerhold-plugin-required)$/m)];
+  appendFileSync(join(folder, machine, '.lightning/bitcoin/config'), `${lines.join('\n')}\n`);
+}
 
 /** A database as `lightningd` leaves it, with one payment. */
 function makeDatabase(machine: string): void {
@@ -130,7 +133,7 @@ test('the Lightning guide’s commands replicate a node, restore it after a loss
   const pin = found(await type('first', setUp), /shop=([0-9a-f]{64})/);
   const before = await startReplica(replica.replace('PIN', pin), 0);
   const printed = await type('first', name.replace('HOST:PORT=PIN', before.address));
-  addLine('first', printed);
+  addLines('first', printed);
   makeDatabase('first');
   await type('first', snapshot);
   await type('first', check);
@@ -147,7 +150,7 @@ test('the Lightning guide’s commands replicate a node, restore it after a loss
   const port = Number(found(before.address, /:(\d+)=/));
   await startReplica(restarted.replace('PIN', found(fresh, /shop=([0-9a-f]{64})/)), port);
   expect(await type('new', restore)).toContain('is the newest database of shop: version 43');
-  addLine('new', fresh);
+  addLines('new', fresh);
   await type('new', check);
   const second = await startNode('new');
   await pay(second, 10);
@@ -163,7 +166,7 @@ test('the Lightning guide’s commands restore a node from changes queued while 
     0,
   );
   const port = Number(found(before.address, /:(\d+)=/));
-  addLine('first', await type('first', name.replace('HOST:PORT=PIN', before.address)));
+  addLines('first', await type('first', name.replace('HOST:PORT=PIN', before.address)));
   makeDatabase('first');
   await type('first', snapshot);
 
@@ -190,7 +193,7 @@ test('the Lightning guide’s commands restore a node from changes queued while 
   expect(await type('new', `${restore} --spool ${join(usb, 'spool')}`)).toContain(
     'is the newest database of shop: version 43',
   );
-  addLine('new', fresh);
+  addLines('new', fresh);
   await type('new', check);
   const second = await startNode('new');
   await pay(second, 10);
@@ -226,7 +229,7 @@ async function replicateOnePayment(replica: string): Promise<void> {
   const [setUp = '', , name = '', snapshot = ''] = commandsOf(INSTALL);
   const pin = found(await type('first', setUp), /shop=([0-9a-f]{64})/);
   const { address } = await startReplica(replica.replace('PIN', pin), 0);
-  addLine('first', await type('first', name.replace('HOST:PORT=PIN', address)));
+  addLines('first', await type('first', name.replace('HOST:PORT=PIN', address)));
   makeDatabase('first');
   await type('first', snapshot);
   const node = await startNode('first');
