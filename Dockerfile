@@ -1,8 +1,8 @@
 # The image of `ledgerhold`: docker build --tag ledgerhold .
-# BASE needs Debian's apt, Node.js 24 and npm.
+# BASE needs Debian's apt, Node.js 26 and npm.
 ARG BASE=default
 # Debian 13 has kubectl 1.32, and Debian 12 only 1.20. Dependabot follows this line, but no variable.
-FROM node:24-trixie-slim AS default
+FROM node:26-trixie-slim AS default
 
 FROM ${BASE} AS build
 WORKDIR /opt/ledgerhold

@@ -33,7 +33,7 @@ const swcOptions = {
   sourceMaps: 'inline',
   inlineSourcesContent: false,
   jsc: {
-    target: 'es2023',
+    target: 'esnext',
     parser: { syntax: 'typescript' },
     output: { preamble: `const { ${CONSTANT_GLOBALS} } = globalThis;` },
   },

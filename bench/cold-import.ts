@@ -52,7 +52,7 @@ function bundleBareS3Client(outfile: string): string {
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     format: 'esm',
     mainFields: ['module', 'main'],
     minify: true,

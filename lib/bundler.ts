@@ -10,7 +10,7 @@ const ESM_BUNDLE_OPTIONS = {
   absWorkingDir: ROOT,
   bundle: true,
   platform: 'node',
-  target: 'node22.15',
+  target: 'node24',
   format: 'esm',
   // With `main` first esbuild takes the SDK's CommonJS, which fails with "Dynamic require of node:https".
   mainFields: ['module', 'main'],

@@ -62,7 +62,7 @@ const getCliBundleOptions = (dependencies: readonly string[], outdir: string): B
   chunkNames: 'chunks/[name]-[hash]',
   platform: 'node',
   format: 'esm',
-  target: 'node22.15',
+  target: 'node26',
   // The inlined AWS clients are CommonJS.
   banner: {
     js: "#!/usr/bin/env node\nconst require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);",
@@ -133,7 +133,7 @@ const getCdkBundleOptions = (peers: readonly string[], outdir: string): BuildOpt
   format: 'cjs',
   alias: JSONC_ALIAS,
   define: { 'import.meta.dirname': '__dirname' },
-  target: 'node22.15',
+  target: 'node26',
   keepNames: true,
   external: peers.flatMap((name) => [name, `${name}/*`]),
   legalComments: 'linked',

@@ -4,8 +4,8 @@
 set -eu
 home="${LEDGERHOLD_CACHE:-$HOME/.cache/ledgerhold}/chart-tools"
 helm=4.2.0
-operator=0.85.0
-python_packages='kubernetes-validate==1.37.0 check-jsonschema==0.39.0'
+operator=0.96.0
+python_packages='kubernetes-validate==1.37.0 check-jsonschema==0.40.0'
 linter=dockerfile-utils@0.16.3
 wanted="$helm $operator $python_packages $linter"
 [ "$(cat "$home/installed" 2>/dev/null)" = "$wanted" ] && exit 0

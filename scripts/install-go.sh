@@ -2,7 +2,7 @@
 # Prints the folder of a `go` that can build versitygw and geth. Go 1.21 and later fetch the toolchain that a module
 # asks for by themselves; for an older one, such as Debian 12's, this fetches it from the Go module proxy.
 set -eu
-version=1.26.8
+version=1.27.5
 command -v go >/dev/null || { echo "Go is not installed: see https://go.dev/doc/install" >&2; exit 1; }
 if [ -n "$(go env GOTOOLCHAIN)" ]; then
   dirname "$(command -v go)"

@@ -2,7 +2,7 @@
 # Installs the emulators of Azure Blob (Azurite) and Google Cloud Storage (fake-gcs-server) into the machine's cache,
 # unless they are there. Needs npm and Go.
 set -eu
-azurite=3.37.0
+azurite=3.38.0
 fake_gcs=v1.56.1
 cache="${LEDGERHOLD_CACHE:-$HOME/.cache/ledgerhold}"
 mkdir -p "$cache/bin" "$cache/azurite"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds versitygw, the real S3 server of the longer suites, into the machine's cache, unless it is there. Needs Go.
 set -eu
-version=v1.8.0
+version=v1.12.0
 bin="${LEDGERHOLD_CACHE:-$HOME/.cache/ledgerhold}/bin"
 go_folder=$(sh "$(dirname "$0")/install-go.sh")
 PATH="$go_folder:$PATH"

@@ -1,7 +1,7 @@
 // Lists what users' programs can depend on, one item a line. `test/fixtures/released/*/interface.txt` records them.
 import { join } from 'node:path';
 import type { CloudAssembly } from 'aws-cdk-lib/cx-api';
-import { API, SymbolFlags, type Type, type Symbol as TypeSymbol } from 'typescript/unstable/sync';
+import { API, SymbolFlags, type Type, type Symbol as TypeSymbol } from 'typescript/sync';
 import type * as z from 'zod';
 
 type Schema = z.core.JSONSchema.JSONSchema;
@@ -30,7 +30,7 @@ export const listOutputItems = (example: string, { stacks }: CloudAssembly): str
 export function listCdkItems(root: string): string[] {
   const api = new API({ cwd: root });
   try {
-    const [project] = api.updateSnapshot({ openProjects: [join(root, 'tsconfig.cdk.json')] }).getProjects();
+    const [project] = api.createSnapshot({ openProjects: [join(root, 'tsconfig.cdk.json')] }).getProjects();
     const file = project?.program.getSourceFile(join(root, 'lib/cdk.ts'));
     const module = file && project?.checker.getSymbolAtLocation(file);
     if (project === undefined || module === undefined) throw new Error(`${root} has no module lib/cdk.ts`);

@@ -34,7 +34,7 @@ jobs:
     runs-on: ubuntu-24.04
     # Debian and root, as the gate is developed. Some tests mount file systems and run commands as other users.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --security-opt seccomp=unconfined
     timeout-minutes: ${{ matrix.run == 'gate' && 120 || 240 }}
     steps:
@@ -44,6 +44,9 @@ jobs:
           # The long run builds the previous release from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       # For scripts/install-conda-servers.sh.
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -82,7 +85,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci --no-audit --no-fund
       - run: node dist/ledgerhold.js --version
       - run: npm run test:laptop

@@ -80,7 +80,7 @@ async function measureReferenceProtocol(folder: string): Promise<number[]> {
     header.writeUInt32BE(payload.length + 4, 1);
     socket.write(header);
     socket.write(payload);
-    for (let received = 0; received < 9; ) received += ((await once(socket, 'data')) as [Buffer])[0].length;
+    for (let received = 0; received < 9;) received += ((await once(socket, 'data')) as [Buffer])[0].length;
   });
   socket.destroy();
   return times;

@@ -32,7 +32,7 @@ async function serveReferenceProtocol(folder: string): Promise<number> {
   const file = openSync(join(folder, 'reference'), 'w');
   const server = createServer((socket) => {
     let bytes = Buffer.alloc(0);
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       bytes = Buffer.concat([bytes, chunk]);
       while (bytes.length >= 5 && bytes.length >= 5 + bytes.readUInt32BE(1)) {
         const end = 5 + bytes.readUInt32BE(1);

@@ -10,8 +10,7 @@ import { createWallets } from './wallets.ts';
  * then drops the participant's tables.
  */
 export type ToyRequest =
-  | { readonly action?: 'read' | 'destroy' }
-  | { readonly action: 'run'; readonly seconds: number };
+  { readonly action?: 'read' | 'destroy' } | { readonly action: 'run'; readonly seconds: number };
 
 export interface ToyState {
   /** The participant's ledger end. */

@@ -79,7 +79,7 @@ export class ReplicaStack extends Stack {
     const install = [
       'set -eu',
       `aws s3 cp ${program.s3ObjectUrl} /opt/ledgerhold.tgz --region ${this.region}`,
-      'dnf install -y nodejs24 nodejs24-npm',
+      'dnf install -y nodejs26 nodejs26-npm',
       'npm install --global --prefix /usr/local /opt/ledgerhold.tgz',
       'id ledgerhold-replica || useradd --system --home-dir /var/lib/ledgerhold-replica ledgerhold-replica',
       ...unit('ledgerhold-replica', { 'shop=PIN': `${name}=${pin}` }),

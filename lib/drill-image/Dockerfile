@@ -1,8 +1,8 @@
 # The tasks that test restores. Their context is made when the stack is: this file, and the bundled program.
-ARG CLIENT_IMAGE=node:24-bookworm-slim
+ARG CLIENT_IMAGE=node:26-bookworm-slim
 
 # Node.js with its libraries and their loader, because a client's image may have another C library.
-FROM node:24-bookworm-slim AS runtime
+FROM node:26-bookworm-slim AS runtime
 SHELL ["/bin/bash", "-o", "pipefail", "-c"]
 RUN mkdir /runtime && ldd /usr/local/bin/node | grep -o '/[^ ]*' | xargs cp -L -t /runtime /usr/local/bin/node
 
@@ -15,7 +15,7 @@ WORKDIR /tmp
 ENTRYPOINT ["/ledgerhold/ld-linux-x86-64.so.2", "--library-path", "/ledgerhold", "/ledgerhold/node", "/ledgerhold/index.mjs"]
 
 # A dump is restored into its server's own version, with its own locale.
-FROM node:24-bookworm-slim AS sets
+FROM node:26-bookworm-slim AS sets
 RUN export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 \
   && apt-get update \
   && apt-get install --yes --no-install-recommends ca-certificates postgresql-common locales-all \

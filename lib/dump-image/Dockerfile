@@ -1,5 +1,5 @@
 # The task that dumps one database. Its context is made when the stack is: this file, and the program as one file.
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 
 # From PostgreSQL's own packages every version that a server may have: a dump is taken by the server's own pg_dump.
 RUN export DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 \

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Duration, Stage } from 'aws-cdk-lib';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
-import { Architecture, type CfnFunction, Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda';
+import { Architecture, type CfnFunction, Code, Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { JitterType, JsonPath, TaskInput, Timeout } from 'aws-cdk-lib/aws-stepfunctions';
 import { LambdaInvoke } from 'aws-cdk-lib/aws-stepfunctions-tasks';
@@ -26,6 +26,7 @@ import { refuseChangedArn } from '../permissions/roles.ts';
 import { PropsInvalid } from '../props-invalid.ts';
 import { containsToken } from './contains-token.ts';
 import { findFunctionSettings } from './function-settings.ts';
+import { NODE_RUNTIME } from './runtime.ts';
 import { buildSettingsVariable } from './settings-variable.ts';
 import { buildJsonPathPayload, type Ref } from './state-ref.ts';
 
@@ -144,7 +145,7 @@ export class StepLambda<const S extends AnyStep> extends Construct {
     this.lambda = new LambdaFunction(this, 'Function', {
       role,
       logGroup,
-      runtime: Runtime.NODEJS_24_X,
+      runtime: NODE_RUNTIME,
       architecture: Architecture.ARM_64,
       code: this.#buildCode(variable?.name),
       handler: 'index.handler',

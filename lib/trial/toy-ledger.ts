@@ -14,7 +14,7 @@ import { Rule, RuleTargetInput, Schedule } from 'aws-cdk-lib/aws-events';
 import { LambdaFunction } from 'aws-cdk-lib/aws-events-targets';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { Key } from 'aws-cdk-lib/aws-kms';
-import { Code, type FunctionOptions, FunctionUrlAuthType, Function as Lambda, Runtime } from 'aws-cdk-lib/aws-lambda';
+import { Code, type FunctionOptions, FunctionUrlAuthType, Function as Lambda } from 'aws-cdk-lib/aws-lambda';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import * as rds from 'aws-cdk-lib/aws-rds';
 import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
@@ -25,6 +25,7 @@ import { allowVpcAttachment } from '../network/private-network.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { allowLogging } from '../permissions/grants.ts';
 import type { ComponentProps } from '../props.ts';
+import { NODE_RUNTIME } from '../steps/runtime.ts';
 import { INSTANCES_CONTEXT } from './names.ts';
 
 const USER = 'toy';
@@ -132,7 +133,7 @@ export class ToyLedger extends Construct {
     return new Lambda(scope, 'Function', {
       role,
       logGroup,
-      runtime: Runtime.NODEJS_24_X,
+      runtime: NODE_RUNTIME,
       code: Code.fromAsset(outdir),
       handler: 'index.handler',
       timeout: Duration.minutes(1),

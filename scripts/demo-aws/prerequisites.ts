@@ -9,7 +9,7 @@ import { DemoUnavailable } from './errors.ts';
 
 export const PROGRAM = join(ROOT, 'dist/ledgerhold.js');
 
-const PYTHON_CHECK = 'import sys, ensurepip, venv; sys.exit(sys.version_info < (3, 10))';
+const PYTHON_CHECK = 'import sys, ensurepip, venv; sys.exit(sys.version_info < (3, 15))';
 const INSTALL_TIMEOUT_SECONDS = 1200;
 
 const succeeds = async (...argv: readonly string[]): Promise<boolean> =>
@@ -48,8 +48,8 @@ export async function installEmulatorIfNeeded(signal: AbortSignal): Promise<stri
   }
   if (!(await succeeds('python3', '-c', PYTHON_CHECK))) {
     throw new DemoUnavailable(
-      'the emulator needs Python 3.10 or later, with venv, as python3 on PATH',
-      'Install it (Debian: apt install python3-venv). `npm start` needs no Python.',
+      'the emulator needs Python 3.15 or later, with venv, as python3 on PATH',
+      'Install it. `npm start` needs no Python.',
     );
   }
   console.error('Installing the emulator with pip; this happens only once.');

@@ -48,7 +48,7 @@ export async function startEmulator({ python, args, env, ready, signal, ...given
   const [port = 0] = given.port === undefined ? await reserveFreePorts(1) : [given.port];
   const home = await mkdtemp(join(tmpdir(), 'ledgerhold-emulator-'));
   const removeHome = () => rm(home, { recursive: true, force: true, maxRetries: 5 });
-  // Its Lambdas must find Node 24.
+  // Its Lambdas must find Node 26.
   const PATH = [BIN, process.env['PATH']].join(delimiter);
   const environment = { PATH, HOME: home, TMPDIR: home, PYTHONDONTWRITEBYTECODE: '1' };
   try {

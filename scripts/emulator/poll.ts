@@ -11,7 +11,7 @@ export async function waitFor<T>(
   signal?: AbortSignal,
   minutes = TIMEOUT_MINUTES,
 ): Promise<T> {
-  for (const deadline = performance.now() + minutes * 60_000; performance.now() < deadline; ) {
+  for (const deadline = performance.now() + minutes * 60_000; performance.now() < deadline;) {
     const start = performance.now();
     const found = await look();
     if (found !== undefined) return found;

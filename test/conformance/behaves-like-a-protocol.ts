@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { FactAnswer, FactRow, Facts } from '../../src/core/sets/facts.ts';
 import { sortIntoWaves } from '../../src/core/sets/waves.ts';
 import type { Protocol } from '../../src/protocols/protocol.ts';
@@ -50,8 +50,8 @@ export function behavesLikeAProtocol(protocol: Protocol, samples: Readonly<Recor
       expect(loses.length * Object.keys(after).length).toBeGreaterThan(0);
     });
 
-    test('parsing ledger offsets from any database response never throws, and never gives a wrong number', () => {
-      fc.assert(
+    test('parsing ledger offsets from any database response never throws, and never gives a wrong number', async () => {
+      await fc.assert(
         fc.property(fc.constantFrom(...declared), createFactsArbitrary(protocol), (role, facts) => {
           const reading = protocol.positions.read(role, facts);
           if (reading.status !== 'known') return;

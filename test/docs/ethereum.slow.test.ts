@@ -21,7 +21,7 @@ async function mineChain(binary: string) {
   const blocks: Buffer[] = [];
   try {
     await sendTransactions(node, 3);
-    for (const head = Number(await node.ask('eth_blockNumber')); blocks.length <= head; ) {
+    for (const head = Number(await node.ask('eth_blockNumber')); blocks.length <= head;) {
       const block = await node.ask('debug_getRawBlock', `0x${blocks.length.toString(16)}`);
       blocks.push(Buffer.from(String(block).slice(2), 'hex'));
     }

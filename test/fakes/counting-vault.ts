@@ -42,7 +42,7 @@ export class CountingVault extends MemoryVault {
   }
 
   override async *list(prefix: string, startAfter = ''): AsyncIterable<StoredObject> {
-    for (let after: string | undefined = startAfter; after !== undefined; ) {
+    for (let after: string | undefined = startAfter; after !== undefined;) {
       this.requests += 1;
       const { keys, isTruncated } = this.listPage(prefix, after, KEYS_PER_PAGE);
       for (const key of keys) if (this.objects.has(key)) yield this.#describe(key);
@@ -77,7 +77,7 @@ export class CountingVault extends MemoryVault {
 
   #countKeysUpTo(key: string): number {
     let low = 0;
-    for (let high = this.#keys.length; low < high; ) {
+    for (let high = this.#keys.length; low < high;) {
       const middle = (low + high) >> 1;
       if ((this.#keys[middle] ?? '') <= key) low = middle + 1;
       else high = middle;

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { run as retainNode } from '../../lambdas/retain-node/run.ts';
 import { NodeName } from '../../src/core/names.ts';
 import { getProtocol } from '../../src/protocols/registry.ts';
@@ -115,7 +115,7 @@ async function play({
 }
 
 (hasHistory ? test : test.skip)('on a healthy vault, every policy keeps all that 0.7.0 keeps', async () => {
-  const samples = fc.sample(scenarios, 40);
+  const samples = await fc.sample(scenarios, { numRuns: 40 });
   const played = [];
   for (const scenario of samples) played.push(await play(scenario));
   const released = runRelease(played.map(({ request }) => request));

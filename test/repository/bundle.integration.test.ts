@@ -21,7 +21,7 @@ describe('the CLI’s bundle', () => {
     dir = mkdtempSync(join(tmpdir(), 'ledgerhold-bundle-'));
     writeFileSync(
       join(dir, 'package.json'),
-      JSON.stringify({ name: 'ledgerhold', version: '9.9.9', type: 'module', engines: { node: '>=22.15' } }),
+      JSON.stringify({ name: 'ledgerhold', version: '9.9.9', type: 'module', engines: { node: '>=26' } }),
     );
     // Through a file: the list is larger than the megabyte that `execFileSync` takes from a pipe.
     const listFile = join(dir, 'outputs.json');

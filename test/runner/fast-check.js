@@ -1,9 +1,7 @@
-// oxlint-disable import/no-default-export -- As in the package.
 // jest.config.js gives tests this module for `fast-check`, so that every property uses the seed that Jest prints.
 import { jest } from '@jest/globals';
-import fc from '../../node_modules/fast-check/lib/fast-check.js';
+import { configureGlobal } from '../../node_modules/fast-check/lib/fast-check.js';
 
-fc.configureGlobal({ seed: jest.getSeed() });
+configureGlobal({ seed: jest.getSeed() });
 
 export * from '../../node_modules/fast-check/lib/fast-check.js';
-export default fc;

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LedgerholdError } from '../../src/core/errors.ts';
 import { TIMES } from './seeds.ts';
 
@@ -55,7 +55,7 @@ export function testWithDamage(
   test(`reading ${name} ends with a result or one of our errors, however it is damaged`, async () => {
     const whole = Buffer.from(await sample());
     expect(await parse(Buffer.from(whole))).toBeDefined();
-    const property = fc.asyncProperty(damage(whole), async (bytes) => {
+    const property = fc.property(damage(whole), async (bytes) => {
       try {
         await parse(Buffer.from(bytes));
       } catch (error) {

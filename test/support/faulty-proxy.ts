@@ -5,13 +5,7 @@ import { serve } from './loopback.ts';
 
 /** A fault for one request. With `after` or `in the answer`, the server has already executed the request. */
 export type ProxyFault =
-  | 'busy'
-  | 'busy after'
-  | 'cut'
-  | 'cut after'
-  | 'cut in the answer'
-  | 'error in 200'
-  | 'error in 200 after';
+  'busy' | 'busy after' | 'cut' | 'cut after' | 'cut in the answer' | 'error in 200' | 'error in 200 after';
 
 export const PROXY_FAULTS: readonly ProxyFault[] = [
   ...(['busy', 'busy after', 'cut', 'cut after', 'cut in the answer'] as const),

@@ -30,7 +30,7 @@ const POLL_TIMEOUT_MS = 300_000;
  * processor time for the awaited work.
  */
 export async function pollUntilDefined<T>(probe: () => Promise<T | undefined>, what: string, pauseMs = 2): Promise<T> {
-  for (const end = performance.now() + POLL_TIMEOUT_MS; ; ) {
+  for (const end = performance.now() + POLL_TIMEOUT_MS; ;) {
     const start = performance.now();
     const found = await probe();
     if (found !== undefined) return found;

@@ -40,7 +40,7 @@ export class VirtualTime implements Timer {
       isPending = false;
     };
     work.then(markSettled, markSettled);
-    for (let idle = 0; isPending; ) {
+    for (let idle = 0; isPending;) {
       await new Promise((resolve) => setImmediate(resolve));
       if (!isPending) break;
       const next = [...this.#waiting].reduce<{ at: number; wake: () => void } | undefined>(

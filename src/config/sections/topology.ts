@@ -47,7 +47,7 @@ function describeInvalidReadsReference(
 /** Returns the path of `reads` references from a component back to itself, or undefined if there is no cycle. */
 function findCycle(startComponent: string, components: readonly ConfiguredComponent[]): string[] | undefined {
   const path = [startComponent];
-  for (let next = startComponent; path.length <= components.length + 1; ) {
+  for (let next = startComponent; path.length <= components.length + 1;) {
     const source = components.find(({ component }) => component === next)?.reads;
     if (source === undefined) return undefined;
     path.push(source);

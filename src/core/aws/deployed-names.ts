@@ -13,13 +13,7 @@ import type { SnapshotKind } from '../snapshots/snapshots.ts';
  * delivery, the drills, the reports, and the members' API.
  */
 type StackKind =
-  | 'Second'
-  | 'Delivery'
-  | 'Drills'
-  | 'MemberApi'
-  | 'Reports'
-  | { readonly group: number }
-  | { readonly chain: string };
+  'Second' | 'Delivery' | 'Drills' | 'MemberApi' | 'Reports' | { readonly group: number } | { readonly chain: string };
 
 /** Builds a stack name of at most 82 characters. CloudFormation allows 128, is case-sensitive and forbids `_`. */
 export function getStackName(network: string, stackKind: StackKind): string {

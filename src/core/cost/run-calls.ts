@@ -19,7 +19,7 @@ export function* simulateEnteredStates(
   outerItemIndex = 0,
 ): Generator<AslState> {
   const visits = new Map<string, number>();
-  for (let name: string | undefined = StartAt; name !== undefined; ) {
+  for (let name: string | undefined = StartAt; name !== undefined;) {
     const state: AslState | undefined = States[name];
     const visit: number = (visits.get(name) ?? 0) + 1;
     if (state === undefined || visit > MAX_VISITS) throw new RangeError(`the run never leaves ${name}`);

@@ -97,7 +97,7 @@ function simulateRetention(
   const gapAge = Math.max(1, Math.floor(((maxGapHours ?? Infinity) * 3600) / everySeconds));
 
   const ages = new Set([toAge(Math.max(0, keepLast - 1) * everySeconds), pinnedAge ?? 0]);
-  for (let age = 0; age <= oldestAge; ) {
+  for (let age = 0; age <= oldestAge;) {
     ages.add(age);
     const dayBefore = Math.ceil(((Math.floor((age * everySeconds) / DAY) + 1) * DAY) / everySeconds);
     age = age < anchoredAge ? Math.min(dayBefore, age + gapAge) : dayBefore;

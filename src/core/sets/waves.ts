@@ -99,7 +99,7 @@ const mapToRecord = <Name extends string, T, U>(map: ReadonlyMap<Name, T>, trans
 /** Kahn's algorithm, layer by layer: components whose predecessors are all done come next. */
 function sortTopologicallyIntoLayers<T>(predecessors: ReadonlyMap<T, readonly T[]>): T[][] {
   const done: T[][] = [];
-  for (let waiting = [...predecessors.keys()]; waiting.length > 0; ) {
+  for (let waiting = [...predecessors.keys()]; waiting.length > 0;) {
     const still = new Set(waiting);
     const ready = waiting.filter((each) => !predecessors.get(each)?.some((earlier) => still.has(earlier)));
     // Only a wrong `after` can cause this.

@@ -110,7 +110,7 @@ async function downloadDatabase(channel: RequestChannel, path: string): Promise<
   try {
     const state = parseJsonBody<NewestState>(await channel.request(encodeFrame(KIND.rebuild), KIND.document));
     const hash = createHash('sha256');
-    for (let at = 0; at < state.size; ) {
+    for (let at = 0; at < state.size;) {
       const position = Buffer.alloc(8);
       position.writeBigUInt64BE(BigInt(at));
       const chunk = await channel.request(encodeFrame(KIND.read, position), KIND.chunk);
@@ -133,7 +133,7 @@ async function downloadDatabase(channel: RequestChannel, path: string): Promise<
 async function uploadDatabase(channel: RequestChannel, path: string): Promise<number> {
   await using file = await open(path);
   const chunk = Buffer.alloc(UPLOAD_CHUNK_BYTES);
-  for (let read = 1; read > 0; ) {
+  for (let read = 1; read > 0;) {
     read = (await file.read(chunk)).bytesRead;
     if (read > 0) await channel.request(encodeFrame(KIND.upload, chunk.subarray(0, read)), KIND.done);
   }

@@ -22,7 +22,7 @@ export const packWrite = (write: AnyWrite): Buffer =>
 
 /** Yields one statement at a time, as there can be millions. Throws `BadLength` if the bytes end too early. */
 export function* unpackStatements(packed: Buffer): Generator<string> {
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const start = at + 4;
     at = start > packed.length ? start : start + packed.readUInt32BE(at);
     if (at > packed.length) throw new BadLength('the last statement is cut off');

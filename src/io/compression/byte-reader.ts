@@ -51,7 +51,7 @@ export function createByteReader(
     return bytes;
   }
   async function* readChunks(size: number, structureName: string): AsyncGenerator<Uint8Array> {
-    for (let left = size; left > 0; ) {
+    for (let left = size; left > 0;) {
       await peek(1, structureName);
       const part = consumeBuffered(left);
       left -= part.length;

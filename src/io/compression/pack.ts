@@ -132,7 +132,7 @@ async function* streamFileBytes(source: FolderSource, path: string, size: number
   };
   let ahead: Promise<Buffer> | undefined;
   try {
-    for (let at = 0, next = readNextFileBlock(0); at < size; ) {
+    for (let at = 0, next = readNextFileBlock(0); at < size;) {
       const bytes = await next;
       at += bytes.length;
       if (at < size) {

@@ -89,7 +89,7 @@ const IGNORED_PAX_KEYS = new Set(['mtime', 'atime', 'ctime', 'uid', 'gid', 'unam
 /** Reads lines of `length key=value`. The length is that of the whole line. */
 function parsePaxAttributes(bytes: Buffer, archiveOffset: number): { name?: string; size?: number } {
   const found: { name?: string; size?: number } = {};
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const [start = '', length, key = ''] = /^(\d+) ([^=\n]+)=/.exec(bytes.toString('latin1', from, from + 200)) ?? [];
     const end = from + Number(length);
     const value = bytes.toString('utf8', from + start.length, end - 1);

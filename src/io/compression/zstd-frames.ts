@@ -46,7 +46,7 @@ export function createZstdFrameReader(input: ByteReader): ZstdFrameReader {
     const { length, checksum } = await peekFrameHeader(input);
     const start = input.getOffset();
     yield* input.readChunks(length, 'a block');
-    for (let last = false; !last; ) {
+    for (let last = false; !last;) {
       const block = (await input.peek(3, 'a block')).readUIntLE(0, 3);
       wasEmpty ||= block === EMPTY_LAST && input.getOffset() === start + length;
       if (wasEmpty && start > 0) throw new CompressionDamaged(`byte ${start}: an empty zstd frame`);

@@ -94,7 +94,7 @@ export function hashStream(source: AsyncIterable<Uint8Array>): HashedStream {
     let hashing: Promise<HashedBlock> | undefined;
     try {
       for await (const bytes of source) {
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           if (used === BLOCK_BYTES) {
             const spare = (await hashing)?.block ?? allocateBlock();
             hasher ??= acquireThreadHasher(MAX_THREADS) ?? createLocalHasher();

@@ -15,7 +15,7 @@ const LOOPBACK_HOSTS = ['localhost', '*.localhost', '127.0.0.1', '::1', '[::1]']
  * Reads `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`, in lower or upper case. Undefined without a proxy. `NO_PROXY` works
  * as in curl and Go, also with networks (`10.0.0.0/8`) and bare domains, which Node does not support.
  */
-export function readProxySettings(env: NodeJS.ProcessEnv, nodeVersion = process.versions.node): Proxy | undefined {
+export function readProxySettings(env: NodeJS.ProcessEnv): Proxy | undefined {
   const [http, https, none] = ['http_proxy', 'https_proxy', 'no_proxy'].map((name) => getProxyVariable(env, name));
   if (http === undefined && https === undefined) return undefined;
   const bypassed = [...LOOPBACK_HOSTS, ...(none ?? '').split(/[\s,]+/).flatMap(toNodeNoProxyEntries)];
@@ -23,9 +23,7 @@ export function readProxySettings(env: NodeJS.ProcessEnv, nodeVersion = process.
     const proxy = url.protocol === 'https:' ? https : http;
     if (proxy === undefined || bypassed.some((entry) => matchesNoProxyEntry(entry, url))) return '';
     const name = URL.parse(ensureScheme(proxy))?.host ?? 'that cannot be read';
-    return isProxyCapableNodeVersion(nodeVersion)
-      ? ` through the proxy ${name}`
-      : ` without the proxy ${name}: Node ${nodeVersion} does not support proxies, but 22.21 and 24.5 do`;
+    return ` through the proxy ${name}`;
   };
   return {
     variables: {
@@ -71,11 +69,6 @@ function matchesNoProxyEntry(entry: string, { hostname, host }: URL): boolean {
   const [first = '', last = ''] = entry.split('-');
   if (![hostname, first, last].every(isIPv4)) return false;
   return parseIpv4(first) <= parseIpv4(hostname) && parseIpv4(hostname) <= parseIpv4(last);
-}
-
-function isProxyCapableNodeVersion(nodeVersion: string): boolean {
-  const [major = 0, minor = 0] = nodeVersion.split('.').map(Number);
-  return major > 24 || (major === 24 && minor >= 5) || (major === 22 && minor >= 21);
 }
 
 /** Removes user and password from the URLs in a message. Node's proxy errors include them. */

@@ -7,8 +7,7 @@ import { crc32 } from 'node:zlib';
 type Member = readonly [owner: string, name: string, descriptor: string];
 
 export type Instruction =
-  | readonly ['ldc_w', string]
-  | readonly ['getstatic' | 'invokevirtual' | 'invokestatic', ...Member];
+  readonly ['ldc_w', string] | readonly ['getstatic' | 'invokevirtual' | 'invokestatic', ...Member];
 
 const OPCODES = { ldc_w: 0x13, return: 0xb1, getstatic: 0xb2, invokevirtual: 0xb6, invokestatic: 0xb8 };
 const TAGS = { utf8: 1, class: 7, string: 8, field: 9, method: 10, nameAndType: 12 };

@@ -51,7 +51,7 @@ function writeAllSync(
   recordWriteError: (error: Error) => void,
 ): Error | undefined {
   try {
-    for (let rest = Buffer.from(text); rest.length > 0; ) rest = rest.subarray(writeSync(fd, rest));
+    for (let rest = Buffer.from(text); rest.length > 0;) rest = rest.subarray(writeSync(fd, rest));
     return undefined;
   } catch (error) {
     if (!(error instanceof Error)) throw error;

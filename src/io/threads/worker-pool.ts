@@ -5,9 +5,7 @@ import { startThread } from './thread.ts';
 
 /** A worker thread's messages about its task. Class instances cannot be sent, so a failure carries the error's name. */
 export type WorkerMessage<Result> =
-  | { readonly progress: number }
-  | { readonly result: Result }
-  | { readonly failed: WorkerFailure };
+  { readonly progress: number } | { readonly result: Result } | { readonly failed: WorkerFailure };
 
 export interface WorkerFailure {
   readonly name: string;

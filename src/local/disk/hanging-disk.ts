@@ -32,7 +32,7 @@ export async function withHangingDiskGuard<T>(
   const working = work(AbortSignal.any([signal, ended.signal]));
   const rejectWhenDiskHangs = async (): Promise<never> => {
     let isWaiting = false;
-    for (let silentSeconds = 0; silentSeconds < IDLE_TIMEOUT_MINUTES * 60; ) {
+    for (let silentSeconds = 0; silentSeconds < IDLE_TIMEOUT_MINUTES * 60;) {
       await ports.pause(PROBE_SECONDS, ended.signal);
       silentSeconds = isWaiting ? silentSeconds + PROBE_SECONDS : 0;
       if (isWaiting) continue;

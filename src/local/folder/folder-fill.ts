@@ -57,7 +57,7 @@ async function writeAndSync(
 
 /** Writes the block in as few calls as possible: each one waits for a thread of the pool. */
 async function writeAll(file: FileHandle, block: Uint8Array): Promise<void> {
-  for (let done = 0; done < block.length; ) {
+  for (let done = 0; done < block.length;) {
     const { bytesWritten } = await file.write(block, done, block.length - done);
     done += bytesWritten;
   }

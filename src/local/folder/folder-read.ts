@@ -23,7 +23,7 @@ export async function* readObject(
   try {
     const { from, to } = clampToHalfOpenRange(stats.size, range);
     let buffer: Buffer | undefined;
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const length = Math.min(BLOCK_BYTES, to - at);
       if (buffer === undefined || !reuseBuffer) buffer = Buffer.allocUnsafeSlow(length);
       const { bytesRead } = await translateDiskErrors(tree.root, file.read(buffer, 0, length, at));
@@ -94,7 +94,7 @@ export async function* listObjects(tree: FolderTree, prefix: string, startAfter 
   // The next entry is on top. A batch spans folders, because most of them hold only a file or two.
   const stack: Entry[] = (await listFolder(prefix.slice(0, prefix.lastIndexOf('/') + 1))).reverse();
   // Batches start with one entry and grow once an object is reached, because many callers need only the first.
-  for (let size = 1; stack.length > 0; ) {
+  for (let size = 1; stack.length > 0;) {
     const batch = stack.splice(-size).reverse();
     const parts = Array.from({ length: Math.ceil(batch.length / PART) }, (_, n) =>
       batch.slice(n * PART, (n + 1) * PART),

@@ -55,7 +55,7 @@ export async function auditVault(request: AuditRequest, options: AuditOptions = 
   const nodes = await mapNodes(all.values(), (node) => readExpectedNode(limited, node));
   const listing = { ...request, nodes, isExplained: await loadExplanations(request, nodes) };
   const start = { after: '', seenUntil: 0, settledUntil: previous?.settledUntil, losses: [], faults: [], logs: {} };
-  for (let progress: AuditProgress = options.unfinished ?? start; ; ) {
+  for (let progress: AuditProgress = options.unfinished ?? start; ;) {
     const listed = await continueListing(listing, progress, options.deadline ?? Infinity);
     if (listed.after !== '') return { audit: previous, unfinished: listed };
     const since = keepEarliest(listed.losses)[0]?.changedAt;

@@ -30,7 +30,7 @@ export async function findReplacedFinalBlocks(
   const hashes = await readBlockHashes(openChainFile(vault, oldest.node, oldest.file).blocks);
   let first = oldest.start.number;
   // Binary search for the first replaced block: if a block's hash still matches, so do those of all earlier blocks.
-  for (let differs = oldest.end.number; first < differs; ) {
+  for (let differs = oldest.end.number; first < differs;) {
     const middle = Math.floor((first + differs) / 2);
     const [now] = await monitor.fetchHashes([middle], signal);
     if (now !== undefined && now === hashes.get(middle)) first = middle + 1;

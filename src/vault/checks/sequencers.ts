@@ -177,7 +177,7 @@ async function findOlderBackups(
   newest: readonly BackedUpSequencer[],
   inspector: Inspector,
 ): Promise<readonly BackedUpSequencer[] | undefined> {
-  for (let chosen = newest; ; ) {
+  for (let chosen = newest; ;) {
     const problem = findProblem(chosen);
     if (problem === undefined) return chosen;
 

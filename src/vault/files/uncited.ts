@@ -59,7 +59,7 @@ const KEYS_PER_PAGE = 1000;
 /** Finds objects outside the folders of a vault. These are notes, because the vault does not need them. */
 export async function noteObjectsOutsideVaultLayout(vault: Vault): Promise<Finding[]> {
   const foreign: string[] = [];
-  for (let after: string | undefined = ''; after !== undefined; ) {
+  for (let after: string | undefined = ''; after !== undefined;) {
     const from: string = after;
     after = undefined;
     let listed = 0;
@@ -91,7 +91,7 @@ export async function listNestedVaultPrefixes(vault: Vault): Promise<string[]> {
       found.push(folder);
       continue;
     }
-    for (let after: string | undefined = folder; after !== undefined && folders.length < MAX_FOLDERS_SEARCHED; ) {
+    for (let after: string | undefined = folder; after !== undefined && folders.length < MAX_FOLDERS_SEARCHED;) {
       const from: string = after;
       after = undefined;
       for await (const { key } of vault.list(folder, from === '' ? undefined : from)) {

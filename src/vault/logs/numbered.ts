@@ -179,7 +179,7 @@ async function findLastPageStart(vault: Vault, { keyOf }: NumberedKeys, existing
     low += step;
     step *= 2;
   }
-  for (let high = Math.min(low + step, MAX_SEQ); high - low > DOCUMENTS_PER_PAGE; ) {
+  for (let high = Math.min(low + step, MAX_SEQ); high - low > DOCUMENTS_PER_PAGE;) {
     const middle = low + Math.floor((high - low) / 2);
     if (await exists(middle)) low = middle;
     else high = middle;

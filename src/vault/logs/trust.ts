@@ -51,7 +51,7 @@ export async function resolveTrustedKeys(vault: Vault, pemsOrFingerprints: reado
     if (pem !== undefined) trust.set(computeKeyFingerprint(pem), pem);
   }
   const endorsements = (await listKeys(vault, 'keys/')).flatMap((key) => parseEndorsementKey(key) ?? []);
-  for (let before = -1; before !== trust.size; ) {
+  for (let before = -1; before !== trust.size;) {
     before = trust.size;
     for (const { fingerprint, by } of endorsements) {
       const endorser = trust.get(by);

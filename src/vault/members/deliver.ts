@@ -125,7 +125,7 @@ async function sendMissingObjects(
   memberReadAt: Date,
   bounds: DeliverBounds & Comparing,
 ): Promise<{ readonly share: MemberDeliverySession; readonly damages: readonly unknown[] }> {
-  for (let now = member, count = 0; ; ) {
+  for (let now = member, count = 0; ;) {
     const state = await readDeliveredState(ports.vault, now);
     const share = new MemberDeliverySession(
       ports,

@@ -68,7 +68,7 @@ export async function* readDeliveryUnits(
     }
   };
   try {
-    for (let before = lastDeliveredManifest, found = 0; ; ) {
+    for (let before = lastDeliveredManifest, found = 0; ;) {
       const seq = (before?.seq ?? 0) + 1;
       prefetchUnits(seq, 1);
       const unit = await ahead.shift();

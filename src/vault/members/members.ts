@@ -162,7 +162,7 @@ async function* readVersionsNewestFirst(
   id: string,
   newest: Document<Member> | undefined,
 ): AsyncGenerator<Member> {
-  for (let version = newest; version !== undefined; ) {
+  for (let version = newest; version !== undefined;) {
     yield version.value;
     const { n } = version.value;
     version = n === 1 ? undefined : await requireMemberVersion(vault, id, getMemberKey(id, n - 1));

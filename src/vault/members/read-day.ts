@@ -65,7 +65,7 @@ export async function readBackObjectsOfDay(
     fault,
     ...read,
   });
-  for (let at = 0; at < due.length; ) {
+  for (let at = 0; at < due.length;) {
     ports.signal.throwIfAborted();
     const batch = takeLeadingObjectsWithinBudget(
       due.slice(at, at + READ_CONCURRENCY),

@@ -77,7 +77,7 @@ export function createTwinFinder(vault: Vault, node: string, seqs: readonly numb
  */
 async function isSlotBefore(readSlot: SlotReader, own: number, slot: string): Promise<boolean> {
   const searches: Promise<boolean>[] = [];
-  for (let high = own - 1; high >= 0; ) {
+  for (let high = own - 1; high >= 0;) {
     // Multiples of a power of two, so that neighbors share their samples.
     const step = 2 ** Math.floor(Math.log2(own - high));
     const low = Math.max(0, Math.floor((high - 1) / step) * step);

@@ -11,7 +11,7 @@ export async function* splitIntoBlocks(
   let block: Buffer = Buffer.alloc(0);
   let filled = 0;
   for await (const chunk of withAbortSignal(source, signal)) {
-    for (let taken = 0; taken < chunk.length; ) {
+    for (let taken = 0; taken < chunk.length;) {
       if (filled === 0) block = await getBuffer(index++);
       const part = chunk.subarray(taken, taken + block.length - filled);
       block.set(part, filled);

@@ -121,7 +121,7 @@ async function writeSourceToTransform(
       await startWrite(bytes);
       await written?.promise;
     } else {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const part = bytes.subarray(at, at + BLOCK_BYTES - used);
         getBlock().set(part, used);
         at += part.length;

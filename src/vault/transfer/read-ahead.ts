@@ -95,7 +95,7 @@ async function fillRange(reader: ObjectReader, range: BufferedRange): Promise<vo
 }
 
 async function* drainRange(range: BufferedRange): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < range.received || !range.hasEnded; ) {
+  for (let at = 0; at < range.received || !range.hasEnded;) {
     const chunk = range.buffer.subarray(at, Math.min(range.received, at + CHUNK_BYTES));
     at += chunk.length;
 

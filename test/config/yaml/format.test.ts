@@ -1,13 +1,13 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatConfig } from '../../../src/config/yaml/format.ts';
 import { parseWithSourceMap } from '../../../src/config/yaml/source-map.ts';
 
-test('a written config is read with the same keys and values', () => {
+test('a written config is read with the same keys and values', async () => {
   const unit = fc.constantFrom('a', '<<', '\u00a0', '«', '’', '"', "'", ':', '-', '#', ' ', '\t', '\n', '\\');
   const text = fc.string({ unit, maxLength: 4 });
   const settings = fc.dictionary(text, fc.oneof(text, fc.array(text), fc.dictionary(text, text)));
-  fc.assert(
+  await fc.assert(
     fc.property(settings, (root) => {
       expect(parseWithSourceMap('', formatConfig(root)).root).toEqual(root);
     }),

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ALARMS } from '../../../src/core/alarms/alarms.ts';
 import {
   buildSnapshotCopyId,
@@ -57,25 +57,25 @@ const haveNamesOfTheirOwn = (...things: fc.Arbitrary<Called>[]) =>
 const pair = fc.tuple(network, node);
 
 describe('deployed names never collide', () => {
-  test('CloudFormation stacks for groups of nodes, chains and off-site vaults never share a name', () => {
-    haveNamesOfTheirOwn(
+  test('CloudFormation stacks for groups of nodes, chains and off-site vaults never share a name', async () => {
+    await haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group), ([of, n]) => getStackName(of, { group: n })),
       called('chain', pair, ([of, chain]) => getStackName(of, { chain })),
       called('second vault', placed, (parts) => getSecondVaultStackName(...parts)),
     );
   });
 
-  test('state machines for groups of nodes and for chains never share a name', () => {
-    haveNamesOfTheirOwn(
+  test('state machines for groups of nodes and for chains never share a name', async () => {
+    await haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group), ([of, n]) => getBackupMachineName(of, n)),
       called('chain', pair, ([of, chain]) => getChainMachineName(of, chain)),
     );
   });
 
-  test('alarms for groups of nodes, single nodes and their databases never share a name', () => {
+  test('alarms for groups of nodes, single nodes and their databases never share a name', async () => {
     const alarm = fc.constantFrom('RUN_FAILED', 'PAGE');
     const suffix = fc.constantFrom([], ['1']);
-    haveNamesOfTheirOwn(
+    await haveNamesOfTheirOwn(
       called('group', fc.tuple(network, group, alarm, suffix), ([of, n, which, more]) =>
         getAlarmName(of, ...getGroupNamePart(n), which, ...more),
       ),
@@ -86,25 +86,25 @@ describe('deployed names never collide', () => {
     );
   });
 
-  test('generated IAM role names do not collide, even when compared case-insensitively', () => {
-    haveNamesOfTheirOwn(
+  test('generated IAM role names do not collide, even when compared case-insensitively', async () => {
+    await haveNamesOfTheirOwn(
       called('filler', placed, (parts) => getSecondVaultRoleName(...parts).toLowerCase()),
       called('teller', placed, (parts) => getSnapshotSharingRoleName(...parts).toLowerCase()),
       called('keeper', placed, (parts) => getSecondAccountCopyRoleName(...parts).toLowerCase()),
     );
   });
 
-  test('generated names of KMS aliases, dashboards and secrets never collide', () => {
-    haveNamesOfTheirOwn(called('key', placed, (parts) => getSecondVaultKeyAlias(...parts)));
-    haveNamesOfTheirOwn(called('dashboard', placed, (parts) => getDashboardName(...parts)));
-    haveNamesOfTheirOwn(called('secret', pair, (parts) => getIdentitiesSecretName(...parts)));
+  test('generated names of KMS aliases, dashboards and secrets never collide', async () => {
+    await haveNamesOfTheirOwn(called('key', placed, (parts) => getSecondVaultKeyAlias(...parts)));
+    await haveNamesOfTheirOwn(called('dashboard', placed, (parts) => getDashboardName(...parts)));
+    await haveNamesOfTheirOwn(called('secret', pair, (parts) => getIdentitiesSecretName(...parts)));
   });
 
-  test('names of snapshots and their copies are distinct', () => {
+  test('names of snapshots and their copies are distinct', async () => {
     const slot = fc.constantFrom('2026-11-24T16:00:00Z', '1').map((text) => Slot.parse(text));
     const fence = fc.integer({ min: 1, max: 2 }).map((n) => Fence.parse(n));
     const digest = fc.constantFrom('a', 'b').map((text) => sha256(new TextEncoder().encode(text)));
-    haveNamesOfTheirOwn(
+    await haveNamesOfTheirOwn(
       called('attempt', fc.record({ network, node, component, slot, fence }), (order) =>
         buildSnapshotId(order, sha256),
       ),
@@ -112,7 +112,7 @@ describe('deployed names never collide', () => {
     );
   });
 
-  test('RDS cluster snapshots get unique, valid names of at most 63 characters', () => {
+  test('RDS cluster snapshots get unique, valid names of at most 63 characters', async () => {
     const slot = fc.constantFrom('2026-11-24T16:00:00Z', '1').map((text) => Slot.parse(text));
     const long = (most: number) => fc.integer({ min: 1, max: most }).map((length) => 'n'.repeat(length));
     const attempt = fc.record({
@@ -122,8 +122,8 @@ describe('deployed names never collide', () => {
       slot,
       fence: fc.integer({ min: 1, max: 12 }).map((n) => Fence.parse(n)),
     });
-    haveNamesOfTheirOwn(called('attempt', attempt, (order) => buildSnapshotName('cluster', order, sha256)));
-    fc.assert(
+    await haveNamesOfTheirOwn(called('attempt', attempt, (order) => buildSnapshotName('cluster', order, sha256)));
+    await fc.assert(
       fc.property(attempt, (order) => {
         const name = buildSnapshotName('cluster', order, sha256);
         expect(name).toMatch(/^[a-z](?:-?[a-z0-9]){0,62}$/);
@@ -141,8 +141,8 @@ describe('deployed names never collide', () => {
 describe('IAM grants on snapshot names', () => {
   const order = { component: ComponentName.parse('b'), slot: Slot.parse('s'), fence: Fence.parse(1) };
 
-  test('an IAM grant for one network’s or node’s snapshots covers no other’s', () => {
-    fc.assert(
+  test('an IAM grant for one network’s or node’s snapshots covers no other’s', async () => {
+    await fc.assert(
       fc.property(pair, pair, ([ofNetwork, ofNode], [otherNetwork, otherNode]) => {
         const theirs = buildSnapshotId({ network: otherNetwork, node: otherNode, ...order }, sha256);
         expect(theirs.startsWith(getSnapshotPrefix(ofNetwork))).toBe(ofNetwork === otherNetwork);
@@ -153,9 +153,9 @@ describe('IAM grants on snapshot names', () => {
     );
   });
 
-  test('an IAM grant for one network’s snapshot copies covers no other’s', () => {
+  test('an IAM grant for one network’s snapshot copies covers no other’s', async () => {
     const digest = fc.constantFrom('2', 'second').map((text) => sha256(new TextEncoder().encode(text)));
-    fc.assert(
+    await fc.assert(
       fc.property(network, network, digest, (one, other, reference) => {
         const pattern = new RegExp(`^${getSnapshotCopyPattern(one).replaceAll('?', '.')}$`);
         expect(pattern.test(buildSnapshotCopyId(other, reference))).toBe(one === other);

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { chooseHistoryCover, listOnlyCopies } from '../../../src/core/history/cover.ts';
 import type { HistoryBackup } from '../../../src/core/history/facts.ts';
 import { assessHistory } from '../../../src/core/history/gaps.ts';
@@ -34,9 +34,9 @@ const listKept = (backups: readonly HistoryBackup[]): number[] =>
 const listOffsets = (ranges: readonly Range[]): number =>
   new Set(ranges.flatMap(([bound, end]) => Array.from({ length: end - bound }, (_, n) => bound + n))).size;
 
-test('the cover has every offset that the backups have, and no smaller set of them has', () => {
+test('the cover has every offset that the backups have, and no smaller set of them has', async () => {
   const steps = fc.array(fc.tuple(fc.nat(6), fc.integer({ min: 1, max: 4 })), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (moves) => {
       const ranges: Range[] = [];
       for (const [pruned, added] of moves) {

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { chooseRestorePoints, type RestorableLog } from '../../../src/core/restore/choose-points.ts';
 import { listLiveTimelines } from '../../../src/core/restore/live-timeline.ts';
 import { compareSurvivor } from '../../../src/core/restore/survivors.ts';
@@ -39,13 +39,13 @@ describe('choosing points in time', () => {
     expect(choose(600, logs)).toEqual([600, 100]);
   });
 
-  test('a reader of several sources stays before each of them, whichever is named first', () => {
+  test('a reader of several sources stays before each of them, whichever is named first', async () => {
     const property = fc.property(fc.array(fc.integer({ min: 100, max: 1000 }), { minLength: 2 }), (ends) => {
       const sources = ends.map((end, index) => toLog(`sequencer-${index}`, [0, end]));
       const reader = { ...toLog('participant', [0, 2000]), sources: sources.map(({ id }) => id) };
       expect(choose('latest', [reader, ...sources], 8)).toEqual([Math.min(...ends) - 8, ...ends]);
     });
-    fc.assert(property, { seed: jest.getSeed() });
+    await fc.assert(property, { seed: jest.getSeed() });
   });
 
   test('only the default margin gives way to a log that has just begun', () => {
@@ -94,7 +94,7 @@ function runEra(restored: Era['commits'], since: number, seconds: number, lags: 
   return { since, commits, ends: lags.map((lag) => since + seconds - lag) };
 }
 
-test('whatever the lags and earlier tries, no restore forks, and the source keeps every commit that it can', () => {
+test('whatever the lags and earlier tries, no restore forks, and the source keeps every commit that it can', async () => {
   const tries = fc.record({
     lags: fc.array(fc.nat(35), { minLength: IDS.length, maxLength: IDS.length }),
     percent: fc.option(fc.nat(100), { freq: 3 }),
@@ -143,7 +143,7 @@ test('whatever the lags and earlier tries, no restore forks, and the source keep
       }
     }
   });
-  fc.assert(property, { numRuns: 150, seed: jest.getSeed() });
+  await fc.assert(property, { numRuns: 150, seed: jest.getSeed() });
 });
 
 describe('a surviving reader', () => {

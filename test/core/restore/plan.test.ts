@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Instant, Sha256 } from '../../../src/core/names.ts';
 import {
   buildRestoredInstanceName,
@@ -128,9 +128,9 @@ describe('names of temporary databases', () => {
     expect(names).toEqual({ beside: 'validator_validator-1-42', keptAs: 'validator_before_validator-1-42' });
   });
 
-  test('temporary database names fit 63 bytes, are deterministic, and differ between databases', () => {
+  test('temporary database names fit 63 bytes, are deterministic, and differ between databases', async () => {
     const database = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 63 });
-    fc.assert(
+    await fc.assert(
       fc.property(database, database, (one, other) => {
         const names = buildSwapNames(one, set, digest);
         expect(names).toEqual(buildSwapNames(one, set, digest));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Fence, Instant } from '../../../src/core/names.ts';
 import { classifyLeftoverRuns, type RunFolder } from '../../../src/core/sets/leftovers.ts';
 
@@ -39,7 +39,7 @@ describe('cleanup of failed runs’ files', () => {
     expect(classifyLeftoverRuns([run(more)], NOW)).toEqual([expect.objectContaining({ sweep })]);
   });
 
-  test('cleanup never deletes files of a finished backup, a running backup, or an unknown run', () => {
+  test('cleanup never deletes files of a finished backup, a running backup, or an unknown run', async () => {
     const anyLease = fc.option(
       fc
         .tuple(
@@ -50,7 +50,7 @@ describe('cleanup of failed runs’ files', () => {
         .map(([state, hours, fence]) => lease(state as 'held', hours, fence)),
       { nil: undefined },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.boolean(), anyLease, fc.integer({ min: 1, max: 3 }), (cited, held, fence) => {
         const [decided] = classifyLeftoverRuns([run({ cited, lease: held, fence })], NOW);
         const live = held?.state === 'held' && Date.parse(held.expiresAt) > NOW.getTime();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type ComponentReading,
   type Counter,
@@ -166,8 +166,8 @@ describe('property tests of comparing ledger positions', () => {
     .array(fc.oneof(side('reader', 'read'), side('auditor', 'read'), side('source', 'written')), { maxLength: 6 })
     .map((sides) => sides.map(({ role, counters }, i) => known(`${role}-${i}`, role, ...counters)));
 
-  test('a backup is inconsistent exactly when one database is ahead of the database that it reads from', () => {
-    fc.assert(
+  test('a backup is inconsistent exactly when one database is ahead of the database that it reads from', async () => {
+    await fc.assert(
       fc.property(readings, (given) => {
         const at = (role: string) => given.filter((each) => each.role === role).flatMap(countersOf);
         const wrong = [...at('reader'), ...at('auditor')].some((low) =>
@@ -178,8 +178,8 @@ describe('property tests of comparing ledger positions', () => {
     );
   });
 
-  test('the consistency check never passes if any database’s ledger offset is unknown', () => {
-    fc.assert(
+  test('the consistency check never passes if any database’s ledger offset is unknown', async () => {
+    await fc.assert(
       fc.property(readings, fc.nat(5), (given, i) => {
         fc.pre(i < given.length);
         const doubtful = given.map((each, at) =>
@@ -190,8 +190,8 @@ describe('property tests of comparing ledger positions', () => {
     );
   });
 
-  test('the consistency check gives the same result for the same input, in the documented format', () => {
-    fc.assert(
+  test('the consistency check gives the same result for the same input, in the documented format', async () => {
+    await fc.assert(
       fc.property(readings, (given) => {
         const verdict = judged(given);
         expect(Verdict.parse(JSON.parse(JSON.stringify(verdict)))).toEqual(verdict);

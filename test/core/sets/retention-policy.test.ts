@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { countMaxSets, countSetsAfterDays } from '../../../src/core/retention/retention-estimate.ts';
 import { computeSnapshotBudgets, LIMITS, suggestRetention } from '../../../src/core/retention/snapshot-budget.ts';
 import {
@@ -83,8 +83,8 @@ test.each([
 });
 
 describe('within, monthly, yearly and added backups', () => {
-  test('adding any of them to a policy keeps all that it kept, and closes no further gap', () => {
-    fc.assert(
+  test('adding any of them to a policy keeps all that it kept, and closes no further gap', async () => {
+    await fc.assert(
       fc.property(histories, basicPolicies, additions, fc.nat(70), ({ sets, now, guards }, rules, more, held) => {
         fc.pre(!keepsAll(rules));
         const before = decideRetention(sets, { ...rules, ...UTC }, now, guards);

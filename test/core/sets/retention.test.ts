@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describeKeepReason } from '../../../src/core/decision/keep-reasons.ts';
 import type { RetentionPolicy } from '../../../src/core/sets/retention-policy.ts';
 import { decideRetention, type RetainableSet, type RetentionGuards } from '../../support/decision/policy.ts';
@@ -149,30 +149,30 @@ describe('property tests of retention', () => {
       }),
     );
 
-  test('retention always keeps the newest verified backup', () => {
-    law((sets, kept) => {
+  test('retention always keeps the newest verified backup', async () => {
+    await law((sets, kept) => {
       const newest = sets.findLast(({ verdict }) => verdict === 'proven');
       if (newest !== undefined) expect(kept).toContain(newest.seq);
     });
   });
 
-  test('retention never deletes a backup that is pinned or in use', () => {
-    law((sets, kept, _, used) => {
+  test('retention never deletes a backup that is pinned or in use', async () => {
+    await law((sets, kept, _, used) => {
       const must = sets.filter(({ reason, seq }) => reason.startsWith('pre-') || used.includes(seq));
       expect(kept).toEqual(expect.arrayContaining(must.map(({ seq }) => seq)));
     });
   });
 
-  test('retention deletes an unverified backup only if a newer verified one exists', () => {
-    law((sets, kept) => {
+  test('retention deletes an unverified backup only if a newer verified one exists', async () => {
+    await law((sets, kept) => {
       for (const set of sets.filter(({ seq, verdict }) => verdict !== 'proven' && !kept.includes(seq))) {
         expect(sets.some(({ seq, verdict }) => seq > set.seq && verdict === 'proven')).toBe(true);
       }
     });
   });
 
-  test('retention deletes no backup if that would leave more than the allowed time between two backups', () => {
-    law((sets, kept, gap = Infinity) => {
+  test('retention deletes no backup if that would leave more than the allowed time between two backups', async () => {
+    await law((sets, kept, gap = Infinity) => {
       const at = (seq: number) => Date.parse(sets[seq - 1]?.sealedAt ?? '');
       for (const { seq } of sets.filter((set) => !kept.includes(set.seq))) {
         const newer = kept.findLast((other) => other > seq);
@@ -182,8 +182,8 @@ describe('property tests of retention', () => {
     });
   });
 
-  test('retention is idempotent: a second run deletes no more backups', () => {
-    fc.assert(
+  test('retention is idempotent: a second run deletes no more backups', async () => {
+    await fc.assert(
       fc.property(history, policy, maxGapHours, (sets, rules, gap) => {
         const { decided, kept } = decide(sets, rules, { maxGapHours: gap });
         expect(decided.map(({ set }) => set.seq)).toEqual(sets.map(({ seq }) => seq).reverse());

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type CaptureComponent,
   CyclicOrder,
@@ -154,8 +154,8 @@ describe('property tests of the backup order', () => {
   const reaches = (order: readonly [string, string][], from: string, to: string): boolean =>
     order.some(([before, after]) => before === from && (after === to || reaches(order, after, to)));
 
-  test('a backup plan lists each database once, in the order that its ledger type requires', () => {
-    fc.assert(
+  test('a backup plan lists each database once, in the order that its ledger type requires', async () => {
+    await fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
         const waveOf = new Map(plan.waves.flatMap((wave, i) => wave.map((component) => [component, i] as const)));
@@ -171,8 +171,8 @@ describe('property tests of the backup order', () => {
     );
   });
 
-  test('a backup runs in the fewest sequential steps that the dependencies between its databases allow', () => {
-    fc.assert(
+  test('a backup runs in the fewest sequential steps that the dependencies between its databases allow', async () => {
+    await fc.assert(
       fc.property(dag, playing, (order, given) => {
         const plan = sortIntoWaves(given, { roles, order });
         const chain = (name: string): number =>
@@ -182,25 +182,25 @@ describe('property tests of the backup order', () => {
     );
   });
 
-  test('shuffling or duplicating the ordering rules does not change the computed backup order', () => {
+  test('shuffling or duplicating the ordering rules does not change the computed backup order', async () => {
     const rewritten = dag.chain((order) =>
       fc.tuple(fc.constant(order), fc.shuffledSubarray([...order, ...order], { minLength: order.length * 2 })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(rewritten, playing, ([order, shuffled], given) => {
         expect(sortIntoWaves(given, { roles, order: shuffled })).toEqual(sortIntoWaves(given, { roles, order }));
       }),
     );
   });
 
-  test('a cycle anywhere in the backup order is refused and reported', () => {
+  test('a cycle anywhere in the backup order is refused and reported', async () => {
     const cyclic = fc
       .tuple(dag, fc.shuffledSubarray(names, { minLength: 1 }))
       .map(([order, ring]) => [
         ...order,
         ...ring.map((a, i): [string, string] => [a, ring[(i + 1) % ring.length] ?? '']),
       ]);
-    fc.assert(
+    await fc.assert(
       fc.property(cyclic, playing, (order, given) => {
         const cycle = cycleNamedBy(() => sortIntoWaves(given, { roles, order }));
         expect(cycle.length).toBeGreaterThan(1);

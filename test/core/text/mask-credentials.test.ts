@@ -25,11 +25,11 @@ const COMMANDS = [
   "curl 'https://node.example.com/stop?token=%&node=1'",
 ];
 
-test.each(COMMANDS)('in `%s`, only the secret is masked', (command) => {
+test.each(COMMANDS)('in `%s`, only the secret is masked', async (command) => {
   const property = fc.property(fc.stringMatching(/^[A-Za-z\d][\w+=!.,-]{0,30}$/), (secret) => {
     expect(maskCredentials(command.replace('%', secret))).toBe(command.replace('%', '***'));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test.each([

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quoteShellArg, quoteShellPath } from '../../../src/core/text/shell-quote.ts';
 
 /** What a shell makes of the words, each ended by NUL. */
@@ -39,9 +39,9 @@ test('a shell expands each quoted word to its original text', () => {
   expect(heard(ODD.map(quoteShellArg))).toEqual(ODD);
 });
 
-test('shell quoting round-trips any text', () => {
+test('shell quoting round-trips any text', async () => {
   const text = fc.string({ unit: 'grapheme' }).filter((each) => !each.includes('\0'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { minLength: 1, maxLength: 50 }), (texts) => {
       expect(heard(texts.map(quoteShellArg))).toEqual(texts);
     }),

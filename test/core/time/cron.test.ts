@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { type Cron, findLastCronStart, toCron } from '../../../src/core/time/cron.ts';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
@@ -37,8 +37,8 @@ const periods = [
 describe('a schedule as a cron expression', () => {
   test.each(periods)(
     'a backup every %d s starts at the same times under AWS cron as under the local scheduler',
-    (everySeconds) => {
-      fc.assert(
+    async (everySeconds) => {
+      await fc.assert(
         fc.property(fc.integer({ min: 0, max: 20_000 }), (days) => {
           const from = new Date(days * DAY * 1000);
           const to = new Date(from.getTime() + (everySeconds > DAY ? 9 : 2) * DAY * 1000);
@@ -118,10 +118,10 @@ describe('a schedule’s most recent start time', () => {
     expect(week.toISOString()).toBe('2026-11-22T23:00:00.000Z');
   });
 
-  test('the AWS cron schedule and the local scheduler agree in any time zone, except on DST change days', () => {
+  test('the AWS cron schedule and the local scheduler agree in any time zone, except on DST change days', async () => {
     const zone = fc.constantFrom('UTC', 'Europe/Zurich', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Kathmandu');
     const at = fc.integer({ min: Date.UTC(2012, 0), max: Date.UTC(2040, 0) });
-    fc.assert(
+    await fc.assert(
       fc.property(zone, fc.constantFrom(...periods), at, (timeZone, seconds, time) => {
         const now = new Date(time);
         const days = createCalendar(timeZone);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createTimeFormatter } from '../../../src/core/reports/period.ts';
 import { parseExactTime, parseUserTime } from '../../../src/core/time/parse-time.ts';
 import { parseSlot } from '../../../src/features/shared/nodes.ts';
@@ -58,10 +58,10 @@ describe('a time that somebody typed', () => {
   });
 });
 
-test('every printed time can be typed back in, also when the clocks go back', () => {
+test('every printed time can be typed back in, also when the clocks go back', async () => {
   const zones = fc.constantFrom('UTC', 'Europe/Zurich', 'America/St_Johns', 'Australia/Lord_Howe', 'Etc/GMT+5');
   const times = fc.date({ min: new Date('2000-01-01'), max: new Date('2100-01-01'), noInvalidDate: true });
-  fc.assert(
+  await fc.assert(
     fc.property(times, zones, (time, zone) => {
       const printed = createTimeFormatter(zone)(time.getTime());
       const instant = new Date(Math.floor(time.getTime() / 60_000) * 60_000);

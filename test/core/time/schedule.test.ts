@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createCalendar } from '../../../src/core/time/calendar.ts';
 import { createSchedule } from '../../../src/core/time/schedule.ts';
 
@@ -62,7 +62,7 @@ describe('a schedule', () => {
     expect(last(new Date('2022-03-27T01:00Z')).toISOString()).toBe('2022-03-26T22:00:00.000Z');
   });
 
-  test('no scheduled backup falls between the computed previous and next backup times, in any time zone', () => {
+  test('no scheduled backup falls between the computed previous and next backup times, in any time zone', async () => {
     const zone = fc.constantFrom(
       'UTC',
       'Europe/Zurich',
@@ -73,7 +73,7 @@ describe('a schedule', () => {
     );
     const every = fc.integer({ min: 1, max: 21 * 24 * 60 }).map((minutes) => minutes * 60);
     const at = fc.integer({ min: Date.UTC(2012, 0), max: Date.UTC(2040, 0) });
-    fc.assert(
+    await fc.assert(
       fc.property(zone, every, at, (timeZone, seconds, time) => {
         const { last, next } = createSchedule(seconds, timeZone);
         const now = new Date(time);

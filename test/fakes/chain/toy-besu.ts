@@ -29,7 +29,7 @@ async function importBlocks(): Promise<void> {
   const { refuses = [] } = JSON.parse(readFileSync(getOption('genesis-file'), 'utf8')).config;
   appendFileSync(`${headersFile}.log`, `after ${readHead()}, refusing ${refuses}\n`);
 
-  for (let rest: Uint8Array = readFileSync(getOption('from')); rest.length > 0; ) {
+  for (let rest: Uint8Array = readFileSync(getOption('from')); rest.length > 0;) {
     const { data, remainder } = RLP.decode(rest, true);
     const number = Number(`0x0${Buffer.from((data[0] as Uint8Array[])[8] ?? []).toString('hex')}`);
     rest = remainder;

@@ -86,7 +86,7 @@ async function readNewestBlock(given: { readonly number?: string }): Promise<obj
   if (!existsSync(file)) return { number: '0x0' };
   const { RLP } = await import('@ethereumjs/rlp');
   let header: Uint8Array[] = [];
-  for (let rest: Uint8Array = readFileSync(file); rest.length > 0; ) {
+  for (let rest: Uint8Array = readFileSync(file); rest.length > 0;) {
     const { data, remainder } = RLP.decode(rest, true);
     header = data[0] as Uint8Array[];
     rest = remainder;

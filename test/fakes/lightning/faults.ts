@@ -260,7 +260,7 @@ export class FaultSimulation {
   async #startOldDatabase(): Promise<void> {
     const old = this.#copy();
     // It lacks only the newest change, as after a power cut.
-    for (const before = this.#alice.node.version; this.#alice.node.version === before; ) {
+    for (const before = this.#alice.node.version; this.#alice.node.version === before;) {
       if (!this.#alice.node.isRunning) await this.#alice.node.start();
       await this.#change();
     }

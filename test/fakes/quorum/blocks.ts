@@ -89,7 +89,7 @@ function readSeals(header: Uint8Array[], engine: Engine) {
 /** The blocks of a chain file. */
 export function splitBlocks(file: Uint8Array): Uint8Array[] {
   const blocks: Uint8Array[] = [];
-  for (let rest = file; rest.length > 0; ) {
+  for (let rest = file; rest.length > 0;) {
     const { remainder } = RLP.decode(rest, true);
     blocks.push(rest.subarray(0, rest.length - remainder.length));
     rest = remainder;

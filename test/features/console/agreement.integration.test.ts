@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ViewData, ViewName } from '../../../src/features/console/contract.ts';
 import { readTestTime } from '../../support/clock.ts';
 import { CHAIN, type ChainSite, MEMBERS, openSiteConsole, startChainSite } from '../../support/console/chain-site.ts';
@@ -67,8 +67,8 @@ test.each(listSeeds(1))(
     const readKept = keepOpen(page);
 
     const names = Object.keys(STEPS);
-    const [order = []] = fc.sample(fc.shuffledSubarray(names, { minLength: names.length }), { seed, numRuns: 1 });
-    const members = fc.sample(fc.constantFrom(...MEMBERS), { seed, numRuns: order.length });
+    const [order = []] = await fc.sample(fc.shuffledSubarray(names, { minLength: names.length }), { seed, numRuns: 1 });
+    const members = await fc.sample(fc.constantFrom(...MEMBERS), { seed, numRuns: order.length });
 
     for (const [n, name] of order.entries()) {
       await STEPS[name]?.({ site, page, member: members[n] ?? '' });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findDifferentTable } from '../../../src/features/lightning/log/compare.ts';
 import { readWithoutLock } from '../../../src/features/lightning/read-database.ts';
 import { readRuneKeys, sealRune, sealRunesInWrite, unsealRune } from '../../../src/features/lightning/runes.ts';

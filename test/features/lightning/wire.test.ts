@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeFrameInSlices, FrameDecoder } from '../../../src/features/lightning/wire.ts';
 
-test('Lightning replication frames are decoded as they were sent, wherever the stream is split', () => {
+test('Lightning replication frames are decoded as they were sent, wherever the stream is split', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(8), fc.nat(200_000)), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.array(fc.oneof(fc.nat(30), fc.nat(400_000))), (lengths, cuts) => {
       const frames = lengths.map((length, kind) => ({ kind, body: Buffer.alloc(length, `${kind} of ${length}`) }));
       const stream = Buffer.concat(frames.flatMap(({ kind, body }) => encodeFrameInSlices(kind, body)));

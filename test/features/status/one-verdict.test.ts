@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { getCheckExitCode } from '../../../src/cli/commands/status-codes.ts';
 import { formatAssessment, formatState } from '../../../src/cli/render/assessment.ts';
 import { formatDoctorReport } from '../../../src/cli/render/doctor.ts';
@@ -111,7 +111,7 @@ test('all views agree on the state of each node and of the network', async () =>
   };
 
   const recoveries = fc.tuple(...NAMES.map(generateRecovery));
-  await fc.assert(fc.asyncProperty(recoveries, fc.array(finding, { maxLength: 3 }), compareViews), { numRuns: 60 });
+  await fc.assert(fc.property(recoveries, fc.array(finding, { maxLength: 3 }), compareViews), { numRuns: 60 });
   expect([...seen].sort()).toEqual(['fail', 'ok', 'unknown', 'warn']);
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AddressRefused, OriginNotAllowed } from '../../../src/io/http/http-errors.ts';
 import {
   classifyAddress,
@@ -69,20 +69,20 @@ describe('parseAllowedUrl', () => {
     expect(() => parseAllowedUrl('https://user:hunter2@named.example/', outbound)).toThrow(/^(?!.*hunter2)/s);
   });
 
-  test('an IPv4 address that is not allow-listed is refused in every notation', () => {
-    fc.assert(
+  test('an IPv4 address that is not allow-listed is refused in every notation', async () => {
+    await fc.assert(
       fc.property(literal4, fc.constantFrom('http', 'https'), (host, scheme) => {
         expect(() => parseAllowedUrl(`${scheme}://${host}/`, outbound)).toThrow(OriginNotAllowed);
       }),
     );
   });
 
-  test('an allow-listed private IP address is accepted only in canonical notation', () => {
+  test('an allow-listed private IP address is accepted only in canonical notation', async () => {
     const names = fc.oneof(
       fc.tuple(fc.constantFrom('10', '127'), byte, byte, byte).map((parts) => parts.join('.')),
       fc.constantFrom('192.168.1.1', '172.31.0.9', '[::1]', '[fd12::1]', '[::ffff:7f00:1]'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(names, literal4, (host, other) => {
         const opened = createOriginAllowlist([`http://${host}:81/`]);
         expect(parseAllowedUrl(`http://${host}:81/path`, opened).hostname).toBe(host);

@@ -21,7 +21,7 @@ const LOGIN = 'me:s3cret';
 
 describe('proxy environment variables', () => {
   const chooseProxyFor = (none: string, url: string, more: NodeJS.ProcessEnv = { HTTPS_PROXY: 'proxy.bank:3128' }) =>
-    readProxySettings({ NO_PROXY: none, ...more }, '24.9.0')?.describeRoute(new URL(url));
+    readProxySettings({ NO_PROXY: none, ...more })?.describeRoute(new URL(url));
 
   test.each([
     ['', 'https://s3.eu-central-1.amazonaws.com', ' through the proxy proxy.bank:3128'],
@@ -43,16 +43,6 @@ describe('proxy environment variables', () => {
     const env = { https_proxy: `http://${LOGIN}@small:1`, HTTPS_PROXY: 'http://capital:2' };
     expect(chooseProxyFor('', 'https://example.com', env)).toBe(' through the proxy small:1');
     expect(readProxySettings({ HTTPS_PROXY: '', NO_PROXY: 'x' })).toBeUndefined();
-  });
-
-  test('with HTTPS_PROXY in use, the user is informed if this Node.js version does not support proxies', () => {
-    const url = new URL('https://example.com');
-    expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.15.0')?.describeRoute(url)).toContain(
-      'Node 22.15.0 does not support proxies',
-    );
-    expect(readProxySettings({ HTTPS_PROXY: 'http://p:1' }, '22.21.0')?.describeRoute(url)).toBe(
-      ' through the proxy p:1',
-    );
   });
 });
 

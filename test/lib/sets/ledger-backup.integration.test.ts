@@ -75,14 +75,14 @@ describe('a backup step’s Lambda', () => {
     return Object.keys(template.toJSON().Resources[id].Properties.Environment?.Variables ?? {});
   };
 
-  test('each backup Lambda gets the environment variables that it declares, and runs on Node 24', () => {
+  test('each backup Lambda gets the environment variables that it declares, and runs on Node 26', () => {
     for (const each of backup.steps.all) {
       const released = each.step.name === 'preflight' ? ['COPIED_ELSEWHERE'] : [];
       expect(new Set(environmentOf(each))).toEqual(new Set([...each.step.env, ...released]));
     }
 
     const traced = { TracingConfig: { Mode: 'Active' } };
-    const common = { Runtime: 'nodejs24.x', Architectures: ['arm64'], ...traced };
+    const common = { Runtime: 'nodejs26.x', Architectures: ['arm64'], ...traced };
     template.allResourcesProperties('AWS::Lambda::Function', common);
   });
 

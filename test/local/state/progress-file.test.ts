@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { appendProgress, readProgress, removeAbandonedProgress } from '../../../src/local/state/progress-file.ts';
 
 let folder: string;
@@ -20,7 +20,7 @@ test('a cut or changed file yields only entries that were saved, and takes furth
 
   const position = fc.nat(whole.length - 1);
   await fc.assert(
-    fc.asyncProperty(position, position, fc.nat(255), async (cutAt, changeAt, value) => {
+    fc.property(position, position, fc.nat(255), async (cutAt, changeAt, value) => {
       await writeFile(path, whole.map((byte, at) => (at === changeAt ? value : byte)).subarray(0, cutAt));
       appendProgress(path, { id: 'later' });
 

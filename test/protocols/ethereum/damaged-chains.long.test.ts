@@ -1,6 +1,6 @@
 import { RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createKeccak256, type Keccak } from '../../../src/protocols/ethereum/blocks/keccak.ts';
 import {
   buildIbft2Seal,
@@ -220,7 +220,7 @@ describe('one flipped bit in a chain file', () => {
       const bytes = Buffer.concat(blocks);
       const isLoose = looseBytes(blocks, seals);
       const committed = fc.nat(bytes.length - 1).filter((at) => !isLoose(at));
-      fc.assert(
+      await fc.assert(
         fc.property(committed, fc.nat(7), (at, bit) => {
           expect(verifyBytes(flip(bytes, at, bit), keccak).problems).not.toEqual([]);
         }),

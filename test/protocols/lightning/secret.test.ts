@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   deriveNodeId,
   deriveNodeIdReadingFromSecret,
@@ -50,8 +50,8 @@ describe('an hsm_secret', () => {
     expect(deriveNodeIdReadingFromSecret(bytes).status).toBe('unknown');
   });
 
-  test('parsing a Lightning hsm_secret key file never throws, whatever the bytes', () => {
-    fc.assert(
+  test('parsing a Lightning hsm_secret key file never throws, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(['known', 'unknown']).toContain(deriveNodeIdReadingFromSecret(bytes).status);
       }),

@@ -47,7 +47,7 @@ async function watched(child: ChildProcess): Promise<ProgramResult> {
   let isOver = false;
   const watch = (async () => {
     // Looks once more after the end, at what is left.
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       isLast = isOver;
       for (const { name, bytes } of await readAllFiles(cwd))
         for (const secret of find(bytes)) seen.add(`${secret} in ${name}`);

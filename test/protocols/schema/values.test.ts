@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseAmountOfTime, parseDuration } from '../../../src/cli/options/durations.ts';
 import { formatMicrosAsSeconds } from '../../../src/core/sets/positions.ts';
 import { formatAge } from '../../../src/core/time/format-seconds.ts';
@@ -46,8 +46,8 @@ test.each([
   expect(BytesPerSecond.safeParse(text).data).toBe(bytes);
 });
 
-test('every printed duration can be typed back in', () => {
-  fc.assert(
+test('every printed duration can be typed back in', async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.nat(120_000), (seconds, milliseconds) => {
       expect(formatSeconds(SecondsOrZero.parse(formatSeconds(seconds)))).toBe(formatSeconds(seconds));
       expect(SecondsOrZero.parse(formatAge(seconds))).toBeLessThanOrEqual(seconds);

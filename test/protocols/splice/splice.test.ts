@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Facts } from '../../../src/core/sets/facts.ts';
 import { evaluateInvariants, type Reading } from '../../../src/core/sets/positions.ts';
 import { splice } from '../../../src/protocols/splice/splice.ts';
@@ -58,10 +58,10 @@ describe('a Splice validator’s backup', () => {
     );
   });
 
-  test('a Splice backup verifies only if the app’s data is not further along the ledger than its node’s', () => {
+  test('a Splice backup verifies only if the app’s data is not further along the ledger than its node’s', async () => {
     const offset = fc.bigInt({ min: 0n, max: 2n ** 63n - 1n });
     const stores = fc.array(fc.tuple(fc.nat(2), offset), { minLength: 1, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(stores, stores, offset, (here, there, end) => {
         const newest = Math.max(...[...here, ...there].map(([migration]) => migration));
         const holds = [...here, ...there].every(([migration, value]) => migration < newest || value <= end);

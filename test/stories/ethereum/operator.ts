@@ -83,7 +83,7 @@ export async function createOperator(network: Network): Promise<Operator> {
     // An earlier recovery of the same network has left its request.
     await rm(join(network.folder, 'wanted'), { force: true });
     const left = new Map(Object.entries<Chores[string]>({ 'node-files': () => own.installFiles(nodes), ...chores }));
-    for (let more = args; ; ) {
+    for (let more = args; ;) {
       const ended = new AbortController();
       const onStderr = (text: string) => void (/Watching for|→ .* Back up/.test(text) && ended.abort());
       const options = { cwd: folder, now: clock.now, onStderr };

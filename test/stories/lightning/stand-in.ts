@@ -5,9 +5,9 @@ import { existsSync, linkSync, readFileSync, renameSync, rmSync, writeFileSync }
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
+import { REQUIRED_OPTION } from '../../../src/core/replication/lightning-option.ts';
 import { serializeMessage } from '../../../src/features/lightning/plugin/messages.ts';
 import type { Worker } from '../../../src/features/lightning/plugin/supervisor.ts';
-import { REQUIRED_OPTION } from '../../../src/protocols/lightning/required-option.ts';
 import { deriveNodeId } from '../../../src/protocols/lightning/secret.ts';
 import { CHANNEL_ID, readChannelRecord, writeChannelRecord } from '../../fakes/lightning/channel-record.ts';
 import { ModelNode, NodeAborted } from '../../fakes/lightning/node.ts';

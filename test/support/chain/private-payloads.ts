@@ -26,7 +26,7 @@ export async function buildPrivateChain(count: number): Promise<{ chain: ToyChai
 /** The hashes of payloads that the blocks of a file name. */
 export function listPayloadHashes(file: Uint8Array): string[] {
   const hashes: string[] = [];
-  for (let rest: Uint8Array = file; rest.length > 0; ) {
+  for (let rest: Uint8Array = file; rest.length > 0;) {
     const { data, remainder } = RLP.decode(rest, true);
     const [, transactions] = data as unknown as [unknown, Uint8Array[][]];
     hashes.push(...transactions.map((each) => Buffer.from(each[5] ?? []).toString('hex')));

@@ -12,7 +12,7 @@ await import('../no-pauses.ts');
 /** The checks whose fault fails `status --check`. */
 export const ALARMING_CHECKS = Object.keys(FAULTS).filter((id) => FAULTS[id]?.alarm !== undefined);
 
-export type ChooseFailures = (all: Failure[]) => Failure[];
+export type ChooseFailures = (all: Failure[]) => Failure[] | Promise<Failure[]>;
 
 /** A lasting failure of a call that is made only once is the same as a single one. */
 function listFailures(calls: readonly OutsideCall[]): Failure[] {
@@ -54,7 +54,7 @@ export function describeStatusSweep(checks: readonly string[], parts: readonly C
       test.each(parts.map((choose, at) => [at + 1, choose] as const))('part %i', async (_, choose) => {
         const passed: Failure[] = [];
         let failedCalls = 0;
-        for (const failure of choose(failures)) {
+        for (const failure of await choose(failures)) {
           const { result, failed } = await watchOutsideCalls(check, failure);
           if (result.exit === 0) passed.push(failure);
           expect(result.exit === 70 ? result.stdout : '').toBe('');

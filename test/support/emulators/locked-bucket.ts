@@ -49,7 +49,7 @@ export async function startLockingServer(name: ServerName = 'MinIO'): Promise<Lo
   const { endpoint, region, folders, stop, login, credentials } = await startServer(name);
   const client = createS3Client({ endpoint, region, credentials: login });
   async function* listVersions(Bucket: string) {
-    for (let position = {}; ; ) {
+    for (let position = {}; ;) {
       const page = await client.send(new ListObjectVersionsCommand({ Bucket, ...position }));
       yield* [...(page.Versions ?? []), ...(page.DeleteMarkers ?? [])];
       if (page.IsTruncated !== true) return;

@@ -62,7 +62,7 @@ export class VirtualServe implements AsyncDisposable {
   }
 
   async #waitUntilIdle(): Promise<void> {
-    for (let quietTurns = 0; quietTurns < 3; ) {
+    for (let quietTurns = 0; quietTurns < 3;) {
       await Promise.allSettled(this.#busy);
       await setImmediate();
       quietTurns = this.#busy.size > 0 ? 0 : quietTurns + 1;

@@ -22,7 +22,7 @@ type Token = readonly [kind: 'text' | 'word' | 'number' | 'mark' | 'end', text: 
 
 function tokenize(text: string): Token[] {
   const found: Token[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     TOKEN.lastIndex = at;
     const groups = TOKEN.exec(text)?.groups;
     if (groups === undefined) throw new SyntaxError(`HCL: ${JSON.stringify(text.slice(at, at + 30))}`);

@@ -158,7 +158,7 @@ export class MembersOnS3 implements AsyncDisposable {
     const deleted = new Set<string>();
     const Prefix = getMemberPrefix(NETWORK, id);
     let at: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = await this.#owner(id).send(new ListObjectVersionsCommand({ Bucket: bucket, Prefix, ...at }));
       // The server repeats a page's last version on the next page.
       for (const { Key = '', ETag = '', VersionId = '' } of page.Versions ?? []) {

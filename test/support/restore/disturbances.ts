@@ -120,7 +120,7 @@ async function play(world: World, incident?: Incident): Promise<{ ended: string[
     return incident.happen();
   };
   const findFault = async (): Promise<string | undefined> => {
-    for (let done: string[] = []; told.length < MAX_COMMANDS; ) {
+    for (let done: string[] = []; told.length < MAX_COMMANDS;) {
       const end = await world.commands
         .run({ done, onStep, timeoutSeconds: 0, staySeconds: 0 })
         .catch((error: Error) => error);

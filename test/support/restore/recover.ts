@@ -17,7 +17,7 @@ export async function recover(
   operator: Operator = {},
 ): Promise<RunOutput & { readonly asked: string[] }> {
   const asked: string[] = [];
-  for (let answer: string[] = []; ; ) {
+  for (let answer: string[] = []; ;) {
     const { exit, stdout, stderr } = await run(['restore', 'run', ...args, ...answer, '--fenced', '--json']);
     const output = RecoveryRunJson.safeParse(JSON.parse(stdout)).data;
     if (exit === 0 && output !== undefined) return { ...output, asked };

@@ -41,7 +41,7 @@ export async function startWorkflowStack(options?: Parameters<typeof startStack>
   let invocations = 0;
   const runExecution = async (execution: FakeExecution): Promise<WorkflowReport | undefined> => {
     const given = { execution: execution.arn, input: JSON.parse(execution.input) };
-    for (let previous = { failures: 0, warnings: [] as string[] }; execution.status === 'RUNNING'; ) {
+    for (let previous = { failures: 0, warnings: [] as string[] }; execution.status === 'RUNNING';) {
       if ((invocations += 1) > MAX_INVOCATIONS) throw new Error(`no end after ${lambda.history.at(-1)}`);
       lambda.isDead = false;
       await lambda.onInvoke(execution);

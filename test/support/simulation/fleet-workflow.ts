@@ -69,7 +69,7 @@ export async function followWorkflow(
   let state = input;
   let failure: unknown;
 
-  for (let name: string | undefined = StartAt; name !== undefined; ) {
+  for (let name: string | undefined = StartAt; name !== undefined;) {
     const current = States[name] as AslState;
     name = 'Next' in current ? current.Next : undefined;
 

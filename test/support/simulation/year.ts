@@ -8,10 +8,7 @@ import { Process } from './process.ts';
 import { CHAIN, MINUTE, SEQUENCER, Simulation, toKey, VALIDATOR } from './simulation.ts';
 
 export type YearKind =
-  | 'a validator under serve'
-  | 'a validator under cron'
-  | 'a participant and its sequencer'
-  | 'a validator on AWS';
+  'a validator under serve' | 'a validator under cron' | 'a participant and its sequencer' | 'a validator on AWS';
 
 export const PARTICIPANT_ID = `PAR::validator::1220${'ab'.repeat(32)}`;
 export const IDENTITIES_URL = 'https://validator.invalid/api/validator';

@@ -25,7 +25,7 @@ test('the off-site copy of a chain backup verifies at every moment during copyin
   fixture.node.chain = await extendChain(fixture.node.chain, 10, buildBranch(5, 1));
   await fixture.run('two');
   // Broken off after each object: the older history is whole, and then the newer one.
-  for (let heads = new Set<number | undefined>(); !heads.has(14); ) {
+  for (let heads = new Set<number | undefined>(); !heads.has(14);) {
     const end = new AbortController();
     await copyMissingVaultObjects(fixture.vault, second, {
       signal: end.signal,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeName } from '../../../src/core/names.ts';
 import { listFolders } from '../../../src/core/storage/vault-folders.ts';
 import { toSlot } from '../../../src/core/time/schedule.ts';
@@ -138,7 +138,7 @@ describe('a copy of a vault', () => {
       }
     }
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 40 }), { maxLength: 4 }), async (lives) => {
+      fc.property(fc.array(fc.integer({ min: 0, max: 40 }), { maxLength: 4 }), async (lives) => {
         const to = new MemoryVault();
         for (const left of lives) {
           const error = await rejection(

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeName } from '../../../src/core/names.ts';
 import { DEFAULT_LOCK } from '../../../src/core/storage/object-lock.ts';
 import { isPermanentKey } from '../../../src/vault/audit/logs.ts';
@@ -64,7 +64,7 @@ const decideAbout = (key: string): unknown[] => [
   mayArriveEarly(key),
 ];
 
-test('every key is parsed as what it was built for, whatever the names in it', () => {
+test('every key is parsed as what it was built for, whatever the names in it', async () => {
   const property = fc.property(name, name, name, (node, slot, component) => {
     for (const [key, kind] of buildKeys(node, slot, component)) {
       const parsed = parseKey(key);
@@ -74,15 +74,15 @@ test('every key is parsed as what it was built for, whatever the names in it', (
       if ('seq' in parsed) expect(parsed.seq).toBe(7);
     }
   });
-  fc.assert(property, withEveryWord);
+  await fc.assert(property, withEveryWord);
 });
 
-test('no valid name changes whether a key is locked, copied, put back or missed', () => {
+test('no valid name changes whether a key is locked, copied, put back or missed', async () => {
   const expected = ORDINARY_KEYS.map(decideAbout);
   const property = fc.property(name, name, name, (node, slot, component) => {
     expect(buildKeys(node, slot, component).map(([key]) => decideAbout(key))).toEqual(expected);
   });
-  fc.assert(property, withEveryWord);
+  await fc.assert(property, withEveryWord);
 });
 
 test('what `catch-up` has set aside names its original key, and is not taken for it', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { getManifestKey, getManifestsPrefix, getSignatureKey } from '../../../src/vault/layout/layout.ts';
 import { appendRecord, appendToLog, findNewestNumber, toLog } from '../../../src/vault/logs/numbered.ts';
 import { MemoryVault } from '../../fakes/memory-vault.ts';
@@ -31,7 +31,7 @@ function filled(numbers: readonly number[]) {
 test('the highest sequence number among a vault’s files is found despite gaps', async () => {
   const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 3000 }), { maxLength: 40 });
   await fc.assert(
-    fc.asyncProperty(numbers, fc.integer({ min: 0, max: 3100 }), async (some, near) => {
+    fc.property(numbers, fc.integer({ min: 0, max: 3100 }), async (some, near) => {
       expect(await findNewestNumber(filled(some).vault, numbered, near)).toBe(Math.max(0, ...some));
     }),
     { numRuns: 200 },

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ignoreError } from '../../../src/core/errors.ts';
 import { NO_EVIDENCE } from '../../../src/core/evidence/record.ts';
 import { listFaults, listUnchecked } from '../../../src/core/restore/faults.ts';
@@ -45,7 +45,7 @@ const MISHAPS: Record<string, (node: Node, manifest: Manifest) => unknown> = {
 
 test('a recovery chooses the backup that `status` names, and retention keeps it', async () => {
   const mishaps = fc.array(fc.constantFrom(...Object.keys(MISHAPS)), { minLength: 1, maxLength: 3 });
-  const property = fc.asyncProperty(fc.constantFrom('nothing', 'file deleted'), mishaps, async (first, later) => {
+  const property = fc.property(fc.constantFrom('nothing', 'file deleted'), mishaps, async (first, later) => {
     const node = createNotedNode();
     for (const [index, name] of [first, ...later].entries()) {
       await node.backUp({});

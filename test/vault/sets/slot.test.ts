@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { run as planWaves } from '../../../lambdas/plan-waves/run.ts';
 import { run as startCapture } from '../../../lambdas/start-capture/run.ts';
 import { Fence, Slot } from '../../../src/core/names.ts';
@@ -140,7 +140,7 @@ describe('the lock on a scheduled run', () => {
 
   test('a backup that is repeatedly killed and retried is stored once, and verifies', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 60 }), { maxLength: 5 }), async (deaths) => {
+      fc.property(fc.array(fc.integer({ min: 0, max: 60 }), { maxLength: 5 }), async (deaths) => {
         const vault = new MemoryVault();
         const isHolderGone = () => true;
         for (const [n, calls] of deaths.entries()) {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { throttleStream } from '../../../src/vault/transfer/throttle.ts';
 import { splitIntoChunks } from '../../support/bytes.ts';
 
@@ -23,9 +23,7 @@ describe('a throttled stream', () => {
       }
       expect(timer.now()).toBeLessThanOrEqual((20_000 / rate) * 1000 + 1);
     };
-    await fc.assert(
-      fc.asyncProperty(fc.integer({ min: 50, max: 30_000 }), fc.integer({ min: 100, max: 1_000_000 }), law),
-    );
+    await fc.assert(fc.property(fc.integer({ min: 50, max: 30_000 }), fc.integer({ min: 100, max: 1_000_000 }), law));
   });
 
   test('a throttled stream does not make up for a pause with a burst', async () => {

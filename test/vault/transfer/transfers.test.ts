@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { getUploadPartSize } from '../../../src/aws/s3/part-sizes.ts';
 import { findTestPartSize } from '../../../src/core/storage/test-part.ts';
 import type { ByteRange } from '../../../src/core/vault.ts';
@@ -84,7 +84,7 @@ describe('a download', () => {
       expect(received.equals(bytes.subarray(start, start + length + 1))).toBe(true);
     };
 
-    await fc.assert(fc.asyncProperty(offset, fc.nat(3 * RANGE), offset, offset, fc.array(anyFault), law));
+    await fc.assert(fc.property(offset, fc.nat(3 * RANGE), offset, offset, fc.array(anyFault), law));
   });
 
   test('only the rest of a broken range is read again', async () => {

@@ -150,7 +150,7 @@ async function writeHeartbeatsUntilAborted(
 ): Promise<void> {
   const { order, vault, clock } = task;
   let lastHeartbeatAt = clock.now().getTime();
-  for (let n = 2; ; ) {
+  for (let n = 2; ;) {
     await setTimeout(order.heartbeatSeconds * 1000, undefined, { signal: finished }).catch(() => {});
     if (finished.aborted) return;
     try {

@@ -54,11 +54,7 @@ export interface CaptureOptions {
  * - `SEALED_INCOMPLETE`: components that could not be captured were omitted.
  */
 export type SetBackupStatus =
-  | 'SEALED'
-  | 'ALREADY_SEALED'
-  | 'SEALED_UNPROVEN'
-  | 'SEALED_WITHOUT_IDENTITIES'
-  | 'SEALED_INCOMPLETE';
+  'SEALED' | 'ALREADY_SEALED' | 'SEALED_UNPROVEN' | 'SEALED_WITHOUT_IDENTITIES' | 'SEALED_INCOMPLETE';
 
 export interface SetBackup extends BackupResult {
   readonly status: SetBackupStatus;

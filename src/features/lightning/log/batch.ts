@@ -89,7 +89,7 @@ function decodeBatch(
   if (hash('sha256', bytes.subarray(DIGEST_END, end), 'hex') !== bytes.toString('hex', MAGIC.length, DIGEST_END))
     return undefined;
   const entries: JournalEntry[] = [];
-  for (let at = HEADER_BYTES; at < end; ) {
+  for (let at = HEADER_BYTES; at < end;) {
     const name = at + ENTRY_HEADER_BYTES + bytes.readUInt16BE(at);
     const last = name + bytes.readUInt32BE(at + 8);
     const file = bytes.toString('utf8', at + ENTRY_HEADER_BYTES, name);

@@ -25,7 +25,7 @@ export function copyFileWithPeriodicSync(from: string, to: string): void {
   using target = openDescriptor(to, 'w');
   const chunk = Buffer.allocUnsafe(SYNC_STEP_BYTES);
   for (let read = readSync(source.fd, chunk); read > 0; read = readSync(source.fd, chunk)) {
-    for (let written = 0; written < read; ) written += writeSync(target.fd, chunk, written, read - written);
+    for (let written = 0; written < read;) written += writeSync(target.fd, chunk, written, read - written);
     fdatasyncSync(target.fd);
   }
 }

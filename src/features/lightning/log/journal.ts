@@ -149,7 +149,7 @@ function openPreallocated(path: string, sizeBytes: number): number {
   const isNew = !existsSync(path);
   const fd = openSync(path, isNew ? 'w+' : 'r+', 0o600);
   const zeros = Buffer.alloc(1024 * 1024);
-  for (let at = fstatSync(fd).size; at < sizeBytes; )
+  for (let at = fstatSync(fd).size; at < sizeBytes;)
     at += writeSync(fd, zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
   fsyncSync(fd);
   return fd;

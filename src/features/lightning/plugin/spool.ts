@@ -183,7 +183,7 @@ export class Spool {
 
   /** Yields each change in order, including those added meanwhile. Empties the spool after the last one. */
   *yieldRecordsThenClear(): Generator<LogRecord> {
-    for (let at = 0; at < this.#size; ) {
+    for (let at = 0; at < this.#size;) {
       const record = this.#readRecord(at);
       at += record.bytes.length;
       yield record;
@@ -214,7 +214,7 @@ export class Spool {
 
   #appendAndSyncRecord({ bytes }: LogRecord): void {
     try {
-      for (let written = 0; written < bytes.length; )
+      for (let written = 0; written < bytes.length;)
         written += writeSync(this.#fd, bytes, written, bytes.length - written, this.#size + written);
       fdatasyncSync(this.#fd);
     } catch (error) {

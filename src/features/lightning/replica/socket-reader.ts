@@ -21,7 +21,7 @@ export class SocketReader {
 
   /** Yields `length` bytes in chunks, as they arrive. */
   async *readChunks(length: number): AsyncGenerator<Buffer> {
-    for (let remaining = length; remaining > 0; ) {
+    for (let remaining = length; remaining > 0;) {
       if (this.#rest.length === 0) {
         const next = await this.#chunks.next();
         if (next.done === true) return;

@@ -3,6 +3,7 @@ import { appendFile, readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { getErrorMessage, ignoreError } from '../../../core/errors.ts';
+import { REQUIRED_OPTION } from '../../../core/replication/lightning-option.ts';
 import { quoteShellArg } from '../../../core/text/shell-quote.ts';
 import { rewriteFile, writeFileAtomically } from '../../../io/system/replace-file.ts';
 import {
@@ -12,7 +13,6 @@ import {
   type LightningdOption,
 } from '../../../protocols/lightning/lightningd-config.ts';
 import { PLUGIN_FILE, readOptions } from '../../../protocols/lightning/options.ts';
-import { REQUIRED_OPTION } from '../../../protocols/lightning/required-option.ts';
 import { createLightningRpc, MethodMissing } from '../../../protocols/lightning/rpc.ts';
 import { findSocket } from '../../../protocols/lightning/socket.ts';
 import type { BaseContext } from '../../shared/context.ts';

@@ -66,7 +66,7 @@ export async function shipToVault(
     signal,
   };
   const isLogWhole = once !== true || (await waitForJournal(folder, node, signal));
-  for (let newest: EntryLink | undefined; ; ) {
+  for (let newest: EntryLink | undefined; ;) {
     try {
       newest = await maintainVault(maintenance, newest ?? (await findShippingResumePoint(maintenance, signedBy)));
       if (!isLogWhole)

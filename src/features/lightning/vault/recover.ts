@@ -125,7 +125,7 @@ async function appendUnshippedWritesToLog(
   const version = written ?? base;
   const entries: Entry[] = [];
   // Walks back through the per-write entries to one version before the log's: a reset log may be that far behind.
-  for (let entry = last; getVersionDelta(entry.header.version ?? 0, version) <= 1; ) {
+  for (let entry = last; getVersionDelta(entry.header.version ?? 0, version) <= 1;) {
     entries.push(entry);
     const { node, n } = entry.header;
     if (n === 1) break;

@@ -165,7 +165,7 @@ async function readCompleteRecords(file: FileHandle, pathForErrors: string, star
   const bytes = await readBytes(file, startOffset, length);
   let version: number | undefined;
   let at = 0;
-  for (let size = readRecordLength(bytes); size !== undefined && at + size <= bytes.length; ) {
+  for (let size = readRecordLength(bytes); size !== undefined && at + size <= bytes.length;) {
     const record = decodeRecord(bytes.subarray(at, at + size));
     if (record === undefined) break;
     if (record.kind === RECORD.write) version = record.version;

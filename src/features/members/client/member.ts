@@ -132,7 +132,7 @@ export async function listOwnFiles(
 
 async function readAllManifests({ call }: MemberClient, node: string): Promise<HistoryPage['manifests']> {
   const manifests: HistoryPage['manifests'] = [];
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const page = await call('getHistory', { query: { node, after: String(after) } });
     manifests.push(...page.manifests);
     if (page.next === null) return manifests;

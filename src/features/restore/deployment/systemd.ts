@@ -114,7 +114,7 @@ async function checkHold(ctx: Asker, node: SystemdUnits): Promise<Obstacle[]> {
 export async function listDependentUnits(ctx: Asker, node: SystemdUnits, except: readonly string[]): Promise<string[]> {
   const seen = new Set([...listOwnUnits(node), ...except].map(toUnitName));
   const found: Unit[] = [];
-  for (let units = await readUnits(ctx, node, listOwnUnits(node)); units.length > 0; ) {
+  for (let units = await readUnits(ctx, node, listOwnUnits(node)); units.length > 0;) {
     const names = units.flatMap((unit) => DEPENDENTS.flatMap((key) => unit[key]?.split(' ') ?? []));
     const next = [...new Set(names)].filter((name) => name.endsWith('.service') && !seen.has(name));
     for (const name of next) seen.add(name);

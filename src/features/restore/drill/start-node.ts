@@ -126,7 +126,7 @@ async function waitUntilHealthy(
   const giveUp = (why: string) =>
     new NodeNotStarted(problem === undefined ? why : `${why}, and ${problem}`, group.getOutputTail());
   const findHang = createHangWatch(options.sequencers, elapsed);
-  for (const deadline = elapsed() + START_TIMEOUT_SECONDS * 1000; elapsed() < deadline; ) {
+  for (const deadline = elapsed() + START_TIMEOUT_SECONDS * 1000; elapsed() < deadline;) {
     const ended = await waitOneIntervalForExit(group, signal);
     if (ended === 0 && options.healthy === undefined) return;
     await findHang(ended !== undefined);

@@ -165,8 +165,7 @@ export const OldServerActive = defineError('OldServerActive', 'refused', (found:
 
 /** The state of an old primary. `why` is the reason that it may still write. */
 export type OldPrimaryStatus =
-  | { readonly gone: NoWritesEvidence; readonly idle?: IdlePrimary }
-  | { readonly why: string };
+  { readonly gone: NoWritesEvidence; readonly idle?: IdlePrimary } | { readonly why: string };
 
 /**
  * Checks whether clients can still write to a database. The operator's statement only counts if the server is

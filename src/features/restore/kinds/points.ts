@@ -59,7 +59,7 @@ export async function resolveRestorePoints(
   const lone = await listLoneOrderers(ctx, parts);
   const stop = findChosenStop(options);
   // Each survivor that must go back is a source for others, so the points are chosen again with it.
-  for (let ids = lost; ; ) {
+  for (let ids = lost; ;) {
     const moving = expandLostComponents(ids, servers, (same) => same);
     const { back = [], others = [] } = Object.groupBy(parts, ({ id }) => (moving.has(id) ? 'back' : 'others'));
     const { planned, unlogged } = await planLogs(back, { read, pairs, time, apart, lone, stop });

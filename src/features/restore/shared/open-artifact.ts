@@ -14,7 +14,7 @@ export function openArtifactStart(
   artifact: Artifact,
 ): AsyncIterable<Uint8Array> {
   async function* read(key: string): AsyncGenerator<Uint8Array> {
-    for (let at = 0, end = 0; at === end; ) {
+    for (let at = 0, end = 0; at === end;) {
       end = at + Math.max(Math.floor(at / 4), FIRST_RANGE_BYTES);
       for await (const chunk of vault.read(key, { start: at, end: end - 1 })) {
         at += chunk.length;

@@ -222,7 +222,7 @@ function createSender(
   };
   const sendDue = async (signal: AbortSignal) => {
     const skipped = new Set<TrackedAlarm>();
-    for (let failures = 0; failures < MAX_FAILURES_PER_PASS && !signal.aborted; ) {
+    for (let failures = 0; failures < MAX_FAILURES_PER_PASS && !signal.aborted;) {
       const next = findNext(skipped);
       if (next === undefined) return;
       const { alarm, notification } = next;

@@ -47,7 +47,7 @@ export function createCopyLoop(
   };
 
   const run = async () => {
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       signal.throwIfAborted();
       const next = requested.next();
       if (waiting.size > 0) {

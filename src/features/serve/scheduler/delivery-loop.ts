@@ -49,7 +49,7 @@ export async function runDeliveryLoop(
     const sealed = setSealedEvent.next();
     startRound(false);
 
-    for (let left = DELIVER_SECONDS; ; ) {
+    for (let left = DELIVER_SECONDS; ;) {
       const seconds = Math.min(left, getWatchSeconds());
       left -= seconds;
       if ((await settlesWithin(seconds, sealed, pause, signal)) || left === 0 || signal.aborted) break;

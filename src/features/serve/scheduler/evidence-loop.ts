@@ -20,7 +20,7 @@ export function createEvidenceLoop(
   };
   const run = async () => {
     if (gatherEvidence === undefined) return;
-    for (let visitedAt = clock.now().getTime(); ; ) {
+    for (let visitedAt = clock.now().getTime(); ;) {
       signal.throwIfAborted();
       // This also visits the nodes that are added meanwhile.
       for (const node of waiting) {

@@ -22,7 +22,7 @@ export function createMonitorLoop(ports: ServePorts, queue: RunQueue, signal: Ab
   const run = async (startupCheck: Promise<unknown>, onChecked: (assessment: Assessment) => void) => {
     let next = requested.next();
     await startupCheck;
-    for (let untilPing = pingSeconds; ; ) {
+    for (let untilPing = pingSeconds; ;) {
       const seconds = Math.min(checkSeconds, untilPing);
       if (await settlesWithin(seconds, next, pause, signal)) await queue.waitUntilIdle();
       else untilPing -= seconds;

@@ -102,7 +102,7 @@ async function sleepWhileSlotIsDue(
   { clock, pause, log }: ServePorts,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let slept = 0; slept < maxSeconds; ) {
+  for (let slept = 0; slept < maxSeconds;) {
     const now = clock.now();
     const { slot, schedule } = await readCurrentSchedule(node, now, log);
     if (slot !== undefined && slot.getTime() !== due.getTime()) return;

@@ -259,7 +259,7 @@ function createBackgroundDecompressionSink(
   return {
     write(chunk) {
       // Copy the chunk, because it is valid only during this call.
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         const copied = chunk.copy(buffer, size, at);
         at += copied;
         size += copied;

@@ -9,7 +9,7 @@ export function splitStatements(sql: string): string[] {
   let start = 0;
   let quote = '';
   // Line by line, because a list of millions of lines would fill the memory.
-  for (let at = 0; at < sql.length; ) {
+  for (let at = 0; at < sql.length;) {
     const lineEnd = sql.indexOf('\n', at) + 1 || sql.length;
     const end = scanStatementEnd(sql.slice(at, lineEnd), quote);
     [at, quote] = [lineEnd, end.quote];

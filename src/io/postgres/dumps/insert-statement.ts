@@ -21,7 +21,7 @@ function findClosingQuote(sql: string, startIndex: number): number {
 function* parseInsertedRows(head: string, sql: string): Generator<string[]> {
   let row: string[] = [];
   const createMalformedInsertError = () => new DumpDamaged(`a row that cannot be read in ${head.trim()}`);
-  for (let at = head.length; at < sql.length; ) {
+  for (let at = head.length; at < sql.length;) {
     TOKEN.lastIndex = at;
     const token = TOKEN.exec(sql);
     if (token === null) throw createMalformedInsertError();

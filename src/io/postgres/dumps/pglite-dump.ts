@@ -47,7 +47,7 @@ export async function importPglite() {
   } catch (cause) {
     if (getErrorCode(cause) !== 'ERR_MODULE_NOT_FOUND') throw cause;
     const remedy =
-      'Install it beside ledgerhold: `npm install --global @electric-sql/pglite-tools@0.4.8 @electric-sql/pglite@0.5.8`.';
+      'Install it beside ledgerhold: `npm install --global @electric-sql/pglite-tools@0.5.2 @electric-sql/pglite@0.6.2`.';
     throw new NoPostgresTools('PGlite, which the demo uses without a PostgreSQL server, is not installed', remedy, {
       cause,
     });

@@ -66,7 +66,7 @@ export function startPgDump(programs: DumpPrograms, moreArgs: readonly string[] 
 
 async function* readOutput(pgDump: LargeOutputProgram, target: DumpTarget): AsyncGenerator<Buffer, undefined> {
   const { connection } = target;
-  for (const chunks = pgDump.chunks[Symbol.asyncIterator](); ; ) {
+  for (const chunks = pgDump.chunks[Symbol.asyncIterator](); ;) {
     const { done, value: chunk } = await waitForAnswer(chunks.next(), ANSWER_MINUTES, connection);
     if (done === true) break;
     yield chunk;

@@ -10,7 +10,7 @@ export class CopyRowCounter {
   private trailingNewlines = 0;
 
   add(bytes: Buffer): void {
-    for (let lineStart = 0; lineStart < bytes.length; ) {
+    for (let lineStart = 0; lineStart < bytes.length;) {
       const lineEnd = bytes.indexOf(NEWLINE, lineStart);
       if (lineEnd !== lineStart) this.trailingNewlines = 0;
       if (lineEnd === -1) return;

@@ -14,7 +14,7 @@ export function scanStatementEnd(
 ): { readonly quote: OpenQuote; readonly ended: boolean } {
   let quote = quoteOpenAtLineStart;
   let ended = false;
-  for (let at = 0; at < line.length; ) {
+  for (let at = 0; at < line.length;) {
     if (quote !== '') {
       const close = line.indexOf(quote, at);
       if (close === -1) return { quote, ended: false };

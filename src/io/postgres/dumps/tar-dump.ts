@@ -76,7 +76,7 @@ function* consumeBytes(
   structureName: string,
   onChunk?: (chunk: Buffer) => unknown,
 ): Parser<void> {
-  for (let remaining = count; remaining > 0; ) {
+  for (let remaining = count; remaining > 0;) {
     if (input.at === input.bytes.length) yield* requireMoreInput(input, structureName);
     const chunk = input.bytes.subarray(input.at, input.at + remaining);
     onChunk?.(chunk);

@@ -14,7 +14,7 @@ export async function* splitPlainDumpIntoParts(source: AsyncIterable<Uint8Array>
   let rows: RowReader | undefined;
   for await (const chunk of source) {
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (rows !== undefined) {
         const size = rows.feed(bytes.subarray(at));
         yield { kind: 'rows', bytes: bytes.subarray(at, at + size) };

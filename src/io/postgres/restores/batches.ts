@@ -20,7 +20,7 @@ export async function* splitIntoBatches(
   let buffer = memory.take(batchBytes);
   let size = 0;
   for await (const chunk of source) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (size === buffer.length) {
         const full = buffer;
         const end = findEnd(full);

@@ -95,7 +95,7 @@ function walkPage(walk: Walk, page: Buffer, pageLsn: number, headerBytes: number
 }
 
 function walkPageBody(walk: Walk, page: Buffer, pageLsn: number, headerBytes: number): SegmentEnd | undefined {
-  for (let at = headerBytes; at < page.length; ) {
+  for (let at = headerBytes; at < page.length;) {
     const lsn = pageLsn + at;
     const length = walk.open?.missingBytes ?? page.readUInt32LE(at);
     if (walk.open === undefined && length < RECORD_HEADER) return toUnreadable(walk, lsn);

@@ -118,7 +118,7 @@ const SUBHEADERS: Readonly<Record<number, number>> = { 253: 3, 252: 5, 254: 5, 2
 /** The offset of the data in a record that refers to no block. */
 function findData(record: Buffer): number {
   let at = RECORD_HEADER;
-  for (let id = 0; id < 254 && at < record.length; ) {
+  for (let id = 0; id < 254 && at < record.length;) {
     id = record.readUInt8(at);
     at += SUBHEADERS[id] ?? record.length;
   }

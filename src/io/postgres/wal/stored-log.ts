@@ -66,7 +66,7 @@ export function openSegmentSource(source: SegmentSource): StoredLog {
 /** The index of the segment with this name, or -1. Names ascend along a log. */
 export function findSegmentIndex({ storedAt, getName }: StoredLog, name: string): number {
   let low = 0;
-  for (let high = storedAt.length; low < high; ) {
+  for (let high = storedAt.length; low < high;) {
     const middle = Math.floor((low + high) / 2);
     if (getName(middle) < name) low = middle + 1;
     else high = middle;

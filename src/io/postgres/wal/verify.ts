@@ -10,8 +10,7 @@ import {
 
 /** `unread`: pgBackRest could not get at some files, which says nothing about their bytes. */
 export type BackupVerdict =
-  | { readonly state: 'whole' }
-  | { readonly state: 'damaged' | 'unread'; readonly why: string };
+  { readonly state: 'whole' } | { readonly state: 'damaged' | 'unread'; readonly why: string };
 
 export interface VerifiedRepository {
   /** By label. A backup that has vanished, or was not finished in time, is absent. */

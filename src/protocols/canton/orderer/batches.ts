@@ -76,7 +76,7 @@ const formatKeys = (batches: readonly Batch[]): string =>
   `(epoch_number, id) IN (VALUES ${batches.map(({ key }) => key).join(', ')})`;
 
 async function* listBatches({ session, name }: Table, wanted: string): AsyncGenerator<Batch[]> {
-  for (let after = 'true'; ; ) {
+  for (let after = 'true'; ;) {
     const rows = await session.queryRows(
       `SELECT epoch_number, id, octet_length(batch) FROM ${name} WHERE ${wanted} AND ${after} ORDER BY epoch_number, id LIMIT ${PAGE_ROWS}`,
     );

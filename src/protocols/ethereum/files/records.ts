@@ -49,7 +49,7 @@ export function decompressSnappyFramedRecord({ data, at }: StoreRecord): Buffer 
   if (!data.subarray(0, STREAM.length).equals(STREAM)) throw createDamageError('has another beginning');
   const parts: Buffer[] = [];
   let size = 0;
-  for (let next = STREAM.length; next < data.length; ) {
+  for (let next = STREAM.length; next < data.length;) {
     if (next + 8 > data.length) throw createDamageError('ends inside a chunk');
     const type = data.readUInt8(next);
     const end = next + 4 + data.readUIntLE(next + 1, 3);

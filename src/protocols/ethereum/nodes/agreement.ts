@@ -56,7 +56,7 @@ export async function findHighestAgreedBlock(
   let good = await findAgreedBlockInDoublingSteps(top, lowestBlockNumber, poll);
   if (good === undefined) throw createStalledError(poll.getLastAnswers(), lowestBlockNumber);
   // Binary search until the block after the agreed one is known to be rejected.
-  for (let low = good.end.number, high = Math.min(top + 1, poll.getLowestRejected()); high - low > 1; ) {
+  for (let low = good.end.number, high = Math.min(top + 1, poll.getLowestRejected()); high - low > 1;) {
     const middle = low + Math.floor((high - low) / 2);
     const vote = await poll.queryBlock(middle);
     if (vote.agreed) [low, good] = [middle, vote];

@@ -43,7 +43,7 @@ export function createTarReader(
   };
   return {
     push: (bytes) => {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const rest = bytes.length - at;
         if (remaining > 0) {
           const count = Math.min(remaining, rest);

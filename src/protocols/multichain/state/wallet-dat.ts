@@ -19,7 +19,7 @@ export function extractOwnedPublicKeys(wallet: Buffer): Buffer[] | undefined {
   if (size === undefined || size > wallet.length) return undefined;
   const owned = new Set<string>();
   const reserve = new Set<string>();
-  for (let at = 0; at < size; ) {
+  for (let at = 0; at < size;) {
     const record = parseWalletRecord(wallet.subarray(0, size), at);
     if (record === undefined) return undefined;
     at = record.end;

@@ -17,13 +17,13 @@ import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globa
 import { Command } from 'commander';
 import type { CliContext, CommandResult, HandlerFactory } from '../../../../src/cli/command.ts';
 import { define } from '../../../../src/cli/commands/lightning/lightning.ts';
+import { REQUIRED_OPTION } from '../../../../src/core/replication/lightning-option.ts';
 import { connectReplica } from '../../../../src/features/lightning/connect.ts';
 import { computePublicKeyPin, generatePrivateKey } from '../../../../src/features/lightning/identity.ts';
 import { readSettings, SETTINGS_FILE } from '../../../../src/features/lightning/plugin/settings.ts';
 import { ReplicatedNode } from '../../../../src/features/lightning/replica/node.ts';
 import type { ReplicaServer } from '../../../../src/features/lightning/replica/server.ts';
 import { findPluginPath } from '../../../../src/features/lightning/use-cases/setup.ts';
-import { REQUIRED_OPTION } from '../../../../src/protocols/lightning/required-option.ts';
 import { deriveNodeId } from '../../../../src/protocols/lightning/secret.ts';
 import { OtherDisk } from '../../../fakes/lightning/other-disk.ts';
 import { PLUGIN } from '../../../fakes/lightning/plugin-process.ts';
@@ -295,10 +295,10 @@ describe('lightning setup and check', () => {
 
   test('lightning check refuses a Node.js that is too old for the plugin', async () => {
     await setUp();
-    const old = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"22.9.0"})`;
+    const old = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"24.9.0"})`;
     writePlugin(`#!/bin/sh\nexec ${process.execPath} --import '${old}' ${PLUGIN}\n`);
     expect((await run('check')).data['problems']).toEqual([
-      expect.stringMatching(/needs Node.js >=22.15, and .* is 22.9.0/),
+      expect.stringMatching(/needs Node.js >=26, and .* is 24.9.0/),
     ]);
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KmsUnavailable } from '../../../../src/core/aws/kms.ts';
 import { readAgreement, readHistory } from '../../../../src/vault/chain/history.ts';
 import { verifyHistory } from '../../../../src/vault/chain/verify-history.ts';
@@ -261,7 +261,7 @@ const acts: fc.Arbitrary<Act[]> = fc.array(
 
 test('a chain’s history stays gapless and exact through any appends, reorganizations, crashes and restarts', async () => {
   await fc.assert(
-    fc.asyncProperty(acts, async (history) => {
+    fc.property(acts, async (history) => {
       const it = await createHistoryFixture(5);
       let blocks = 0;
       for (const [n, { keep, more, dieAt, slot }] of history.entries()) {

@@ -1,7 +1,7 @@
 import { closeSync, cpSync, openSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeConsecutiveBatches } from '../../../../src/features/lightning/log/batch.ts';
 import { dropReplacedWrites } from '../../../../src/features/lightning/log/current.ts';
 import { getLogPath, listLogFiles } from '../../../../src/features/lightning/log/files.ts';
@@ -51,7 +51,7 @@ function lose({ root, folder }: LogFixture, part: number): void {
 
 test('whatever crashes, a Lightning restore applies each acknowledged write exactly once', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), fc.double({ min: 0, max: 1, noNaN: true }), run),
+    fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), fc.double({ min: 0, max: 1, noNaN: true }), run),
     { numRuns: 15 },
   );
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { classifyWrite, getVersionDelta, type LogHead } from '../../../../src/features/lightning/log/decide.ts';
 
 const TOP = 2 ** 32;
@@ -7,8 +7,8 @@ const version = fc.oneof(fc.integer({ min: 0, max: TOP - 1 }), fc.constantFrom(0
 const written = (at: number): LogHead => ({ version: at, write: 'written', record: 'written' });
 
 describe('how the replica’s log classifies a write', () => {
-  test('the Lightning replica appends only the next write in sequence, even when the counter wraps to 0', () => {
-    fc.assert(
+  test('the Lightning replica appends only the next write in sequence, even when the counter wraps to 0', async () => {
+    await fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: false });
         expect(decision === 'append').toBe(offered === (newest + 1) % TOP);
@@ -20,8 +20,8 @@ describe('how the replica’s log classifies a write', () => {
     );
   });
 
-  test('a Lightning replica does not count a write of only SQLite settings (PRAGMAs) as a data change', () => {
-    fc.assert(
+  test('a Lightning replica does not count a write of only SQLite settings (PRAGMAs) as a data change', async () => {
+    await fc.assert(
       fc.property(version, version, (newest, offered) => {
         const decision = classifyWrite(written(newest), { version: offered, digest: 'new', isPragmaOnly: true });
         expect(['beside', 'older', 'gap']).toContain(decision);

@@ -29,7 +29,7 @@ test('a Lightning replica deletes a large file’s name before shrinking it, so 
   writeFileSync(path, Buffer.alloc(33 * MEGABYTE));
   await using reader = await open(path);
   const removal = removeGradually(path);
-  for (let { size } = await reader.stat(); size === 33 * MEGABYTE; ) ({ size } = await reader.stat());
+  for (let { size } = await reader.stat(); size === 33 * MEGABYTE;) ({ size } = await reader.stat());
   expect((await reader.stat()).nlink).toBe(0);
   await removal;
   expect((await reader.stat()).size).toBe(MEGABYTE);

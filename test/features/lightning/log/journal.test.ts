@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeConsecutiveBatches, encodeBatch } from '../../../../src/features/lightning/log/batch.ts';
 import { LogFixture } from './fixture.ts';
 import { addsChannel, toyWrites } from './toy-writes.ts';
@@ -13,10 +13,10 @@ const batch = (epoch: number, number: number, text = `${epoch}/${number}`) => {
 const encoded = (...batches: readonly ReturnType<typeof batch>[]) => Buffer.concat(batches.flatMap(encodeBatch));
 
 describe('the batches of a journal', () => {
-  test('a Lightning replica’s write-ahead journal reads back as written, ignoring a torn last batch', () => {
+  test('a Lightning replica’s write-ahead journal reads back as written, ignoring a torn last batch', async () => {
     const before = encoded(batch(3, 0), batch(3, 1));
     const last = encoded(batch(3, 2, 'x'.repeat(6000)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 6000 }), fc.boolean(), (at, isOld) => {
         // What was there before: nothing, or an older epoch.
         const old = isOld ? encoded(batch(1, 2, 'y'.repeat(6000))) : Buffer.alloc(last.length);

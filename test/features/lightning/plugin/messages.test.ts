@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createMessageSplitter } from '../../../../src/features/lightning/plugin/messages.ts';
 
 /** With quotes, backslashes and braces more often than by chance. */
@@ -8,10 +8,10 @@ const TEXT = fc.string({
 });
 
 describe('messages from lightningd', () => {
-  test('the Lightning plugin parses lightningd’s JSON messages however they are split into chunks', () => {
+  test('the Lightning plugin parses lightningd’s JSON messages however they are split into chunks', async () => {
     const objects = fc.array(fc.dictionary(TEXT, fc.array(TEXT, { maxLength: 3 }), { maxKeys: 3 }), { maxLength: 4 });
     const gaps = fc.constantFrom('', '\n\n', ' \n');
-    fc.assert(
+    await fc.assert(
       fc.property(objects, gaps, fc.array(fc.nat(400)), (messages, gap, cuts) => {
         const stream = Buffer.from(messages.map((each) => JSON.stringify(each) + gap).join(''));
         const places = [0, ...cuts.filter((at) => at < stream.length).sort((a, b) => a - b), stream.length];

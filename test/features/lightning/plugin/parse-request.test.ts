@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseMessage } from '../../../../src/features/lightning/plugin/messages.ts';
 import {
   parsePackedRequest,
@@ -19,13 +19,13 @@ const buildRequest = (params: string): Buffer =>
 const getWrites = ({ params }: { readonly params?: unknown }) => (params as { readonly writes: unknown }).writes;
 
 describe('parsing a large request from lightningd', () => {
-  test('parsing a large lightningd request in slices gives the same bytes as parsing it at once', () => {
+  test('parsing a large lightningd request in slices gives the same bytes as parsing it at once', async () => {
     const pattern = fc.array(fc.constantFrom(...CHARACTERS), { maxLength: 5 }).map((each) => each.join(''));
     const statements = fc.oneof(
       fc.tuple(pattern, fc.nat(20_000)).map(([text, times]) => [`"${text.repeat(times)}"`]),
       fc.tuple(pattern, fc.nat(5000)).map(([text, times]) => Array.from({ length: times }, () => `"${text}"`)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(statements, { maxLength: 3 }), fc.constantFrom(',', ' ,\n'), (groups, comma) => {
         const request = buildRequest(
           `"writes": [${groups.flat().join(comma)}], "data_version": 5${' '.repeat(40_000)}`,

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Sha256 } from '../../../../src/core/names.ts';
 import { TargetAway } from '../../../../src/features/lightning/errors.ts';
 import {
@@ -26,11 +26,11 @@ describe('the state that may be restored', () => {
     fc.constant({ away: 'it burns' }),
   );
 
-  test('a restored Lightning database is never older than any acknowledged write', () => {
+  test('a restored Lightning database is never older than any acknowledged write', async () => {
     const places = fc.subarray<RestoreSourceName>(['replica', 'spool', 'vault']);
     // The property holds for any refusal, so the inputs must include states that are restored.
     let restored = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(anywhere, spools, anywhere, places, (replica, spool, vault, lost) => {
         const reports: SourceReport[] = [
           { place: 'replica', ...replica },

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ignoreError } from '../../../../src/core/errors.ts';
 import { NO_EVIDENCE } from '../../../../src/core/evidence/record.ts';
 import { NoSafeSet } from '../../../../src/core/restore/objections.ts';
@@ -153,7 +153,7 @@ test('by default, restore picks the newest backup that is consistent, complete a
     expired: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(candidate, { maxLength: 8 }), async (list) => {
+    fc.property(fc.array(candidate, { maxLength: 8 }), async (list) => {
       const sets = list.map(({ days, ...more }, i) => set(i + 1, days, more as Partial<Backup>));
       const choice = await choose(sets).catch(ignoreError(NoSafeSet));
       const good = sets.filter(

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { toCanonicalBytes } from '../../../../src/core/canonical.ts';
 import { ComponentName, NodeName } from '../../../../src/core/names.ts';
 import { findRelianceOfDecisions } from '../../../../src/core/restore/reliance.ts';
@@ -167,7 +167,7 @@ describe('a plan in a vault with many backups', () => {
 
   test('refuses any row of backups that were sealed again, also if one of them is named', async () => {
     const rows = fc.subarray(listHours(1, HOURS), { minLength: 2, maxLength: 40 });
-    const check = fc.asyncProperty(rows, fc.nat(), async (seqs, pick) => {
+    const check = fc.property(rows, fc.nat(), async (seqs, pick) => {
       const set = `bank/${HOURS + 1 + (pick % seqs.length)}`;
       await expect(plan(await sealAgain(seqs), { set, accept: ['old'] })).rejects.toThrow('was stored twice');
     });
@@ -295,7 +295,7 @@ describe('reading only some backups gives the same decisions as reading all', ()
       damaged: fc.array(fc.integer({ min: 1, max: 24 }), { maxLength: 3 }),
       survivesAt: fc.option(fc.integer({ min: 1, max: NOW }), { nil: undefined }),
     });
-    const check = fc.asyncProperty(histories, async ({ hours, falls, ...history }) => {
+    const check = fc.property(histories, async ({ hours, falls, ...history }) => {
       await decideBothWays({ ...history, sync: hours.map((hour) => [hour, hour - (falls[hour] ?? 0)]) });
     });
     await fc.assert(check, { numRuns: 20 });

@@ -1,10 +1,10 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CopyRowCounter } from '../../../../src/io/postgres/dumps/row-counter.ts';
 
-test('the count of COPY rows depends neither on their text nor on how it is cut into chunks', () => {
+test('the count of COPY rows depends neither on their text nor on how it is cut into chunks', async () => {
   const row = fc.constantFrom('', '\\\\.', '\\N', '1\ta\\nb', 'ä');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(row), fc.integer({ min: 1, max: 9 }), fc.nat(3), (rows, chunkBytes, blankLines) => {
       const bytes = Buffer.from(`${rows.map((each) => `${each}\n`).join('')}\\.${'\n'.repeat(blankLines)}`);
       const counter = new CopyRowCounter();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BatchMemory } from '../../../../src/io/postgres/restores/batch-memory.ts';
 import {
   findLastRowEnd,
@@ -24,7 +24,7 @@ describe('splitting table data into batches', () => {
   test('a restore splits a table’s COPY data into batches only between rows, and drops the end marker', async () => {
     const row = fc.array(fc.constantFrom('a', '\t', '\\\\', '\\\\.', '.', 'ä'), { maxLength: 80 });
     await fc.assert(
-      fc.asyncProperty(fc.array(row), ...sizes, async (rows, chunkBytes, batchBytes) => {
+      fc.property(fc.array(row), ...sizes, async (rows, chunkBytes, batchBytes) => {
         const text = rows.map((parts) => `${parts.join('')}\n`).join('');
         const batches = await split(`${text}\\.\n\n\n`, chunkBytes, batchBytes, findLastRowEnd);
         batches.push(removeEndMarker(batches.pop() ?? Buffer.alloc(0), 'box'));
@@ -46,7 +46,7 @@ describe('splitting table data into batches', () => {
         ([name, value]) => `\nINSERT INTO "${name.replaceAll('"', '""')}" VALUES ('${value.replaceAll("'", "''")}');`,
       );
     await fc.assert(
-      fc.asyncProperty(fc.array(statement), ...sizes, async (statements, chunkBytes, batchBytes) => {
+      fc.property(fc.array(statement), ...sizes, async (statements, chunkBytes, batchBytes) => {
         const batches = await split(statements.join(''), chunkBytes, batchBytes, findLastStatementEnd);
         expect(batches.join('')).toBe(statements.join(''));
         const prefixes = ['', ...statements.map((_, at) => statements.slice(0, at + 1).join(''))];

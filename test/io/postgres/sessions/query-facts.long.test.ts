@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Client } from 'pg';
 import type { FactQuery, Facts } from '../../../../src/core/sets/facts.ts';
 import { parseConnection } from '../../../../src/io/postgres/connection.ts';
@@ -150,7 +150,7 @@ describeWithPostgres('queries for a database’s facts', () => {
       for (const other of others) expect(other).toEqual(first);
       expect(first).toMatchObject({ whole: [{ rows: { length: rows.length } }] });
     };
-    await fc.assert(fc.asyncProperty(fc.array(row, { maxLength: 12 }), law), { numRuns: 6 });
+    await fc.assert(fc.property(fc.array(row, { maxLength: 12 }), law), { numRuns: 6 });
   });
 
   test('querying a table by name reads it in every schema, with its partitions, and ignores views', async () => {

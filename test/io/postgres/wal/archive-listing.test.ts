@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ArchiveListing, createListingParser } from '../../../../src/io/postgres/wal/archive-listing.ts';
 import { formatSegmentName } from '../../../../src/io/postgres/wal/timelines.ts';
 
@@ -13,7 +13,7 @@ const toPath = (name: string, suffix: string) => `${name.slice(0, 16)}/${name}${
 const formatListing = (paths: readonly string[]): string =>
   JSON.stringify(Object.fromEntries(paths.map((path) => [path, { type: 'file', size: 1, time: path.length }])));
 
-test('a listing gives its segments in order, however its output is cut and whatever other files it has', () => {
+test('a listing gives its segments in order, however its output is cut and whatever other files it has', async () => {
   const place = fc.record({ timeline: fc.nat(3), high: fc.nat(2 ** 32 - 1), low: fc.nat(255) });
   const names = fc.uniqueArray(place.map(formatSegmentName), { maxLength: 30 });
   const others = fc.array(fc.string({ unit: fc.constantFrom('}', ',', '"', ':', '{', '\\', 'x') }));
@@ -27,7 +27,7 @@ test('a listing gives its segments in order, however its output is cut and whate
     expect(found).toEqual(paths.toSorted().map((path) => [path, path.length * 1000]));
     expect([...listing.histories]).toEqual([[2, { path: '00000002.history', storedAt: 16_000 }]]);
   });
-  fc.assert(check);
+  await fc.assert(check);
 });
 
 test('a long listing keeps each path, and never more than a piece of its text', () => {

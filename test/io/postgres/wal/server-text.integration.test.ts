@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parsePgBackRestNeeds } from '../../../../src/core/sets/pgbackrest-needs.ts';
 import { writeConfigFiles } from '../../../../src/io/postgres/wal/data-folder.ts';
 import { appendSettings, readPgBackRestNeeds } from '../../../../src/io/postgres/wal/needs.ts';
@@ -45,12 +45,12 @@ test.each([
   expect(readFileSync(backrest)).toEqual(Buffer.concat([toBytes('\n[main]\n'), passphrase]));
 });
 
-test('any bytes are decoded to well-formed text, which is encoded to the same bytes', () => {
+test('any bytes are decoded to well-formed text, which is encoded to the same bytes', async () => {
   const part = fc.oneof(
     fc.uint8Array(),
     fc.string({ unit: 'binary' }).map((text) => Buffer.from(text)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part), (parts) => {
       const bytes = Buffer.concat(parts);
       const stored = Buffer.from(decodeServerText(bytes)).toString();

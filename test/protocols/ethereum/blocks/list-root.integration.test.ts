@@ -1,6 +1,6 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import {
   countKeyNibbles,
@@ -37,7 +37,7 @@ describe('the root of a list', () => {
   test('the root hash of a block’s transaction list matches the EthereumJS library for items of any size', async () => {
     const items = fc.array(one, { maxLength: 40, size: 'max' });
     await fc.assert(
-      fc.asyncProperty(items, async (list) => expect(ourRoot(list)).toEqual(await computeReferenceListRoot(list))),
+      fc.property(items, async (list) => expect(ourRoot(list)).toEqual(await computeReferenceListRoot(list))),
       { numRuns: 60 },
     );
   });

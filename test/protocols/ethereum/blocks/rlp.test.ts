@@ -1,6 +1,6 @@
 import { type Input, RLP } from '@ethereumjs/rlp';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   findItemEnd,
   getPayloadStart,
@@ -17,8 +17,8 @@ const { item } = fc.letrec<{ item: Input }>((tie) => ({
 }));
 
 describe('an item of RLP', () => {
-  test('the length of any item in Ethereum’s binary encoding (RLP) is read correctly', () => {
-    fc.assert(
+  test('the length of any item in Ethereum’s binary encoding (RLP) is read correctly', async () => {
+    await fc.assert(
       fc.property(item, fc.uint8Array({ maxLength: 3 }), (value, after) => {
         const encoded = RLP.encode(value);
         const within = Buffer.concat([encoded, after]);
@@ -29,8 +29,8 @@ describe('an item of RLP', () => {
     );
   });
 
-  test('truncated data in Ethereum’s binary encoding (RLP) is refused, and never yields a wrong length', () => {
-    fc.assert(
+  test('truncated data in Ethereum’s binary encoding (RLP) is refused, and never yields a wrong length', async () => {
+    await fc.assert(
       fc.property(item, fc.nat(), (value, at) => {
         const encoded = RLP.encode(value);
         const cut = at % encoded.length;

@@ -1,6 +1,6 @@
 import { MerklePatriciaTrie } from '@ethereumjs/mpt';
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createKeccak256 } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { computeTrieRoot } from '../../../../src/protocols/ethereum/blocks/trie-root.ts';
 
@@ -12,7 +12,7 @@ describe('the root of a trie', () => {
       maxLength: 30,
     });
     await fc.assert(
-      fc.asyncProperty(entries, async (all) => {
+      fc.property(entries, async (all) => {
         const trie = new MerklePatriciaTrie();
         for (const each of all) await trie.put(each.key, each.value);
         expect(Buffer.from(computeTrieRoot(all, keccak)).toString('hex')).toBe(

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LedgerholdError } from '../../../../src/core/errors.ts';
 import { createKeccak256, type Keccak } from '../../../../src/protocols/ethereum/blocks/keccak.ts';
 import { verifyInputFile } from '../../../../src/protocols/ethereum/files/verify-given-file.ts';
@@ -46,7 +46,7 @@ async function findsEachBit(name: string, bytes: Buffer, numRuns: number): Promi
   expect(whole).toBeDefined();
   const hashes = (text: string) => text.match(/0x[0-9a-f]{64}/g)?.length;
   await fc.assert(
-    fc.asyncProperty(fc.nat(bytes.length - 1), fc.nat(7), async (at, bit) => {
+    fc.property(fc.nat(bytes.length - 1), fc.nat(7), async (at, bit) => {
       const flipped = Buffer.from(bytes);
       flipped[at] = (flipped[at] ?? 0) ^ (1 << bit);
       const found = await proven(name, flipped);

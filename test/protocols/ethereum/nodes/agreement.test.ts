@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NodeUnavailable } from '../../../../src/core/chain/chain.ts';
 import { type AgreementProps, findHighestAgreedBlock } from '../../../../src/protocols/ethereum/nodes/agreement.ts';
 import type { ChainNode } from '../../../../src/protocols/ethereum/nodes/chain-node.ts';
@@ -114,7 +114,7 @@ describe('agreeing with the validators on the last block to export', () => {
       missing: fc.integer({ min: 0, max: 6 }),
     });
     await fc.assert(
-      fc.asyncProperty(network, async ({ head, validators, missing }) => {
+      fc.property(network, async ({ head, validators, missing }) => {
         const rule = Math.max(1, validators.length - missing);
         const nodes = validators.map((each, n) => node(`v${n}`, each.head, each.splits, n + 1));
         const reach = validators.map((each) => Math.min(head, each.head, each.splits - 1)).toSorted((a, b) => b - a);

@@ -1,5 +1,5 @@
 import { describe, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { getErrorMessage, LedgerholdError } from '../../../../src/core/errors.ts';
 import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
 import type { LoopOptions } from '../../../../src/features/restore/loop/loop.ts';
@@ -96,7 +96,7 @@ async function playHealthy<W extends World>(recovery: SweptRecovery<W>, failure?
   const told: string[] = [];
   const end = (fault?: string): Play => ({ calls: calls.made, asked, fault });
 
-  for (let done: string[] = []; told.length < MAX_COMMANDS; ) {
+  for (let done: string[] = []; told.length < MAX_COMMANDS;) {
     const result = await runCommand(world, calls, { done });
     const [harm] = await world.listHarms();
     if (harm !== undefined) return end(harm);
@@ -145,7 +145,7 @@ async function playRefused<W extends World>(
   const done: string[] = [];
   const asked: string[] = [];
   let distinctCalls: readonly string[] = [];
-  for (let refusals = 0; refusals < REFUSALS; ) {
+  for (let refusals = 0; refusals < REFUSALS;) {
     distinctCalls = [...calls.made];
     const result = await runCommand(world, calls, { done: [...done], onStep });
     if (result === undefined || recovery.hasStarted(world))
@@ -167,7 +167,7 @@ async function playRefused<W extends World>(
 const toDisposable = <W extends World>(world: W): W & AsyncDisposable =>
   Object.assign(world, { [Symbol.asyncDispose]: world[Symbol.asyncDispose] ?? (async () => {}) });
 
-type Choose = (all: Failure[]) => Failure[];
+type Choose = (all: Failure[]) => Failure[] | Promise<Failure[]>;
 
 /** Plays once without a failure, and then with each call failing once and for good. Resolves to what went wrong. */
 async function sweep(play: (failure?: Failure) => Promise<Play>, choose: Choose): Promise<string[]> {
@@ -178,7 +178,7 @@ async function sweep(play: (failure?: Failure) => Promise<Play>, choose: Choose)
   const all = calls.flatMap((_, at) => [false, true].map((isLasting) => ({ at, isLasting })));
 
   const faults: string[] = [];
-  for (const failure of choose(all)) {
+  for (const failure of await choose(all)) {
     const found = (await play(failure)).fault;
     const call = `call ${failure.at} (${calls[failure.at]}) fails ${failure.isLasting ? 'for good' : 'once'}`;
     if (found !== undefined) faults.push(`${call}: ${found}`);
@@ -186,10 +186,10 @@ async function sweep(play: (failure?: Failure) => Promise<Play>, choose: Choose)
   return faults;
 }
 
-function sample(all: Failure[], sampleSize: number): Failure[] {
+async function sample(all: Failure[], sampleSize: number): Promise<Failure[]> {
   const size = Math.min(sampleSize, all.length);
   const subset = fc.subarray(all, { minLength: size, maxLength: size });
-  return fc.sample(subset, { seed: jest.getSeed(), numRuns: 1, unbiased: true }).flat();
+  return (await fc.sample<Failure[]>(subset, { seed: jest.getSeed(), numRuns: 1, plugins: [fc.unbiased()] })).flat();
 }
 
 /** A whole sweep can cost a minute of processor time, which a busy machine stretches to the time limit of a test. */

@@ -65,7 +65,7 @@ export async function importRange(
   { first, last }: { readonly first: number; readonly last: number },
   importPart: ImportPart,
 ): Promise<void> {
-  for (let next = first; next <= last; ) {
+  for (let next = first; next <= last;) {
     const limit = Math.min(last, await findLastBlockToImport(run, next));
     const outcome = await importPart(run.active, next, limit).catch((error: unknown) => toFailure(run, error));
 

@@ -56,7 +56,7 @@ export async function importBlocks(
   const to = job.target.number;
   const onBlock = createImportProgress({ from, to }, (message) => job.report?.({ type: 'progress', message }));
   let maxBytes = BATCH.minBytes;
-  for (let first = from; ; ) {
+  for (let first = from; ;) {
     const batch = chooseBatch(job, first, job.batchBytes ?? maxBytes);
     const { files, blockBytes, last } = batch;
     const began = performance.now();

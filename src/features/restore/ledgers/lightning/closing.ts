@@ -1,9 +1,9 @@
 import * as z from 'zod';
+import { REQUIRED_OPTION } from '../../../../core/replication/lightning-option.ts';
 import { CLOSING_ASKED, WALLET_FIRST_BLOCK } from '../../../../core/restore/notes/ledgers.ts';
 import { byHand, cannotTell, DONE, guardSteps, notDone } from '../../../../core/restore/steps.ts';
 import { getDatabasePath } from '../../../../protocols/lightning/lightningd-config.ts';
 import { readOptions } from '../../../../protocols/lightning/options.ts';
-import { REQUIRED_OPTION } from '../../../../protocols/lightning/required-option.ts';
 import { isNodeRunning } from '../../../lightning/node-running.ts';
 import { findProcessUsing } from '../../../lightning/start/local-database.ts';
 import type { RunCondition, RunState, Step } from '../../contracts/recovery.ts';

@@ -3,6 +3,7 @@ import { readFile, rename, rm } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { defineError, getErrorMessage, LedgerholdError } from '../../../../core/errors.ts';
+import { REQUIRED_OPTION } from '../../../../core/replication/lightning-option.ts';
 import {
   CLOSING_ASKED,
   FILES_FOR_CLOSING,
@@ -16,7 +17,6 @@ import { type LedgerCopy, parseCopyNotes } from '../../../../core/sets/ledger-co
 import { quoteShellArg } from '../../../../core/text/shell-quote.ts';
 import { getDatabasePath, getLastOptionValue } from '../../../../protocols/lightning/lightningd-config.ts';
 import { PLUGIN_FILE } from '../../../../protocols/lightning/options.ts';
-import { REQUIRED_OPTION } from '../../../../protocols/lightning/required-option.ts';
 import { deriveNodeId } from '../../../../protocols/lightning/secret.ts';
 import { CERTIFICATES } from '../../../../protocols/lightning/settings.ts';
 import { type NodeFiles, readNodeFiles } from '../../../../protocols/shared/node-files.ts';

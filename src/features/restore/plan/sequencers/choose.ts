@@ -62,7 +62,7 @@ export async function chooseWithQuorums(
   let adjustments: Adjustments = { peerHelp: listPeerHelp(hopeful), refused: new Map() };
 
   // Only the last choice is worth reading every byte of its backups.
-  for (let readsBackups = false; ; ) {
+  for (let readsBackups = false; ;) {
     const chosen = await choose(adjustments, readsBackups).catch((error: unknown) => {
       if (adjustments.refused.size === 0 || !(error instanceof NoSafeSet)) throw error;
       return undefined;

@@ -87,7 +87,7 @@ async function fillRange(queue: Queue, range: OpenRange, text: AsyncIterable<Uin
   };
 
   for await (const bytes of text) {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       buffer ??= await takeBuffer(queue, range);
       const part = bytes.subarray(at, at + buffer.length - filled);
       buffer.set(part, filled);

@@ -19,7 +19,7 @@ export function* planRanges(tables: readonly LargeTable[], rangeBytes: number): 
     const averageBytesPerPage = (TEXT_BYTES_PER_DISK_BYTE * table.bytes) / Math.max(1, table.pages);
     let latest = { first: -1, bytesPerPage: 0 };
 
-    for (let next: number | undefined = 0; next !== undefined; ) {
+    for (let next: number | undefined = 0; next !== undefined;) {
       const first: number = next;
       const pages = Math.ceil(rangeBytes / Math.max(averageBytesPerPage, latest.bytesPerPage));
       next = first + pages < table.pages ? first + pages : undefined;

@@ -62,7 +62,7 @@ function createReader(psql: LargeOutputProgram, connection: Connection): Snapsho
   async function* stream(script: string, minutes = ANSWER_MINUTES): AsyncGenerator<Uint8Array, void> {
     psql.stdin.write(`${script}\n${PRINT_END_BYTE}\n`);
 
-    for (let isComplete = false; !isComplete; ) {
+    for (let isComplete = false; !isComplete;) {
       const next = await waitForAnswer(chunks.next(), minutes, connection);
       if (next.done === true) throw createToolError('psql', await psql.ended, connection);
 

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type RangeReader, readRangesInOrder } from '../../../../../src/io/postgres/dumps/ranges/in-order.ts';
 import { planRanges } from '../../../../../src/io/postgres/dumps/ranges/plan.ts';
 import type { LargeTable } from '../../../../../src/io/postgres/dumps/ranges/tables.ts';
@@ -37,23 +37,19 @@ test('each table has all of its pages in order, however its readers are schedule
   const pages = fc.array(fc.string({ maxLength: 120, size: 'max' }));
 
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(pages, { maxLength: 3 }),
-      fc.array(fc.nat(4), { minLength: 1 }),
-      async (tables, delays) => {
-        const wait = async (turns: number) => {
-          for (let turn = 0; turn < turns; turn += 1) await setImmediate();
-        };
-        const readers = delays.map((turns) => createReader(tables, () => wait(turns)));
-        const plan = planRanges(
-          tables.map(({ length }, index) => toTable(index, length)),
-          30,
-        );
+    fc.property(fc.array(pages, { maxLength: 3 }), fc.array(fc.nat(4), { minLength: 1 }), async (tables, delays) => {
+      const wait = async (turns: number) => {
+        for (let turn = 0; turn < turns; turn += 1) await setImmediate();
+      };
+      const readers = delays.map((turns) => createReader(tables, () => wait(turns)));
+      const plan = planRanges(
+        tables.map(({ length }, index) => toTable(index, length)),
+        30,
+      );
 
-        const readNextTable = readRangesInOrder(readers, plan, BUFFERS);
-        for (const table of tables) expect(await readText(readNextTable())).toBe(table.join(''));
-      },
-    ),
+      const readNextTable = readRangesInOrder(readers, plan, BUFFERS);
+      for (const table of tables) expect(await readText(readNextTable())).toBe(table.join(''));
+    }),
   );
 });
 

@@ -59,7 +59,7 @@ describeWithPostgres('a dump without `dumpJobs`', () => {
     let nowMs = 0;
     jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
     const store: DumpOptions['store'] = async (dump) => {
-      for (const pieces = dump[Symbol.asyncIterator](); ; ) {
+      for (const pieces = dump[Symbol.asyncIterator](); ;) {
         const next = pieces.next();
         nowMs += 61_000;
         if ((await next).done === true) return {} as never;

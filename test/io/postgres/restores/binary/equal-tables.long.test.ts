@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import pLimit from 'p-limit';
 import { quoteIdentifier } from '../../../../../src/io/postgres/quote.ts';
 import { TableSender } from '../../../../../src/io/postgres/restores/table-sender.ts';
@@ -110,7 +110,7 @@ describeWithPostgres('loads in binary and in text', () => {
   }
 
   test('random tables all go in binary, and equal the text load and the original', async () => {
-    const property = fc.asyncProperty(fc.array(table, { minLength: 50, maxLength: 50 }), async (tables) => {
+    const property = fc.property(fc.array(table, { minLength: 50, maxLength: 50 }), async (tables) => {
       const statements = tables.map(({ name, types, rows }, n) => {
         const quote = (prefix: number): string => quoteIdentifier(`${prefix} ${name}`);
         return `CREATE TABLE ${quote(n)} (${types.map((type, at) => `${quote(at)} ${type}`).join()});
