@@ -1,11 +1,20 @@
+import { isMarkedAsUntransferable } from 'node:worker_threads';
+
+/** Freeing a buffer up to this size gains nothing. */
+const SMALL_BYTES = 8192;
+
+/** Returns a buffer's memory at once. Ignores Node's shared pool, which others still use. */
+export function freeBuffer(buffer: ArrayBufferLike | undefined): void {
+  const isLarge = buffer instanceof ArrayBuffer && buffer.byteLength > SMALL_BYTES;
+  if (isLarge && !isMarkedAsUntransferable(buffer)) buffer.transfer(0);
+}
+
 /**
  * Frees a consumed chunk's buffer immediately: on gigabytes, garbage collection would take as long as all other work.
  * Use it only for buffers allocated for this stream. If several chunks share a buffer, the last chunk frees it.
  */
 export function detachChunkBuffer({ buffer, byteOffset, byteLength }: Uint8Array): void {
-  // A buffer up to the size of Node's pool may be the pool itself, which others still use.
-  const alone = byteLength === buffer.byteLength || buffer.byteLength > Buffer.poolSize;
-  if (alone && byteOffset + byteLength === buffer.byteLength && buffer instanceof ArrayBuffer) buffer.transfer(0);
+  if (byteOffset + byteLength === buffer.byteLength) freeBuffer(buffer);
 }
 
 /** Yields the chunks, and frees each one when the next is requested. The reader must not retain any chunk. */
@@ -16,8 +25,8 @@ export async function* freeChunksAfterUse(source: AsyncIterable<Uint8Array>): As
     detachChunkBuffer(bytes);
     last = bytes.buffer;
   }
-  // The last chunk may fill only part of its buffer. Node's shared buffer pool must not be freed.
-  if (last instanceof ArrayBuffer && last.byteLength > Buffer.poolSize) last.transfer(0);
+  // The last chunk may fill only part of its buffer.
+  freeBuffer(last);
 }
 
 /** A chunk of a stream. Its bytes are valid until the next chunk is requested. */

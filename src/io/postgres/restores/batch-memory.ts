@@ -1,3 +1,5 @@
+import { freeBuffer } from '../../streams/chunks.ts';
+
 /**
  * Buffers that threads can use without a copy. They are reused, because shared memory cannot be freed on demand. Only
  * the written part of a buffer takes memory.
@@ -12,7 +14,7 @@ export class BatchMemory {
 
   /** Nothing may use the buffer afterwards. One that is not from `take` is freed: garbage would pile up. */
   release({ buffer }: Buffer): void {
-    if (!(buffer instanceof SharedArrayBuffer)) return void buffer.transfer(0);
+    if (!(buffer instanceof SharedArrayBuffer)) return freeBuffer(buffer);
 
     const spare = this.spareBySize.get(buffer.byteLength) ?? [];
     this.spareBySize.set(buffer.byteLength, [...spare, buffer]);
