@@ -1,9 +1,7 @@
 """MiniStack, but for the things that it does in another way than AWS.
 
-Its Lambdas lose an error's name, by which Retry and Catch go: a Node worker reports only the message, and MiniStack
-answers `Runtime.HandlerError` to every failure, where Lambda answers with the error's own name. Here the worker puts the
-name before the message, and the answer is parted again.
-The log of a call is whole: the worker marks its end, where MiniStack takes a pause of 5 ms for it.
+The log of a Lambda's call is whole: the worker marks its end, where MiniStack takes a pause of 5 ms for it.
+A Lambda inherits the emulator's environment, which has its certificate and its routes.
 And what RDS has nothing to say about it leaves out, where MiniStack says it with an empty text: no cluster is called "".
 It tells how much of the account's snapshot quotas is used, of 100 each.
 Its CloudFormation gives a bucket the locks of objects and the account-regional name that the template asks for, and refers
@@ -21,7 +19,7 @@ role; and a copy that may not replace anything does not.
 A running execution that is started again, by the same name with the same input, is that execution, and no error.
 A stack cannot create a secret, role or alarm whose name is taken, where MiniStack writes over it; and a list of secrets
 says with which key each is encrypted.
-A restored instance has the tags and groups that were asked for and the key of its snapshot, and an instance can be renamed.
+A restored instance has the tags and groups that were asked for and the key of its snapshot.
 RDS copies a snapshot, by its ARN also from another Region or from an account that shares it, and knows of no automated backups
 or blue/green deployments.
 A search by tags also finds log groups, and the buckets of a stack.
@@ -53,7 +51,6 @@ from ministack.services import (
     eventbridge,
     iam,
     kms,
-    lambda_svc,
     rds,
     s3,
     secretsmanager,
@@ -63,16 +60,17 @@ from ministack.services import (
 from ministack.services.cloudformation import engine, handlers, provisioners
 
 MARK = "\x1f"
-LOST = "error: String(err.message || err)"
-KEPT = 'error: "\\u001f" + ((err && err.name) || "Error") + "\\u001f" + String((err && err.message) || err)'
-REPLY = '_realStdoutWrite(JSON.stringify({ status: "ok"'
+REPLY = '_realStdoutWrite(out + '
 END_LOG = '_stderrWrite("\\u001f\\n"); '
 
-scripts = [name for name, value in vars(lambda_runtime).items() if isinstance(value, str) and LOST in value]
-if not scripts or any(REPLY not in getattr(lambda_runtime, name) for name in scripts):
+scripts = [name for name, value in vars(lambda_runtime).items() if isinstance(value, str) and REPLY in value]
+if not scripts:
     raise SystemExit("MiniStack's worker is not the one that this shim is for")
 for name in scripts:
-    setattr(lambda_runtime, name, getattr(lambda_runtime, name).replace(LOST, KEPT).replace(REPLY, END_LOG + REPLY))
+    setattr(lambda_runtime, name, getattr(lambda_runtime, name).replace(REPLY, END_LOG + REPLY))
+
+function_environment = lambda_runtime.host_process_env
+lambda_runtime.host_process_env = lambda: {**os.environ, **function_environment()}
 
 
 def read_whole_log(worker):
@@ -93,19 +91,6 @@ drain_log = lambda_runtime.Worker._drain_stderr_bounded
 lambda_runtime.Worker._drain_stderr_bounded = lambda worker, **limits: (
     read_whole_log(worker) if worker.config.get("Runtime", "").startswith("nodejs") else drain_log(worker, **limits)
 )
-
-answer = lambda_svc._execute_function_warm
-
-
-def answer_with_name(*args, **kwargs):
-    answered = answer(*args, **kwargs)
-    body = answered.get("body")
-    if isinstance(body, dict) and str(body.get("errorMessage", "")).startswith(MARK):
-        _, body["errorType"], body["errorMessage"] = body["errorMessage"].split(MARK, 2)
-    return answered
-
-
-lambda_svc._execute_function_warm = answer_with_name
 
 EMPTY = re.compile("<(DBClusterIdentifier|ReadReplicaSourceDBInstanceIdentifier|KmsKeyId)></\\1>")
 answer_in_xml = rds._xml
@@ -138,19 +123,6 @@ def restore_as_asked(parameters):
     return answered
 
 
-def modify_or_rename(parameters):
-    old, new = rds._p(parameters, "DBInstanceIdentifier"), rds._p(parameters, "NewDBInstanceIdentifier")
-    if new and new in rds._instances:
-        return rds._error("DBInstanceAlreadyExists", f"DBInstance {new} already exists.", 400)
-    answered = modify_instance(parameters)
-    if new and answered[0] == 200:
-        instance = rds._instances[new] = rds._instances.pop(old)
-        arn = instance["DBInstanceArn"].removesuffix(old) + new
-        rds._tags[arn] = rds._tags.pop(instance["DBInstanceArn"], [])
-        instance.update(DBInstanceIdentifier=new, DBInstanceArn=arn)
-    return answered
-
-
 def copy_snapshot(parameters):
     old, new = (rds._p(parameters, f"{end}DBSnapshotIdentifier") for end in ("Source", "Target"))
     source = rds_access.find_readable_snapshot(old)
@@ -164,7 +136,6 @@ def copy_snapshot(parameters):
 
 rds._ACTION_MAP["CopyDBSnapshot"] = copy_snapshot
 rds._ACTION_MAP["RestoreDBInstanceFromDBSnapshot"] = restore_as_asked
-rds._ACTION_MAP["ModifyDBInstance"] = modify_or_rename
 rds._ACTION_MAP["DescribeDBInstanceAutomatedBackups"] = lambda _: rds._error("DBInstanceAutomatedBackupNotFound", "None.", 404)
 rds._ACTION_MAP["DescribeBlueGreenDeployments"] = lambda _: rds._xml(
     200, "DescribeBlueGreenDeploymentsResponse", "<DescribeBlueGreenDeploymentsResult></DescribeBlueGreenDeploymentsResult>"
@@ -328,14 +299,14 @@ def is_every_minute(schedule):
     return cron is not None and cron[1] in ("*", "0/1", ",".join(map(str, range(60))))
 
 
-def invoke_at_its_time(target, event, rule, view=None):
+def invoke_at_its_time(target, event, rule, *args, **kwargs):
     if event.get("Source") == "aws.scheduler" and not is_every_minute(rule):
         return None
     if event.get("Source") == "aws.scheduler" and target.get("Input"):
         # Its turns are some seconds late; schedules are due at whole minutes.
         due = time.strftime("%Y-%m-%dT%H:%M:00Z", time.gmtime(event["Time"]))
         target = {**target, "Input": target["Input"].replace("<aws.scheduler.scheduled-time>", due)}
-    return invoke_target(target, event, rule, view)
+    return invoke_target(target, event, rule, *args, **kwargs)
 
 
 eventbridge._invoke_target = invoke_at_its_time

@@ -87,10 +87,10 @@ def read_status(instance):
     return "backing-up" if is_backing_up else instance["DBInstanceStatus"]
 
 
-def format_instance(instance):
+def format_instance(instance, *args, **kwargs):
     window = read_log_window(instance)
     latest = window and rds._format_time(window[1])
-    xml = format_instance_record({**instance, "DBInstanceStatus": read_status(instance), "LatestRestorableTime": latest})
+    xml = format_instance_record({**instance, "DBInstanceStatus": read_status(instance), "LatestRestorableTime": latest}, *args, **kwargs)
     if window is None:
         xml = re.sub("<LatestRestorableTime>.*</LatestRestorableTime>", "", xml)
     if instance["DBInstanceStatus"] == "creating":

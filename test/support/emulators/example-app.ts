@@ -118,7 +118,8 @@ export class ExampleApp {
   async recover(...args: readonly string[]) {
     const run = (...more: readonly string[]) => this.runOnCall('restore', 'run', '--fenced', '--stay', '1s', ...more);
     const waiting = await run(...args, '--done', 'additions-canton-1');
-    if (waiting.step?.id !== 'start-canton-1') throw new Error(`the recovery has stopped: ${JSON.stringify(waiting)}`);
+    if (waiting.step?.id !== 'start-canton-1')
+      throw new Error(`the recovery has stopped: ${JSON.stringify(waiting.step ?? waiting)}`);
     const offset = await this.node.readOffset();
     await this.node.start();
     return { offset, waiting, result: await run() };
