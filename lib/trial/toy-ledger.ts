@@ -125,7 +125,17 @@ export class ToyLedger extends Construct {
     const scope = new Construct(this, name);
     const outdir = join(Stage.of(this)?.outdir ?? 'cdk.out', 'toy-ledger', name);
     const entryPoints = { index: join(import.meta.dirname, `../../bin/toy-ledger/${name}.ts`) };
-    buildSync({ entryPoints, outdir, bundle: true, platform: 'node', external: ['pg-native'], logLevel: 'error' });
+    // The `main` of jsonc-parser hides its imports from the bundler.
+    const mainFields = ['module', 'main'];
+    buildSync({
+      entryPoints,
+      outdir,
+      bundle: true,
+      platform: 'node',
+      mainFields,
+      external: ['pg-native'],
+      logLevel: 'error',
+    });
     const role = new Role(scope, 'Role', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
     const logGroup = new LogGroup(scope, 'Logs', { retention: RetentionDays.ONE_WEEK });
     allowLogging(role, logGroup);
