@@ -176,7 +176,7 @@ describe('members of a network on one machine', () => {
     now = new Date('2026-11-01T02:00:00Z');
     const before = (await runCli(['status', '--verbose'], { cwd: fixture.cwd, now: () => now })).stdout;
     expect(before).toMatch(
-      /bank-a receives the backups\n +delivered +nothing yet\n +not delivered +24 blocks of consortium, the oldest backed up 2 h ago\n/,
+      /bank-a receives the backups\n +next step +No scheduler .*\n +delivered +nothing yet\n +not delivered +24 blocks of consortium, the oldest backed up 2 h ago\n/,
     );
     await rename(join(fixture.cwd, 'bank-a'), join(fixture.cwd, 'away'));
     await mkdir(join(fixture.cwd, 'bank-a'));
