@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { DeleteObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { parse, stringify } from 'yaml';
 import { createS3Vault } from '../../src/aws/s3/vault.ts';
 import { DAY_MS } from '../../src/core/time/day.ts';
@@ -40,7 +40,7 @@ for (const name of LOCKING_SERVERS)
     describeWithPostgres('after a year of backups', () => describeAttacks(name)),
   );
 
-/** On MinIO, each test repairs what it has attacked. versitygw cannot write a deleted key again, so each starts from a copy. */
+/** Each test repairs what it has attacked. */
 function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
   const environment = { ...process.env };
   const pages: string[] = [];
@@ -82,9 +82,7 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
   }
 
   async function expectRepaired(command: readonly string[]): Promise<void> {
-    const result = await run('old', ...command);
-    if (name === 'versitygw') return expect(result.stdout).toMatch(/Fill a new vault instead|The loss is accepted/);
-    expectSuccess(result);
+    expectSuccess(await run('old', ...command));
     expectSuccess(await serveNextDay());
     expectSuccess(await run('old', 'status', '--check'));
   }
@@ -127,17 +125,6 @@ function describeAttacks(name: (typeof LOCKING_SERVERS)[number]): void {
     expectSuccess(await serveNextDay());
     expect((await run('old', 'status')).stdout).toMatch(/files locked until \S+ \(compliance\)/);
   });
-
-  if (name === 'versitygw') {
-    // `cp -a` keeps the extended attributes, which hold the locks.
-    const script = 'if [ -d "$2" ]; then rm -rf "$1"/* && cp -a "$2/." "$1"; else cp -a "$1" "$2"; fi';
-    let firstDay: number | undefined;
-    beforeEach(async () => {
-      daysAgo = firstDay ??= daysAgo;
-      for (const [index, each] of [...server.folders, join(folder, 'old')].entries())
-        await promisify(execFile)('sh', ['-c', script, 'sh', each, join(folder, `copy-${index}`)]);
-    });
-  }
 
   afterAll(async () => {
     process.env = environment;
