@@ -1,7 +1,7 @@
 """MiniStack, but for the things that it does in another way than AWS.
 
 The log of a Lambda's call is whole: the worker marks its end, where MiniStack takes a pause of 5 ms for it.
-A Lambda inherits the emulator's environment, which has its certificate and its routes.
+A Lambda inherits the emulator's environment, which has its certificate and its routes, and calls it by its IP address.
 And what RDS has nothing to say about it leaves out, where MiniStack says it with an empty text: no cluster is called "".
 It tells how much of the account's snapshot quotas is used, of 100 each.
 Its CloudFormation gives a bucket the locks of objects and the account-regional name that the template asks for, and refers
@@ -10,7 +10,6 @@ still lists its resources.
 Where IAM decides, a call of RDS is about each resource that it names, and one that lists snapshots or databases about
 all of that kind, and not about everything. A simulation of policies is about its principal.
 Its scheduler says to a target at which time it was due; MiniStack leaves the placeholder of that time as it is.
-An alarm that changes its state tells EventBridge.
 Only the schedules of every minute fire, so that no test depends on the time of day or on how long it takes.
 CloudTrail knows the calls of RDS by their names, where MiniStack takes them from the address of a call alone.
 A search of a log for members of JSON finds the lines that have them, where MiniStack finds every line.
@@ -41,7 +40,7 @@ import time
 
 import rds_access
 import yaml
-from ministack.core import iam_actions, iam_evaluator, lambda_runtime
+from ministack.core import iam_actions, iam_evaluator, lambda_runtime, tls
 from ministack.core.responses import get_account_id, get_region
 from ministack.services import (
     cloudtrail,
@@ -69,8 +68,18 @@ if not scripts:
 for name in scripts:
     setattr(lambda_runtime, name, getattr(lambda_runtime, name).replace(REPLY, END_LOG + REPLY))
 
+ENDPOINT = f"http{'s' if os.environ.get('USE_SSL') else ''}://127.0.0.1:{os.environ.get('GATEWAY_PORT')}"
 function_environment = lambda_runtime.host_process_env
-lambda_runtime.host_process_env = lambda: {**os.environ, **function_environment()}
+
+
+def inherit_environment():
+    environment = {**os.environ, **function_environment(), "AWS_ENDPOINT_URL": ENDPOINT}
+    if tls.use_ssl_enabled():
+        tls.trust_gateway_cert(environment)
+    return environment
+
+
+lambda_runtime.host_process_env = inherit_environment
 
 
 def read_whole_log(worker):
@@ -210,7 +219,7 @@ VPCS = provisioners._RESOURCE_HANDLERS["AWS::EC2::VPC"]
 VPCS.update(create=add_cidr_block(VPCS["create"], 1), update=add_cidr_block(VPCS["update"], 2))
 
 URL_AT_AWS = re.compile(r"https://([\w-]+)\.lambda-url\..*")
-URL_HERE = rf"http{'s' if os.environ.get('USE_SSL') else ''}://127.0.0.1:{os.environ.get('GATEWAY_PORT')}/_aws/lambda-url/\1/"
+URL_HERE = rf"{ENDPOINT}/_aws/lambda-url/\1/"
 url_attributes = provisioners._lambda_url_attributes
 provisioners._lambda_url_attributes = lambda config: {
     **url_attributes(config),
@@ -310,28 +319,6 @@ def invoke_at_its_time(target, event, rule, *args, **kwargs):
 
 
 eventbridge._invoke_target = invoke_at_its_time
-
-dispatch_alarm_actions = cloudwatch._dispatch_alarm_actions
-
-
-def dispatch_with_event(alarm, old_state, new_state, reason):
-    """https://docs.aws.amazon.com/AmazonCloudWatch/latest/monitoring/cloudwatch-and-eventbridge.html"""
-    dispatch_alarm_actions(alarm, old_state, new_state, reason)
-    dimensions = alarm.get("Dimensions") or {}
-    if isinstance(dimensions, list):
-        dimensions = {each["Name"]: each["Value"] for each in dimensions}
-    metric = {"namespace": alarm.get("Namespace"), "name": alarm.get("MetricName"), "dimensions": dimensions}
-    detail = {
-        "alarmName": alarm["AlarmName"],
-        "state": {"value": new_state, "reason": reason},
-        "previousState": {"value": old_state},
-        "configuration": {"metrics": [{"metricStat": {"metric": metric}}]},
-    }
-    entry = {"Source": "aws.cloudwatch", "DetailType": "CloudWatch Alarm State Change", "Detail": json.dumps(detail)}
-    eventbridge._put_events({"Entries": [entry]}, allow_aws_source=True)
-
-
-cloudwatch._dispatch_alarm_actions = dispatch_with_event
 
 record_event = cloudtrail.record_event
 

@@ -15,8 +15,6 @@ import { findVersitygw, startVersitygw } from './versitygw.ts';
 export interface LockingServer {
   readonly client: S3Client;
   readonly endpoint: string;
-  /** The folders with its buckets, if a test may replace their contents while it runs. */
-  readonly folders: readonly string[];
   /** The server's only login, as the environment of the AWS SDK. */
   readonly env: Readonly<Record<'AWS_ACCESS_KEY_ID' | 'AWS_SECRET_ACCESS_KEY', string>>;
   createBucket(bucket: string, hasObjectLock?: boolean): Promise<Omit<S3Settings, 'objectLock'>>;
@@ -41,12 +39,12 @@ async function startServer(name: ServerName) {
   const { location, stop } = await startStoreServer(name);
   const { endpoint = '', region, credentials } = location.s3 ?? {};
   const secretAccessKey = (await readFile(credentials?.secretAccessKey.file ?? '', 'utf8')).trim();
-  return { endpoint, region, folders: [], stop, login: { accessKeyId: 'acme', secretAccessKey }, credentials };
+  return { endpoint, region, stop, login: { accessKeyId: 'acme', secretAccessKey }, credentials };
 }
 
 /** Starts the server on loopback. Only MinIO's buckets have `credentials`; the others need `env`. */
 export async function startLockingServer(name: ServerName = 'MinIO'): Promise<LockingServer> {
-  const { endpoint, region, folders, stop, login, credentials } = await startServer(name);
+  const { endpoint, region, stop, login, credentials } = await startServer(name);
   const client = createS3Client({ endpoint, region, credentials: login });
   async function* listVersions(Bucket: string) {
     for (let position = {}; ;) {
@@ -68,7 +66,6 @@ export async function startLockingServer(name: ServerName = 'MinIO'): Promise<Lo
     hideAll,
     client,
     endpoint,
-    folders,
     stop,
     env: { AWS_ACCESS_KEY_ID: login.accessKeyId, AWS_SECRET_ACCESS_KEY: login.secretAccessKey },
     async createBucket(bucket, hasObjectLock = true) {

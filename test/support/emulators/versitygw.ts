@@ -12,8 +12,6 @@ import { pollUntilDefined } from '../processes.ts';
 export interface Versitygw {
   readonly endpoint: string;
   readonly region: string;
-  /** The folders that hold its buckets. It keeps no object in memory. */
-  readonly folders: readonly string[];
   /** Owner of every bucket made with `credentials`. */
   readonly account: string;
   readonly credentials: Keys;
@@ -83,8 +81,7 @@ export async function startVersitygw(binary: string, { versions = false } = {}):
     await promisify(execFile)(binary, [...admin, ...user], { env: {} });
     return { accessKeyId: account, secretAccessKey: SECRET };
   };
-  const folders = [join(home, 'data'), join(home, 'ver')];
-  return { endpoint, region: 'us-east-1', folders, account: ROOT.accessKeyId, credentials: ROOT, createAccount, stop };
+  return { endpoint, region: 'us-east-1', account: ROOT.accessKeyId, credentials: ROOT, createAccount, stop };
 }
 
 /** Another account on the server, which owns the buckets that it makes. Its id is its access key, as in policies here. */
