@@ -150,9 +150,9 @@ describe('the project that `cdk init` writes, with the package as it is publishe
     const out = join(folder, 'cdk.out');
     const assets = readdirSync(out).filter((name) => name.startsWith('asset.') && !name.includes('.zip'));
     const ours = assets.filter((name) => readdirSync(join(out, name)).includes('index.mjs'));
-    // This app has no drills, probe, recovery workflow, reports or key secrets, and not the second account's stack.
+    // This app has no drills, probe, recovery workflow, EKS, reports or key secrets, and not the second account's stack.
     const exported = readdirSync(join(root, 'dist/lambdas')).filter(
-      (name) => !/^(drill-|probe|recovery|write-report|prune-copies|watch-copies|store-keys)/.test(name),
+      (name) => !/^(drill-|probe|recovery|control-eks|write-report|prune-copies|watch-copies|store-keys)/.test(name),
     );
     expect(ours).toHaveLength(exported.length);
     // Three have the member, two the genesis, two the retention, and one the settings of captures.
