@@ -80,6 +80,10 @@ export function buildWheel(outdir: string): void {
     for (const each of ['cdk.cjs', 'lambdas', 'dump-image', 'drill-image'])
       cpSync(join(root, 'dist', each), join(work, 'dist', each), { recursive: true });
     run('node_modules/.bin/jsii-pacmak', '--code-only', '--no-validate-assemblies');
+    // jsii has no setting for the oldest Python.
+    const oldestPython = readFileSync(join(root, '.python-version'), 'utf8').trim();
+    const setup = readFileSync(join(work, 'out/python/setup.py'), 'utf8');
+    write('out/python/setup.py', setup.replace(/(?<="python_requires": ">=)[\d.]+/, oldestPython));
     const offline = ['--no-index', '--no-deps', '--no-build-isolation', '--disable-pip-version-check'];
     run('bin/pip', 'wheel', '--quiet', ...offline, '--wheel-dir', resolve(outdir), 'out/python');
   } finally {
