@@ -244,7 +244,8 @@ describeWithEmulator('ministack', 'npm run demo:aws --keep', () => {
     });
 
     test('by the watchdog’s metrics, the trial raises no alarm that pages', async () => {
-      const ministack = { connection, env: deployment.env, home: deployment.cwd } as Ministack;
+      const { env, cwd: home } = deployment;
+      const ministack = { connection, endpoint: connection.endpoint, env, home } as Ministack;
       const raised = await (await watchStack(ministack, TRIAL_STACK)).raised();
       const { Resources, Outputs } = await readTemplate();
       const paging = Resources.filter(({ Properties }) =>
