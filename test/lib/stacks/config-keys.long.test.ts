@@ -133,7 +133,7 @@ function explainProblems(config: object): string {
 
 test.each(Object.entries(UNSUPPORTED))('`cdk synth` reports that a config with %s cannot work on AWS', (_, config) => {
   expect(explainProblems(config)).toMatch(
-    /no Lambda can back up|(remove|without) `aws`|Remove .*`fargate`|as `aws.objectLock`/,
+    /no Lambda can back up|(remove|without) `aws`|Remove .*`fargate`|as `aws\.(objectLock|serverSideEncryption)`|this bucket: remove this/,
   );
 });
 

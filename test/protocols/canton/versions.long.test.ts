@@ -193,6 +193,9 @@ describeWithPostgres('the databases of each version of Canton', () => {
     expect(await listUnchecked()).toEqual(unchecked);
     expect(await json(['backup', '--slot', 'upgraded'])).toMatchObject({ code: 'SEALED' });
     // Without the database, as for the watchdog, the newest backup says so.
-    expect(await listUnchecked(server.url('absent'))).toEqual(unchecked);
+    expect(await listUnchecked(server.url('absent'))).toEqual([
+      ...unchecked,
+      expect.stringContaining('the current schema of sync/sequencer could not be read'),
+    ]);
   });
 });

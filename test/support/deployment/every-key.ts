@@ -56,6 +56,8 @@ const genesis = join(import.meta.dirname, '../../fixtures/besu/qbft/genesis.json
 const url = 'postgres://backup@db.example.com/participant';
 const s3 = { bucket: 'second-bucket', account: '222222222222', region: 'eu-west-1' };
 const credentials = { accessKeyId: createSecret(), secretAccessKey: createSecret() };
+const withVault = (keys: object) =>
+  withKeys({ vault: { s3: { bucket: 'own-vault', region: 'eu-central-1', ...keys } } });
 const gcs = { bucket: 'google-bucket' };
 const azure = { account: 'azureaccount', container: 'azure-container' };
 
@@ -393,10 +395,18 @@ export const DEPLOYABLE: readonly object[] = [
       { id: 'bank-e', azure },
     ],
   }),
+  {
+    ...withVault({ account: '111111111111', endpoint: toUrl('vault'), pathStyle: true, asOf: '2026-11-01T00:00:00Z' }),
+    // `asOf` keeps these keys out of the deployment.
+    signing: { keyFile: './signing-key.pem', earlier: [randomBytes(32).toString('hex')] },
+  },
 ];
 
 /** Keys that cannot work on AWS, whatever is inside them, each with a config that has it. */
 export const UNSUPPORTED: Readonly<Record<string, object>> = {
+  'vault.s3.credentials': withVault({ credentials }),
+  'vault.s3.objectLock': withVault({ objectLock: {} }),
+  'vault.s3.serverSideEncryption': withVault({ serverSideEncryption: { kmsKey: createKeyArn() } }),
   'vault.gcs': withKeys({ vault: { gcs } }),
   'vault.azure': withKeys({ vault: { azure } }),
   'secondVault.gcs': withKeys({ secondVault: { gcs } }),
