@@ -4,9 +4,9 @@ import { defineError, LedgerholdError } from '../src/core/errors.ts';
 import type { Journal, LogFields } from '../src/core/ports.ts';
 import {
   type AnyStep,
-  ENCRYPTION_ENV,
   type EnvOf,
   type InputOf,
+  OPTIONAL_ENV,
   type OutputOf,
   parseStepInput,
   parseStepOutput,
@@ -69,7 +69,7 @@ function withRemedyIfDenied(error: unknown): unknown {
 function readStepEnvironment<S extends AnyStep>(step: S, environment: NodeJS.ProcessEnv): EnvOf<S> {
   const missing = step.env.filter((name) => environment[name] === undefined);
   if (missing.length === 0) {
-    const optional = ENCRYPTION_ENV.filter((name) => environment[name] !== undefined);
+    const optional = OPTIONAL_ENV.filter((name) => environment[name] !== undefined);
     return Object.fromEntries([...step.env, ...optional].map((name) => [name, environment[name]])) as EnvOf<S>;
   }
   throw new EnvironmentIncomplete(

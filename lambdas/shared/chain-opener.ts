@@ -2,12 +2,15 @@ import { readSecretValue } from '../../src/aws/secrets/read-secret.ts';
 import type { ChainSource } from '../../src/protocols/ethereum/nodes/chain-source.ts';
 import { openChainSource } from '../../src/protocols/ethereum/nodes/open-chain-source.ts';
 import { type RpcAddress, resolveAuthSecrets } from '../../src/protocols/schema/rpc-address.ts';
-import { type DeployedChain, DeployedChains, type DeployedValue } from './deployed-chain.ts';
+import { type ChainEnvironment, type DeployedChain, DeployedChains, type DeployedValue } from './deployed-chain.ts';
 
 type Rpc = DeployedChain['monitor'];
 
 /** `CHAINS` is the step's chain settings as JSON. URLs stored in secrets are fetched when a chain is opened. */
-export function createChainOpener({ CHAINS }: { readonly CHAINS: string }): (node: string) => Promise<ChainSource> {
+export function createChainOpener({
+  CHAINS,
+  DEFAULT_AGREEMENT,
+}: ChainEnvironment): (node: string) => Promise<ChainSource> {
   const chains = DeployedChains.parse(JSON.parse(CHAINS));
   const clock = { now: () => new Date() };
   const resolveLiteralOrSecret = async (value: DeployedValue) =>
@@ -22,7 +25,8 @@ export function createChainOpener({ CHAINS }: { readonly CHAINS: string }): (nod
     if (chain === undefined) throw new Error(`this stack has no chain ${node}`);
     const monitor = await resolveRpcAddress(chain.monitor);
     const validators = await Promise.all(chain.validators.map(resolveRpcAddress));
-    const source = await openChainSource({ ...chain, monitor, validators }, clock);
+    const agreement = DEFAULT_AGREEMENT === undefined ? chain.agreement : undefined;
+    const source = await openChainSource({ ...chain, agreement, monitor, validators }, clock);
     return (await source.chooseMonitor?.()) ?? source;
   };
 }

@@ -1,13 +1,12 @@
 import type { Role } from 'aws-cdk-lib/aws-iam';
-import type { DeployedChain } from '../../lambdas/shared/deployed-chain.ts';
+import type { ChainEnvironment, DeployedChain } from '../../lambdas/shared/deployed-chain.ts';
 import type { VpcPlacement } from '../../src/config/nodes.ts';
 import { defineError } from '../../src/core/errors.ts';
 import { allowReadingSecrets } from '../permissions/grants.ts';
 
 /** What a chain's steps need to call its RPC nodes: environment, VPC and permissions. */
 export interface ChainAccess {
-  /** The value of the `CHAINS` environment variable. */
-  readonly chains: string;
+  readonly environment: ChainEnvironment;
   readonly blocksPerFile: number;
   readonly vpc: VpcPlacement | undefined;
   readonly grant: (role: Role) => void;
@@ -20,7 +19,7 @@ export const MAX_CHAINS_BYTES = 3_300;
 export const ChainTooWide = defineError('ChainTooWide', 'usage');
 
 export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPlacement | undefined): ChainAccess {
-  const chains = JSON.stringify({ [node]: chain });
+  const chains = JSON.stringify({ [node]: { ...chain, agreement: chain.agreement ?? 'all' } });
   if (Buffer.byteLength(chains) > MAX_CHAINS_BYTES) {
     throw new ChainTooWide(
       `the addresses of ${node} are ${Buffer.byteLength(chains)} bytes, and a Lambda's environment has room for ${MAX_CHAINS_BYTES}`,
@@ -30,7 +29,7 @@ export function buildChainAccess(node: string, chain: DeployedChain, vpc: VpcPla
   // Collect each distinct secret ARN, whether it holds an address or a login.
   const secrets = new Set(Array.from(chains.matchAll(/"secretArn":"([^"]+)"/g), ([, arn = '']) => arn));
   return {
-    chains,
+    environment: { CHAINS: chains, ...(chain.agreement === undefined && { DEFAULT_AGREEMENT: 'true' }) },
     blocksPerFile: chain.blocksPerFile,
     vpc,
     grant: (role) => {

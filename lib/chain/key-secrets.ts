@@ -20,7 +20,7 @@ const ARN_BYTES = 140;
 const RECORDS = ['ledgers/ethereum/node-files/*', 'ledgers/ethereum/node-file-access/*'];
 
 /** Throws `InvalidRecipient` or `ChainTooWide`. */
-export function buildKeySecretAccess(storage: Storage, { chains }: ChainAccess, given: SealSettings): KeySecretAccess {
+export function buildKeySecretAccess(storage: Storage, access: ChainAccess, given: SealSettings): KeySecretAccess {
   const { keySecrets = [], recipients = [] } = given;
   if (keySecrets.length === 0) return { settings: given, environment: {}, grant: () => {} };
 
@@ -28,7 +28,9 @@ export function buildKeySecretAccess(storage: Storage, { chains }: ChainAccess, 
   createAgeEncryption(recipients);
 
   const tokens = keySecrets.filter((arn) => Token.isUnresolved(arn));
-  const room = Math.floor((MAX_CHAINS_BYTES - Buffer.byteLength(JSON.stringify(chains))) / ARN_BYTES);
+  const room = Math.floor(
+    (MAX_CHAINS_BYTES - Buffer.byteLength(JSON.stringify(access.environment.CHAINS))) / ARN_BYTES,
+  );
   if (tokens.length > Math.max(0, room)) {
     throw new ChainTooWide(
       `the ARNs of ${tokens.length} \`keySecrets\` are tokens, and a Lambda's environment has room for ${Math.max(0, room)}`,

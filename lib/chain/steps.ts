@@ -58,7 +58,7 @@ export class ChainSteps extends Construct {
       // Enough to read the stored history and query the nodes in up to 40 rounds; a silent node costs 30 s.
       timeout: Duration.minutes(15),
       vpc: access.vpc,
-      environment: { ...storage.lockingEnvironment, CHAINS: access.chains },
+      environment: { ...storage.lockingEnvironment, ...access.environment },
       grant: (role) => {
         storage.grant(role, {
           // Reads chain files too: if the monitor node lags, its block 1 is compared with the first stored file's.
@@ -86,7 +86,7 @@ export class ChainSteps extends Construct {
       // One full CPU, because this step verifies and compresses all blocks.
       memoryMiB: 1769,
       vpc: access.vpc,
-      environment: { ...storage.lockingEnvironment, CHAINS: access.chains },
+      environment: { ...storage.lockingEnvironment, ...access.environment },
       grant: (role) => {
         storage.grant(role, {
           read: ['leases/*', 'chain/*'],
@@ -106,7 +106,7 @@ export class ChainSteps extends Construct {
       vpc: access.vpc,
       environment: {
         ...getSigningEnvironment(storage),
-        CHAINS: access.chains,
+        ...access.environment,
         DELIVERIES: deliveries ?? '',
         ...keys.environment,
       },
@@ -140,7 +140,7 @@ export class ChainSteps extends Construct {
       timeout: Duration.minutes(10),
       settings: { keySecrets, recipients },
       vpc: access.vpc,
-      environment: { ...getSigningEnvironment(storage), CHAINS: access.chains, ...keys.environment },
+      environment: { ...getSigningEnvironment(storage), ...access.environment, ...keys.environment },
       grant: (role) => {
         storage.grant(role, {
           read: ['keys/*', 'format.json', 'evidence/*', 'ledgers/ethereum/node-ids/*'],

@@ -56,6 +56,15 @@ describe('a step’s Lambda handler', () => {
     expect(parseCause(cause)).toEqual({ message: 'it is denied', remedy: 'Change the boundary.' });
   });
 
+  test('a step gets its own variables, the optional ones that are set, and no others', () => {
+    const wanted = { FACTOR: '2', PREFIX: '', VAULT_SSE: 'aws:kms', DEFAULT_AGREEMENT: 'true' };
+    const createPorts = jest.fn((_env: object) => ({}));
+
+    serve(double, async (input) => input, createPorts, { ...wanted, OTHER: '1' });
+
+    expect(createPorts.mock.calls[0]?.[0]).toEqual(wanted);
+  });
+
   test('a Lambda handler builds its dependencies from the environment once, and reuses them', async () => {
     let made = 0;
     const handler = serve(

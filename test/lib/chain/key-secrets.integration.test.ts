@@ -96,9 +96,10 @@ test.each([
   const role = new Role(new Stack(), 'Reader', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
   const storage = { grant: () => {} } as unknown as Storage;
 
-  buildKeySecretAccess(storage, { chains: '{}' } as ChainAccess, { keySecrets: [arn], recipients: [recipient] }).grant(
-    role,
-  );
+  buildKeySecretAccess(storage, { environment: { CHAINS: '{}' } } as ChainAccess, {
+    keySecrets: [arn],
+    recipients: [recipient],
+  }).grant(role);
 
   expect(listPolicies(Stack.of(role), `${arn}-??????`)).toHaveLength(Number(hasPattern));
 });
