@@ -3,6 +3,7 @@ import { availableParallelism } from 'node:os';
 import { crc32 } from 'node:zlib';
 import pLimit from 'p-limit';
 import type { Sha256 } from '../../core/names.ts';
+import { freeBuffer } from '../streams/chunks.ts';
 import { startThread } from '../threads/thread.ts';
 
 /** One block is filled while another is hashed. A stream of one block is not worth a thread. */
@@ -71,7 +72,7 @@ async function hashPartInBlocks(
 
   const sha256 = (await hasher.digest()) as Sha256;
   hasher.release(true);
-  state.block.buffer.transfer(0);
+  freeBuffer(state.block.buffer);
 
   const [own = 0, total = 0] = state.crcs;
   return { sha256, crc32: own, totalCrc32: total };
@@ -111,9 +112,9 @@ export function hashStream(source: AsyncIterable<Uint8Array>): HashedStream {
         yield bytes;
       }
       // The blocks are freed at once: with many files, collecting them would take longer than hashing.
-      (await hashing)?.block.buffer.transfer(0);
+      freeBuffer((await hashing)?.block.buffer);
       hasher ??= createLocalHasher();
-      (await hasher.update({ block: block.subarray(0, used), crcs: [] })).block.buffer.transfer(0);
+      freeBuffer((await hasher.update({ block: block.subarray(0, used), crcs: [] })).block.buffer);
       digest = (await hasher.digest()) as Sha256;
     } finally {
       hasher?.release(digest !== undefined);
