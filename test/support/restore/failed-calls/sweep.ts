@@ -1,8 +1,8 @@
-import { describe, expect, jest, test } from '@jest/globals';
-import * as fc from 'fast-check';
+import { describe, expect, test } from '@jest/globals';
 import { getErrorMessage, LedgerholdError } from '../../../../src/core/errors.ts';
 import { type Vault, VaultUnavailable } from '../../../../src/core/vault.ts';
 import type { LoopOptions } from '../../../../src/features/restore/loop/loop.ts';
+import { drawSample } from '../../seeded-sample.ts';
 import type { World } from '../disturbances.ts';
 
 /**
@@ -186,17 +186,11 @@ async function sweep(play: (failure?: Failure) => Promise<Play>, choose: Choose)
   return faults;
 }
 
-async function sample(all: Failure[], sampleSize: number): Promise<Failure[]> {
-  const size = Math.min(sampleSize, all.length);
-  const subset = fc.subarray(all, { minLength: size, maxLength: size });
-  return (await fc.sample<Failure[]>(subset, { seed: jest.getSeed(), numRuns: 1, plugins: [fc.unbiased()] })).flat();
-}
-
 /** A whole sweep can cost a minute of processor time, which a busy machine stretches to the time limit of a test. */
 const PARTS = 4;
 
 function listParts(sampleSize: number | undefined): [name: string, choose: Choose][] {
-  if (sampleSize !== undefined) return [['a sample', (all) => sample(all, sampleSize)]];
+  if (sampleSize !== undefined) return [['a sample', (all) => drawSample(all, sampleSize)]];
 
   return Array.from({ length: PARTS }, (_, part) => [
     `part ${part + 1} of ${PARTS}`,
