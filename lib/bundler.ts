@@ -4,27 +4,33 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 
 const ROOT = join(import.meta.dirname, '..');
 
-/** Options for a self-contained ES module. It also targets the previous Node release, as apps can choose a runtime. */
-const ESM_BUNDLE_OPTIONS = {
-  outExtension: { '.js': '.mjs' },
-  absWorkingDir: ROOT,
+/** How every bundle finds its packages. */
+export const RESOLVE_OPTIONS = {
   bundle: true,
   platform: 'node',
+  // The CommonJS of the SDK fails with "Dynamic require of node:https", and that of jsonc-parser hides its imports.
+  mainFields: ['module', 'main'],
+  // `pg` works without its native part.
+  external: ['pg-native'],
+  logLevel: 'error',
+} satisfies BuildOptions;
+
+/** Options for a self-contained ES module. It also targets the previous Node release, as apps can choose a runtime. */
+const ESM_BUNDLE_OPTIONS = {
+  ...RESOLVE_OPTIONS,
+  outExtension: { '.js': '.mjs' },
+  absWorkingDir: ROOT,
   target: 'node24',
   format: 'esm',
-  // With `main` first esbuild takes the SDK's CommonJS, which fails with "Dynamic require of node:https".
-  mainFields: ['module', 'main'],
   // Libraries such as oauth4webapi name their errors after their classes.
   keepNames: true,
   legalComments: 'none',
   charset: 'utf8',
-  logLevel: 'error',
 } satisfies BuildOptions;
 
-/** CommonJS modules, such as those of `pg`, need `require`. `pg` works without its native part. */
+/** CommonJS modules, such as those of `pg`, need `require`. */
 const COMMON_JS_OPTIONS = {
   banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
-  external: ['pg-native'],
 } satisfies BuildOptions;
 
 /** The steps that call PostgreSQL. */

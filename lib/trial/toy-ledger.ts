@@ -21,6 +21,7 @@ import { type ISecret, Secret } from 'aws-cdk-lib/aws-secretsmanager';
 import { Trigger } from 'aws-cdk-lib/triggers';
 import { Construct } from 'constructs';
 import { buildSync } from 'esbuild';
+import { RESOLVE_OPTIONS } from '../bundler.ts';
 import { allowVpcAttachment } from '../network/private-network.ts';
 import { acknowledge } from '../permissions/acknowledge.ts';
 import { allowLogging } from '../permissions/grants.ts';
@@ -125,17 +126,7 @@ export class ToyLedger extends Construct {
     const scope = new Construct(this, name);
     const outdir = join(Stage.of(this)?.outdir ?? 'cdk.out', 'toy-ledger', name);
     const entryPoints = { index: join(import.meta.dirname, `../../bin/toy-ledger/${name}.ts`) };
-    // The `main` of jsonc-parser hides its imports from the bundler.
-    const mainFields = ['module', 'main'];
-    buildSync({
-      entryPoints,
-      outdir,
-      bundle: true,
-      platform: 'node',
-      mainFields,
-      external: ['pg-native'],
-      logLevel: 'error',
-    });
+    buildSync({ ...RESOLVE_OPTIONS, entryPoints, outdir });
     const role = new Role(scope, 'Role', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
     const logGroup = new LogGroup(scope, 'Logs', { retention: RetentionDays.ONE_WEEK });
     allowLogging(role, logGroup);
