@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { getErrorCode } from '../../src/core/errors.ts';
@@ -9,7 +9,8 @@ import { DemoUnavailable } from './errors.ts';
 
 export const PROGRAM = join(ROOT, 'dist/ledgerhold.js');
 
-const PYTHON_CHECK = 'import sys, ensurepip, venv; sys.exit(sys.version_info < (3, 15))';
+const OLDEST_PYTHON = readFileSync(join(ROOT, '.python-version'), 'utf8').trim();
+const PYTHON_CHECK = `import sys, ensurepip, venv; sys.exit(sys.version_info < (${OLDEST_PYTHON.replace('.', ', ')}))`;
 const INSTALL_TIMEOUT_SECONDS = 1200;
 
 const succeeds = async (...argv: readonly string[]): Promise<boolean> =>
@@ -48,7 +49,7 @@ export async function installEmulatorIfNeeded(signal: AbortSignal): Promise<stri
   }
   if (!(await succeeds('python3', '-c', PYTHON_CHECK))) {
     throw new DemoUnavailable(
-      'the emulator needs Python 3.15 or later, with venv, as python3 on PATH',
+      `the emulator needs Python ${OLDEST_PYTHON} or later, with venv, as python3 on PATH`,
       'Install it. `npm start` needs no Python.',
     );
   }

@@ -125,6 +125,12 @@ const isWanted = existsSync(join(PYTHON_TOOLS, 'installed')) || process.env['CI'
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
+  test('the wheel requires the Python that it is tested on', () => {
+    const [metadata = ''] = globSync(join(folder, 'python/lib/*/site-packages/ledgerhold-*.dist-info/METADATA'));
+    const version = readFileSync(join(ROOT, '.python-version'), 'utf8').trim();
+    expect(readFileSync(metadata, 'utf8').split('\n')).toContain(`Requires-Python: >=${version}`);
+  });
+
   test.each([
     ['Ledger', 'AWS::RDS::DBInstance'],
     ['More', 'AWS::ECS::TaskDefinition'],
