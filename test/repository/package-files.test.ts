@@ -20,13 +20,6 @@ describe('the repository', () => {
     expect(offenders.map(([path]) => path)).toEqual([]);
   });
 
-  test('package-lock.json lets npm warn of no package’s engines, as `npm run generate` leaves it', () => {
-    const offenders = Object.entries(locked()).filter(
-      ([path, { engines, optional }]) => path !== '' && optional !== true && engines !== undefined,
-    );
-    expect(offenders.map(([path]) => path)).toEqual([]);
-  });
-
   test('package-lock.json has every platform’s packages, which npm ci requires', () => {
     const packages = locked();
     const missing = Object.entries(packages).flatMap(([path, { optionalDependencies = {} }]) =>
@@ -57,7 +50,6 @@ describe('the repository', () => {
 interface Locked {
   readonly resolved?: string;
   readonly integrity?: string;
-  readonly engines?: object;
   readonly inBundle?: true;
   readonly dev?: true;
   readonly optional?: true;

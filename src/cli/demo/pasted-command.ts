@@ -22,7 +22,7 @@ export function createPasteFormat(
   const file = join(packageRoot, 'dist/ledgerhold.js');
   const isThisProgram = (path: string | undefined) => path !== undefined && findRealPath(path) === findRealPath(file);
   const findProgram = (): string => {
-    // A checkout brings its own Node, because the system's may be too old.
+    // A checkout brings the Node.js that it is tested on.
     const isInCheckout = !relative(packageRoot, shellFolder).startsWith('..');
     if (isInCheckout && findRealPath(join(packageRoot, 'node_modules/.bin/node')))
       return `npx node ${quoteShellPath(relative(shellFolder, file))}`;
