@@ -9,17 +9,23 @@ import {
   MAX_NODE_FILE_BYTES,
   type StoredNodeFile,
 } from '../../../core/chain/identity.ts';
-import { defineError, LedgerholdError } from '../../../core/errors.ts';
+import { defineError, ignoreError, LedgerholdError, readOrElse } from '../../../core/errors.ts';
 import type { ByteFilter } from '../../../core/ports.ts';
 import { decodeText } from '../../../core/text/decode-text.ts';
 import { formatBytes } from '../../../core/text/format-bytes.ts';
 import { readAllBytes } from '../../../io/streams/chunks.ts';
-import { FileUnreadable, getFileErrorCodeOrFallback, ignoreMissingFile } from '../../../io/system/file-errors.ts';
+import {
+  FileTooLarge,
+  FileUnreadable,
+  getFileErrorCodeOrFallback,
+  ignoreMissingFile,
+} from '../../../io/system/file-errors.ts';
 import { deriveNodeId } from '../../../protocols/ethereum/nodes/node-id.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { appendIdentityRecord, NODE_FILES } from '../../../vault/chain/identity.ts';
 import { recordNodeFileAccess } from '../../../vault/chain/node-file-access.ts';
-import type { SigningPorts } from '../../../vault/logs/trust.ts';
+import { type NodeFileProblem, openNodeFileProblems } from '../../../vault/chain/node-file-problems.ts';
+import { resolveTrustedKeys, type SigningPorts } from '../../../vault/logs/trust.ts';
 import { type LoadedConfig, openEncryption, openSigner } from '../../shared/config.ts';
 import { readConfigPublicKeys } from '../../shared/signing-keys.ts';
 import { readMacKey } from '../store-config.ts';
@@ -29,10 +35,43 @@ export const NodeFileUnusable = defineError('NodeFileUnusable', 'usage');
 
 type Ports = Pick<SigningPorts, 'vault' | 'clock'> & { readonly warn: (text: string) => void };
 
-/** Stores the own node's key and files that have changed. A failure only warns, and the stored version goes on counting. */
+/**
+ * Stores the own node's key and files that have changed. A failure does not end the backup, and the stored version goes
+ * on counting. It is recorded for `status`, unless this machine has none of the files, and so is not the node's.
+ */
 export async function storeNodeFilesOrWarn(ctx: LoadedConfig, chain: EthereumNode, ports: Ports): Promise<void> {
+  const paths = listBackedUpPaths(ctx.config, chain);
+  const problems = await storeEach(ctx, chain, paths, ports);
+
+  const present = await Promise.all(paths.map((path) => isPresent(ctx.path(path)).catch(ignoreError(FileUnreadable))));
+  if (present.every((each) => each === false)) return;
+
+  await readOrElse(
+    () => recordProblems(ctx, chain, problems, ports),
+    ({ message, remedy }) => ports.warn(`\`status\` may not show which files were backed up: ${message}. ${remedy}`),
+  );
+}
+
+async function recordProblems(
+  ctx: LoadedConfig,
+  { name }: EthereumNode,
+  problems: NodeFileProblem[],
+  { vault }: Ports,
+): Promise<void> {
+  const trust = await resolveTrustedKeys(vault, await readConfigPublicKeys(ctx));
+  const keys = { trust, signer: await openSigner(ctx), network: ctx.config.network };
+  await openNodeFileProblems(vault, name, keys).update(() => problems);
+}
+
+async function storeEach(
+  ctx: LoadedConfig,
+  chain: EthereumNode,
+  paths: readonly string[],
+  ports: Ports,
+): Promise<NodeFileProblem[]> {
+  const problems: NodeFileProblem[] = [];
   let own: OwnNode | undefined;
-  for (const path of listBackedUpPaths(ctx.config, chain)) {
+  for (const path of paths) {
     const isNamed = listOwnFiles(chain).includes(path);
     try {
       if (!isNamed && !(await isPresent(ctx.path(path)))) continue;
@@ -41,12 +80,19 @@ export async function storeNodeFilesOrWarn(ctx: LoadedConfig, chain: EthereumNod
     } catch (error) {
       if (!(error instanceof LedgerholdError)) throw error;
       ports.warn(`${path} was not backed up: ${error.message}. ${error.remedy}`);
+      problems.push({
+        path,
+        isOutdated: error.cause instanceof FileTooLarge,
+        text: error.message,
+        remedy: error.remedy,
+      });
       // Beside a missing or new key, the other files may be those of a fresh installation.
-      if (path === chain.restore?.keyFile || (own !== undefined && heldOwnKey(chain, own, path))) return;
+      if (path === chain.restore?.keyFile || (own !== undefined && heldOwnKey(chain, own, path))) break;
       // The other places in the data directory would fail in the same way.
-      if (!isNamed && error instanceof FileUnreadable) return;
+      if (!isNamed && error instanceof FileUnreadable) break;
     }
   }
+  return problems;
 }
 
 /** Rejects with `FileUnreadable` if this user may not open its folder. */
@@ -203,7 +249,8 @@ async function readContents(path: string, isKey: boolean): Promise<{ contents: F
     if (bytes > MAX_NODE_FILE_BYTES)
       throw new NodeFileUnusable(
         `it has more than ${formatBytes(MAX_NODE_FILE_BYTES)}`,
-        'Name only keys and settings, and no database.',
+        'Name only keys and settings, and no database or log.',
+        { cause: new FileTooLarge(path, MAX_NODE_FILE_BYTES) },
       );
     contents[name] = await readFile(join(path, name), 'base64');
   }

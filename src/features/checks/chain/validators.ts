@@ -18,6 +18,7 @@ import { findSplit } from '../../../protocols/ethereum/nodes/split.ts';
 import { type EthereumNode, listOwnFiles } from '../../../protocols/schema/chain-node.ts';
 import { isNodeAbsent } from '../../../protocols/shared/answers.ts';
 import { openKeySecretProblems } from '../../../vault/chain/key-secrets.ts';
+import { openNodeFileProblems } from '../../../vault/chain/node-file-problems.ts';
 import { resolveTrustedKeys } from '../../../vault/logs/trust.ts';
 import {
   decryptNodeFile,
@@ -63,6 +64,7 @@ async function checkValidators(ctx: CheckContext, chain: EthereumNode): Promise<
       ...(await checkStoredFiles(ctx, chain, own, heads)),
       ...(await checkNewKeySecrets(ctx, chain, own)),
       ...checkOutdatedFiles(ctx, chain, own),
+      ...(await checkLastStoring(ctx, chain, own)),
     ];
   });
   const ofNetwork: CheckFinding[] = split
@@ -148,6 +150,26 @@ function checkOutdatedFiles(ctx: CheckContext, chain: EthereumNode, { stored, do
     const isCovered = stored.has(path) || listOwnFiles(chain).includes(path);
     return isCovered ? [] : toWarnFinding('NODE_FILES_OUTDATED', `no backup has ${path} yet`, remedy);
   });
+}
+
+/** The files whose stored version the last backup could not bring up to date. Other checks report those without one. */
+async function checkLastStoring(ctx: CheckContext, { name }: EthereumNode, own: OwnNode): Promise<CheckFinding[]> {
+  if (own.stored.size === 0) return [];
+
+  const trust = await resolveTrustedKeys(ctx.vault, await ctx.readTrustedKeys());
+  const problems = await openNodeFileProblems(ctx.vault, name, { trust }).read();
+
+  return problems
+    .filter(({ path }) => own.stored.has(path))
+    .map(({ path, isOutdated, text, remedy }) =>
+      isOutdated
+        ? toFailFinding(
+            'NODE_FILES_OUTDATED',
+            `the backup of ${path} is outdated: ${text}`,
+            `${remedy} Then run \`ledgerhold backup --node ${name}\`.`,
+          )
+        : toWarnFinding('NODE_FILES_OUTDATED', `the last backup did not store ${path}: ${text}`, remedy),
+    );
 }
 
 /** The entries of `restore.keySecrets` that were added after the last backup. */

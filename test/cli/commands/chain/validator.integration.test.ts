@@ -275,6 +275,51 @@ test('the empty folder that Docker makes for a lost mount does not replace its b
   expect(await list('vault/ledgers')).toEqual(stored);
 });
 
+async function listOutdatedFiles(): Promise<string[]> {
+  const { findings } = Object((await cli('status')).json()['assessment']);
+  return findings.flatMap(({ problem, severity, message }: Record<string, string>) =>
+    problem === 'NODE_FILES_OUTDATED' ? `${severity} ${message}` : [],
+  );
+}
+
+test('a stored folder that has outgrown the limit fails `status`, until a backup stores it again', async () => {
+  await configure([OWN], FILES);
+  await backUp();
+  await writeFile(at('data/keystore/second'), 'another wallet');
+  await writeFile(at('data/keystore/debug.log'), Buffer.alloc(2 ** 20));
+  await backUp();
+
+  expect(await listOutdatedFiles()).toEqual([
+    'fail chain: the backup of data/keystore is outdated: it has more than 1.0 MB',
+  ]);
+  expect(await cli('status', '--check')).toMatchObject({ exit: 1 });
+
+  // A machine without the files knows nothing about them.
+  for (const folder of ['data', 'secrets']) await rename(at(folder), at(`${folder}.away`));
+  await backUp();
+  expect(await listOutdatedFiles()).toHaveLength(1);
+  for (const folder of ['data', 'secrets']) await rename(at(`${folder}.away`), at(folder));
+
+  await rm(at('data/keystore/debug.log'));
+  await backUp();
+  expect(await listOutdatedFiles()).toEqual([]);
+  expect(await cli('status', '--check')).toMatchObject({ exit: 0 });
+});
+
+test('`status` warns if the last backup could not read a stored file, until the config drops it', async () => {
+  await configure([OWN], FILES);
+  await backUp();
+  await rename(at('data/keystore'), at('data/moved'));
+  await backUp();
+
+  expect(await listOutdatedFiles()).toEqual([
+    'warn chain: the last backup did not store data/keystore: it cannot be read (ENOENT)',
+  ]);
+
+  await configure([OWN], { ...FILES, files: [] });
+  expect(await listOutdatedFiles()).toEqual([]);
+});
+
 test('an older file does not pass for the damaged newest one, and the next backup stores it again', async () => {
   await configure([OWN], FILES);
   await backUp();
