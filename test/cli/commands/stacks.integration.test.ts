@@ -18,7 +18,7 @@ async function startAccount(more = '') {
     if (request.url?.includes('/functions/watchdog/')) return response.end(JSON.stringify(state.answer));
     if (body.includes('StackName=Gone')) return response.writeHead(400).end(NO_STACK);
     if (body.includes('GetCallerIdentity')) {
-      const result = `<Arn>arn:aws:sts::111111111111:assumed-role/OnCall/${state.caller}</Arn>`;
+      const result = `<Arn>arn:aws:sts::111111111111:assumed-role/OnCall/${state.caller}</Arn><Account>111111111111</Account>`;
       return response.end(`<R><GetCallerIdentityResult>${result}</GetCallerIdentityResult></R>`);
     }
     const described = await (await fetch(formation, { method: 'POST', body })).text();
@@ -49,6 +49,7 @@ test('`status` shows every stack, also beside one that cannot be read, and exits
   account.rds.state.snapshots.clear();
   const damaged = await account.cli('--stack', 'Ledger', '--stack', 'Other', 'status', '--check', '--stack', 'Gone');
   expect(damaged.exit).toBe(1);
+  expect(damaged.stdout).toContain('of participant is missing or not available');
   expect(damaged.stdout).toMatch(/^Stack Ledger\n.*--stack Ledger.*\nStack Other\n.*--stack Other.*\nStack Gone\n/s);
 });
 
